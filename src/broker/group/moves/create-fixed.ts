@@ -1,0 +1,61 @@
+/** Places the queues of a new fixed topic. */
+import type { Command } from '../../../store/state/features/commands.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { isReservedKind } from '../../common/names.ts';
+import { openPlacement } from '../catalogue/items.ts';
+import type { GroupContext } from '../context.ts';
+import { askMembers, fitGroups } from './survey.ts';
+
+/** @throws BrokerError if the topic cannot be created as a fixed one */
+export function checkFixedCreation({ state }: GroupContext, topic: string): void {
+  if (isReservedKind(topic)) {
+    throw new BrokerError('illegalTopic', `Topic "${topic}" belongs to the broker, and cannot be fixed.`);
+  }
+  if (state.topic(topic) !== null && !state.layout(topic)?.placement.fixedCount) throw existsSpread(topic);
+}
+
+/** The broker groups that get the queues in turn. Hold the topic's lock. @throws BrokerError */
+export async function ownersOfNew(context: GroupContext, topic: string): Promise<readonly string[]> {
+  const request = { kind: 'topicHoldings', topics: [topic], withBacklog: false } as const;
+  const survey = await askMembers(context, request);
+  // A copy can still have a fixed topic that was deleted.
+  const hasSpread = [...survey.heard.values()].some(({ holdings }) => holdings[0]?.topicId === '' && holdings[0].isUsed);
+  if (hasSpread) throw existsSpread(topic);
+  const fit = fitGroups(context, survey);
+  if (fit.length === 0) {
+    throw new BrokerError('busy', 'No broker group can take a queue now. See: mq-raft check');
+  }
+  // Idle groups take turns, so that many small topics do not all go to the first.
+  const idle = fit.filter((group) => survey.heard.get(group)?.perMinute === 0);
+  const turn = context.state.topicCount() % Math.max(1, idle.length);
+  return [...idle.slice(turn), ...idle.slice(0, turn), ...fit.slice(idle.length)];
+}
+
+/** @param owners take the queues in turn; the first gives its name to classic clients */
+export function fixedPlacement(
+  { groupId, replica, state, time }: GroupContext,
+  topic: string,
+  fixedCount: number,
+  owners: readonly string[],
+): Extract<Command, { kind: 'placementPut' }> {
+  const ownerOf = (queueId: number): string => owners[queueId % owners.length] ?? groupId;
+  return {
+    kind: 'placementPut',
+    ...openPlacement(topic),
+    // The time tells it from a topic that a restored log has forgotten.
+    topicId: `${replica.leadership()?.term}.${state.appliedIndex}.${time.nowMs()}`,
+    fixedCount,
+    home: ownerOf(0),
+    spans: Array.from({ length: fixedCount }, (_, queueId) => {
+      return { queueId, epoch: 0, brokerGroup: ownerOf(queueId), first: 0 };
+    }),
+    here: groupId,
+  };
+}
+
+function existsSpread(topic: string): BrokerError {
+  return new BrokerError(
+    'forbidden',
+    `Topic "${topic}" exists and is not fixed. Make it fixed with: mq-raft topic move ${topic} --fixed --to GROUP`,
+  );
+}

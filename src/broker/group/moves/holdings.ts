@@ -1,0 +1,194 @@
+/** What a broker group tells the catalogue's leader about its topics. Nothing here writes. */
+import { QueueOffset } from '../../../base/units.ts';
+import type { Holding, Holdings, TopicLoad } from '../../../protocol/requests/moves.ts';
+import type { QueueLayout } from '../../../protocol/topic-layout.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
+import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
+import { HOLD_KIND, type HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { isLiteHome, isReservedKind, liteHomeOf } from '../../common/names.ts';
+import { forEachInSlices } from '../../common/slices.ts';
+import type { GroupContext } from '../context.ts';
+import { outboundTargets } from '../holds/outbox.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { firstStoredFrom } from '../messages/queues.ts';
+import { describeQueues } from '../metadata/group-description.ts';
+import { groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
+import { spansIn } from '../rejoin/handlers.ts';
+import { MOVES } from './limits.ts';
+
+const NO_EPOCH = 2 ** 32 - 1;
+const SECONDS_PER_MINUTE = 60;
+const { delivery, transaction, parked, outbound } = HOLD_KIND;
+
+export function holdingHandlers(
+  context: GroupContext,
+): Handlers<'topicHoldings' | 'topicsInUse' | 'topicLoads'> {
+  const { clock, state } = context;
+  return {
+    topicHoldings: read(async ({ topics, withBacklog }) => {
+      if (topics.length > MOVES.topicsPerPageMax) {
+        throw new BrokerError('badRequest', `Ask for ${MOVES.topicsPerPageMax} topics at most.`);
+      }
+      const holdings: Holding[] = [];
+      await forEachInSlices(clock, topics, (topic) => {
+        const config = state.topic(topic);
+        if (config !== null) holdings.push(holdingOf(context, config, withBacklog));
+      });
+      return { kind: 'topicHoldings', holdings, ...standingOf(context) };
+    }),
+    topicsInUse: read(async (_, { signal }) => {
+      const topics: string[] = [];
+      const visit = (config: TopicConfig) => isInUse(context, config) && topics.push(config.topic);
+      await forEachInSlices(clock, state.topics(), visit, signal);
+      return { kind: 'topicsInUse', topics };
+    }),
+    topicLoads: read(async (_, { signal }) => ({
+      kind: 'topicLoads',
+      ...(await loadsOf(context, signal)),
+    })),
+  };
+}
+
+export function sum(values: Iterable<number>): number {
+  let total = 0;
+  for (const value of values) total += value;
+  return total;
+}
+
+function standingOf(context: GroupContext): Omit<Holdings, 'holdings'> {
+  const { clock, counters, state, time } = context;
+  const nowMs = clock.monotonicMs();
+  const rates = [...counters.traffic.topics().keys()].map((t) => counters.traffic.rateOf(t, nowMs));
+  const windowEndMs = state.tables.catalog.newestStoreTimestampMs + DEDUP_WINDOW_MS;
+  return {
+    trouble: troubleOf(context),
+    perMinute: Math.round(sum(rates) * SECONDS_PER_MINUTE),
+    owedTo: outboundTargets(state),
+    windowLeftMs: Math.max(0, Math.ceil(windowEndMs - time.nowMs())),
+  };
+}
+
+function troubleOf({ awaitsRejoin, gate }: GroupContext): string {
+  if (awaitsRejoin()) return 'was restored, and waits for mq-raft resume';
+  try {
+    gate.requireRoom();
+    return '';
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return 'has a full disk';
+  }
+}
+
+function rangesOf(state: DerivedState, { topic, queueCount }: TopicConfig) {
+  return Array.from({ length: queueCount }, (_, queueId) => state.queueRange(topic, queueId));
+}
+
+function heldCountOf(state: DerivedState, topic: string, ...kinds: readonly HoldKind[]): number {
+  return sum(kinds.map((kind) => state.holds.count(topic, kind)));
+}
+
+function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean {
+  const { topic } = config;
+  // Its parent topic stands for it.
+  if (isLiteHome(topic) || state.topic(topic) === null) return false;
+  const layout = state.layout(topic);
+  const isFixed = (layout?.queues.length ?? 0) > 0;
+  const isOpen = isFixed
+    ? layout?.queues.some(({ own }) => own.length > 0)
+    : !isReservedKind(topic) && !layout?.placement.closed.includes(groupId);
+  return (
+    isOpen === true ||
+    state.topic(liteHomeOf(topic)) !== null ||
+    (!isFixed && state.orderedQueueCount(topic) !== null) ||
+    heldCountOf(state, topic, delivery, transaction, parked, outbound) > 0 ||
+    rangesOf(state, config).some(({ min, next }) => min < next)
+  );
+}
+
+function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: boolean): Holding {
+  const { groupId, state, time } = context;
+  const { topic } = config;
+  const [layout, own, ranges] = [state.layout(topic), spansIn(state.tables, topic), rangesOf(state, config)];
+  const queues = layout?.queues ?? [];
+  const storedCount = sum(ranges.map(({ min, next }) => next - min));
+  const lastStoredMs = ranges.flatMap(({ min, next }, queueId) => {
+    const unit = min < next ? state.queueUnit(topic, queueId, QueueOffset(next - 1)) : null;
+    return unit?.storeTimestampMs ?? [];
+  });
+  const keptMs = Math.max(...lastStoredMs) + config.minRetentionMs - time.nowMs();
+  const newFromMs = time.nowMs() - DEDUP_WINDOW_MS;
+  // A retry of a held message is recognised where it is held.
+  const hasHolds = heldCountOf(state, topic, ...Object.values(HOLD_KIND)) > 0;
+  return {
+    topic,
+    queueCount: config.queueCount - config.priorityQueues.length,
+    topicId: own?.topicId ?? '',
+    isClosed: layout?.placement.closed.includes(groupId) ?? false,
+    orderedCount: state.orderedQueueCount(topic) ?? 0,
+    hasLiteTopics: state.topic(liteHomeOf(topic)) !== null,
+    hasPriorities: config.priorityQueues.length > 0,
+    isUsed: ranges.some(({ next }) => next > 0),
+    spans: own?.spans ?? [],
+    keptEpochs: hasHolds ? [] : queues.map((queue, id) => keptEpochOf(queue, ranges[id]?.min ?? 0)),
+    hasNewSpan: queues.some(({ own }) => own.some(({ adoptedAtMs }) => adoptedAtMs > newFromMs)),
+    storedCount,
+    unclaimedCount: withBacklog ? unclaimedCountOf(state, topic, storedCount) : 0,
+    consumers: withBacklog ? consumersOf(state, topic) : [],
+    delayedCount: heldCountOf(state, topic, delivery),
+    transactionCount: heldCountOf(state, topic, transaction, parked),
+    outboundCount: heldCountOf(state, topic, outbound),
+    keptMs: config.minRetentionMs > 0 ? Math.max(0, Math.ceil(keptMs)) : 0,
+  };
+}
+
+function keptEpochOf({ own }: QueueLayout, min: number): number {
+  return own.find(({ localEnd }) => localEnd > min)?.epoch ?? NO_EPOCH;
+}
+
+function consumersOf(state: DerivedState, topic: string): Holding['consumers'] {
+  return groupsConsuming(state, topic).flatMap((group) => {
+    const config = state.group(group);
+    if (config === null) return [];
+    return { group, lag: sum(describeQueues(state, config, topic).map(({ lag }) => lag)) };
+  });
+}
+
+/** Dead letters are in the first queue of their topic. */
+function unclaimedCountOf(state: DerivedState, topic: string, storedCount: number): number {
+  if (groupsReading(state, topic).length > groupsConsuming(state, topic).length) return 0;
+  const queue = { topicNumber: state.topicNumber(topic), queueId: 0 };
+  const from = { ...queue, queueOffset: state.queueRange(topic, 0).min };
+  let replayedCount = 0;
+  for (const _ of state.rows(replays).rows(queue, from)) {
+    if (++replayedCount === MOVES.countedReplaysMax) break;
+  }
+  return Math.max(0, storedCount - replayedCount);
+}
+
+/** From the store times in the log, so a new leader measures the same. */
+async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal) {
+  const fromMs = time.nowMs() - MOVES.loadWindowMs;
+  const busy: { readonly load: TopicLoad; readonly count: number }[] = [];
+  const visit = (config: TopicConfig): void => {
+    const { topic } = config;
+    const counts = rangesOf(state, config).map(({ next }, queueId) => {
+      return next - firstStoredFrom(state, topic, queueId, fromMs);
+    });
+    if (sum(counts) === 0) return;
+    const isPlain = config.priorityQueues.length === 0 && state.topic(liteHomeOf(topic)) === null;
+    const hasOrder = state.orderedQueueCount(topic) !== null;
+    const load = { topic, counts, hasOrder, canBeFixed: isPlain && !isReservedKind(topic) };
+    busy.push({ load, count: sum(counts) });
+  };
+  await forEachInSlices(clock, state.topics(), visit, signal);
+  const topics: TopicLoad[] = [];
+  let [queueCount, restCount] = [0, 0];
+  for (const { load, count } of busy.sort((a, b) => b.count - a.count)) {
+    queueCount += load.counts.length;
+    if (queueCount <= MOVES.loadQueuesMax) topics.push(load);
+    else restCount += count;
+  }
+  return { topics, restCount };
+}

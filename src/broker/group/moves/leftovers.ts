@@ -1,0 +1,65 @@
+/** What a broker group still has of a topic, in words for the operator. Pure. */
+import type { Wait } from '../../../protocol/requests/moves.ts';
+import { groupOfReservedTopic, groupOfRetryTopic } from '../../common/names.ts';
+import type { TopicFacts } from './survey.ts';
+
+const MS_PER_MINUTE = 60_000;
+
+/** A consumer group that has only polled other broker groups has consumed nothing of this one. */
+export function unconsumedIn({ topic, held }: TopicFacts, brokerGroup: string): readonly Wait[] {
+  const here = held.get(brokerGroup);
+  if (here === undefined || here.storedCount === 0) return [];
+  const purge = `mq-raft topic purge ${word(topic)} --group ${brokerGroup} --keep-delayed`;
+  const lags = new Map<string, number>();
+  for (const { consumers } of held.values()) {
+    for (const { group } of consumers) lags.set(group, here.storedCount);
+  }
+  for (const { group, lag } of here.consumers) lags.set(group, lag);
+  if (lags.size > 0) {
+    return [...lags].filter(([, lag]) => lag > 0).map(([group, lag]) => ({
+      what: `consumer group ${group} to finish ${counted(lag, 'message')} of ${topic} in ${brokerGroup}`,
+      remedy: `run its consumers, or give the messages up: ${purge}`,
+    }));
+  }
+  const count = here.unclaimedCount;
+  if (count === 0) return [];
+  const owner = groupOfRetryTopic(topic) === null ? groupOfReservedTopic(topic) : null;
+  if (owner !== null) {
+    const replay = `mq-raft dlq replay ${word(owner)} --all --group ${brokerGroup}`;
+    const what = `${counted(count, 'dead letter')} of ${owner} in ${brokerGroup}`;
+    return [{ what, remedy: `${replay}, or give them up: ${purge}` }];
+  }
+  const what = `${counted(count, 'message')} of ${topic} in ${brokerGroup} that no consumer group reads`;
+  return [{ what, remedy: `consume them, or give them up: ${purge}` }];
+}
+
+/** Everything that would be lost with the broker group. */
+export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wait[] {
+  const { topic } = facts;
+  const here = facts.held.get(brokerGroup);
+  if (here === undefined) return [];
+  const delayed = groupOfRetryTopic(topic) === null ? 'delayed message' : 'delayed redelivery';
+  const purge = `mq-raft topic purge ${word(topic)} --group ${brokerGroup}`;
+  const kinds = [
+    [here.delayedCount, `${counted(here.delayedCount, delayed)} of ${topic} to fall due`, `wait, or give them up: ${purge}`],
+    [here.transactionCount, `${counted(here.transactionCount, 'open transaction')} of ${topic}`, `mq-raft transaction list --group ${brokerGroup}`],
+    [here.outboundCount, `${counted(here.outboundCount, 'message')} of ${topic} to be passed on`, ''],
+    [here.keptMs, `the minimum retention of ${topic}, ${minutesText(here.keptMs)} more`, `wait, or give the messages up: ${purge} --keep-delayed`],
+  ] as const;
+  const waits = kinds.flatMap(([count, what, remedy]) => (count > 0 ? [{ what, remedy }] : []));
+  return [...unconsumedIn(facts, brokerGroup), ...waits];
+}
+
+export function minutesText(ms: number): string {
+  return counted(Math.ceil(ms / MS_PER_MINUTE), 'minute');
+}
+
+export function counted(count: number, noun: string): string {
+  if (count === 1) return `1 ${noun}`;
+  return `${count} ${noun.endsWith('y') ? `${noun.slice(0, -1)}ies` : `${noun}s`}`;
+}
+
+/** For a shell. The bar is the only special character that a name can have. */
+export function word(name: string): string {
+  return name.includes('|') ? `'${name}'` : name;
+}

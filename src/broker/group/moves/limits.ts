@@ -1,0 +1,30 @@
+export const MOVES = {
+  /** One call to another broker group. It spans an election. */
+  callMs: 3_000,
+  /** Reading the load or the topics of a whole broker group. */
+  scanMs: 15_000,
+  /** Between two rounds while a topic moves. A sealed queue waits this long after a failed step. */
+  pauseMs: 250,
+  /** Between two looks at a leaving broker group, at least. */
+  retirePauseMs: 1_000,
+  /** A round that only waits takes at most this share of the time. */
+  busyShareMax: 0.25,
+  /** This often, one page of the fixed topics is compared with the groups' own spans. */
+  sweepPeriodMs: 10_000,
+  topicsPerPageMax: 32,
+  /** Keeps a placement within one log entry. Expired spans do not count. */
+  spansPerTopicMax: 8_192,
+  /** Waits that an answer names. */
+  waitsMax: 20,
+  /** Moves that a plan lists or a rebalance makes. */
+  movesMax: 1_024,
+  /** The load is the messages stored in this time. */
+  loadWindowMs: 10 * 60_000,
+  /** Queues whose load one broker group reports. */
+  loadQueuesMax: 16_384,
+  /** A rebalance leaves two groups alone whose loads differ by less than this share of the mean. */
+  toleratedShare: 0.2,
+  /** Replayed dead letters that are counted in one queue. */
+  countedReplaysMax: 1_000_000,
+  textLengthMax: 200,
+} as const;

@@ -1,0 +1,85 @@
+/** Writes the steps of moves to the catalogue's log. */
+import type { Term } from '../../../base/units.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { type PlannedMove, plannedMoveOf } from '../../../store/state/features/placement/planned-moves.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { covers, refusal } from './plan-move.ts';
+import type { TopicFacts } from './survey.ts';
+
+export interface Note {
+  readonly actor: string;
+  readonly action: string;
+  readonly phase: string;
+  readonly planHash?: string;
+  readonly details?: string;
+}
+
+/** Bound to the leadership in which it was made. */
+export class MoveLog {
+  readonly #context: GroupContext;
+  readonly #term: Term;
+
+  /** @throws LeadershipLost */
+  constructor(context: GroupContext) {
+    this.#context = context;
+    this.#term = context.proposer.requireTerm();
+  }
+
+  /** A line for `mq-raft events`. */
+  note({ planHash = '', details = '', ...words }: Note): Command {
+    const { replica, time } = this.#context;
+    const configIndex = replica.status().membership.index;
+    const line = { ...words, planHash, details, configIndex, atMs: time.nowMs() };
+    return { kind: 'admin', deed: { kind: 'note' }, line };
+  }
+
+  /** In one entry. */
+  async write(commands: readonly Command[]): Promise<void> {
+    if (commands.length === 0) return;
+    await this.#context.proposer.propose(this.#term, commands.map(commandRecord));
+  }
+
+  /** Decides under the topic's lock, from the state of that moment. Writes nothing if the topic was deleted. */
+  change({ topic, topicNumber }: TopicFacts, decide: () => readonly Command[]): Promise<void> {
+    const { locks, state } = this.#context;
+    return locks.withLock(topic, () => this.write(state.topicNumber(topic) === topicNumber ? decide() : []));
+  }
+
+  /** Orders the start of moves and the changes of a broker group's state, so that nothing begins to move to a leaving group. */
+  exclusively<T>(act: () => Promise<T>): Promise<T> {
+    return this.#context.locks.withLock('moves: begin', act);
+  }
+
+  /** Call within `exclusively`. Repeating it changes nothing. @throws BrokerError */
+  async begin(facts: TopicFacts, planned: PlannedMove, notes: readonly Command[]): Promise<void> {
+    const { catalogue, state } = this.#context;
+    const { topic } = facts;
+    if (!facts.isListed) await catalogue.enterTopic(topic);
+    const topicNumber = facts.topicNumber || state.topicNumber(topic);
+    const targets = [...planned.openIn, ...planned.queues.map(({ to }) => to)];
+    await this.change({ ...facts, topicNumber }, () => {
+      const recorded = plannedMoveOf(state.tables, topic);
+      if (recorded !== null && covers(recorded, planned)) return [];
+      if (recorded !== null) throw otherMove(topic);
+      const leaving = targets.find((brokerGroup) => state.rows(brokerGroups).get({ brokerGroup })?.isLeaving);
+      if (leaving !== undefined) throw refusal(topic, `broker group ${leaving} is leaving`);
+      const now = state.layout(topic)?.placement;
+      if (JSON.stringify(now?.spans ?? []) !== JSON.stringify(facts.placement.spans)) {
+        throw new BrokerError('busy', `Topic "${topic}" has just moved.`);
+      }
+      return [{ kind: 'topicMovePut', ...planned }, ...notes];
+    });
+  }
+}
+
+export function otherMove(topic: string): BrokerError {
+  return refusal(topic, `another move of it is under way. Wait, or end it with: mq-raft topic move ${topic} --cancel`);
+}
+
+/** Takes the place of a cancelled move, until every queue that it has sealed is adopted. */
+export function settling(topic: string): Command {
+  return { kind: 'topicMovePut', topic, openIn: [], makesFixed: false, queues: [], actor: '' };
+}

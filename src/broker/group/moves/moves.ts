@@ -1,0 +1,269 @@
+/**
+ * The operator's requests to move, rebalance and retire. They check and record a plan; mover.ts and retirer.ts carry it
+ * out, so it outlives the command and any leader.
+ */
+import type { Move, MoveBeginRequest, MoveCancelRequest, MovePlan, MoveProgress, Wait, Wish } from '../../../protocol/requests/moves.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { movingTopics, plannedMoveOf, retirements } from '../../../store/state/features/placement/planned-moves.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { METADATA_LIMITS } from '../../common/limits.ts';
+import { checkTopicName, isReservedKind, quoted } from '../../common/names.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { holdingHandlers } from './holdings.ts';
+import { MOVES } from './limits.ts';
+import { MoveLog, otherMove, settling } from './move-log.ts';
+import { Mover } from './mover.ts';
+import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
+import { planRebalance, requireAll } from './plan-rebalance.ts';
+import { Retirer } from './retirer.ts';
+import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
+
+type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel';
+const NOTHING = { moves: [], waits: [], loads: [] } as const;
+
+export class Moves {
+  readonly tasks: readonly LeaderTask[];
+  readonly #context: GroupContext;
+  readonly #mover: Mover;
+  readonly #retirer: Retirer;
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+    this.#mover = new Mover(context);
+    this.#retirer = new Retirer(context, this.#mover);
+    this.tasks = [this.#mover.rounds, this.#retirer.rounds];
+  }
+
+  handlers(): Handlers<Kind> & ReturnType<typeof holdingHandlers> {
+    const atHome = <R, A>(act: (request: R) => Promise<A> | A) =>
+      read(async (request: R) => {
+        await this.#context.catalogue.requireHere();
+        return act(request);
+      });
+    return {
+      ...holdingHandlers(this.#context),
+      movePlan: atHome(async (wish) => ({ kind: 'movePlanned', ...(await this.#plan(wish)) })),
+      moveBegin: atHome(async (request) => {
+        await this.#begin(request).finally(() => this.#wake());
+        return { kind: 'moveBegun' };
+      }),
+      moveProgress: atHome((wish) => ({ kind: 'moveProgress', ...this.#progress(wish) })),
+      moveCancel: atHome(async (request) => ({
+        kind: 'moveCancelled',
+        wasUnderWay: await this.#cancel(request).finally(() => this.#wake()),
+      })),
+    };
+  }
+
+  #wake(): void {
+    this.#mover.rounds.wake();
+    this.#retirer.rounds.wake();
+  }
+
+  async #plan(wish: Wish): Promise<MovePlan> {
+    const { tables } = this.#context.state;
+    if (wish.action === 'retire') {
+      const { isLeaving, heir } = this.#retiring(wish.brokerGroup);
+      if (heir !== '') return { ...NOTHING, state: 'alreadySo' };
+      const look = await this.#retirer.look(wish.brokerGroup, wish.allowsDuplicates);
+      return { ...NOTHING, ...look, state: isLeaving ? 'underWay' : 'new' };
+    }
+    if (wish.action === 'rebalance' && movingTopics(tables).length > 0) {
+      return { ...NOTHING, waits: this.#progress(wish).waits, state: 'underWay' };
+    }
+    const plan = wish.action === 'move' ? await this.#planMove(wish) : await planRebalance(this.#context);
+    const isUnderWay = wish.action === 'move' && plannedMoveOf(tables, wish.topic) !== null;
+    const state = isUnderWay ? 'underWay' : plan.moves.length > 0 ? 'new' : 'alreadySo';
+    return { ...NOTHING, moves: plan.moves, loads: 'loads' in plan ? plan.loads : [], state };
+  }
+
+  async #planMove({ topic, to, queueIds, makesFixed }: Wish) {
+    checkTopicName(topic);
+    if (to.length === 0 || to.length > MOVES.movesMax || new Set(to).size < to.length) {
+      throw new BrokerError('badRequest', 'A move names each of its broker groups once.');
+    }
+    for (const group of to) this.#member(group);
+    const [facts] = await factsOf(this.#context, [topic], false);
+    if (facts === undefined) throw topicNotFound(topic);
+    const places = new Map(queueIds.map((queueId, at) => [queueId, at]));
+    const targetOf = (queueId: number): string | undefined => {
+      const at = queueIds.length === 0 ? queueId : places.get(queueId);
+      return at === undefined ? undefined : to[at % to.length];
+    };
+    const moves = this.#checked(facts, queueIds, { to, targetOf, fixing: makesFixed ? 'always' : 'ifNeeded' });
+    const staysSpread = facts.placement.fixedCount === 0 && !moves.some((move) => move.becomesFixed);
+    if (queueIds.length > 0 && staysSpread) {
+      throw refusal(topic, 'it is spread, so each broker group has all its queues. Leave out --queues, or add --fixed');
+    }
+    return { facts, moves };
+  }
+
+  /** @throws BrokerError unless the topic can move there now */
+  #checked(facts: TopicFacts, queueIds: readonly number[], aim: Aim): readonly Move[] {
+    const { topic, placement, held, survey } = facts;
+    const recorded = plannedMoveOf(this.#context.state.tables, topic);
+    if (isReservedKind(topic)) throw refusal(topic, 'each broker group keeps its own');
+    if (placement.fixedCount === 0) requireAll(survey);
+    if (held.size === 0 && !facts.isListed) throw topicNotFound(topic);
+    const queueCount = queueCountOf(facts);
+    const odd = queueIds.find((queueId) => queueId >= queueCount);
+    if (odd !== undefined) {
+      throw new BrokerError('badRequest', `Topic "${topic}" has no queue ${odd}: they are 0 to ${queueCount - 1}.`);
+    }
+    const moves = planMove(facts, aim);
+    if (recorded !== null) {
+      // A spread topic has its new placement before every group knows it.
+      if (moves.length === 0 && recorded.openIn.join() === aim.to.toSorted().join()) return moves;
+      const isElsewhere = recorded.queues.some(({ queueId, to }) => (aim.targetOf(queueId, to) ?? to) !== to);
+      if (isElsewhere || !covers(recorded, plannedOf(facts, moves, ''))) throw otherMove(topic);
+      return moves;
+    }
+    for (const group of new Set(moves.flatMap(({ to }) => to))) {
+      if (!survey.heard.has(group)) requireAll(survey);
+      const trouble = this.#member(group).isLeaving ? 'is leaving' : survey.heard.get(group)?.trouble;
+      if (trouble !== '') throw refusal(topic, `broker group ${group} ${trouble}`);
+    }
+    return moves;
+  }
+
+  async #begin(request: MoveBeginRequest): Promise<void> {
+    const log = new MoveLog(this.#context);
+    const actor = shortened(request.actor) || 'unknown';
+    const note = (action: string, moves: readonly Move[]) => {
+      const details = shortened(moves.map(({ from, to, queueIds }) => `${queueIds.length || 'all'} queues ${from} to ${to}`).join('; '));
+      return log.note({ actor, action, phase: 'begin', planHash: shortened(request.planHash), details });
+    };
+    const record = async (facts: TopicFacts, moves: readonly Move[]): Promise<void> => {
+      if (moves.length === 0) return;
+      const action = `${request.action === 'move' ? 'topic move' : 'rebalance'} ${facts.topic}`;
+      await log.exclusively(() => log.begin(facts, plannedOf(facts, moves, actor), [note(action, moves)]));
+    };
+    if (request.action === 'retire') return log.exclusively(() => this.#beginRetire(log, request, actor));
+    if (request.action === 'move') {
+      const { facts, moves } = await this.#planMove(request);
+      return record(facts, moves);
+    }
+    for (const [facts, moves] of await this.#confirmed(request.moves)) await record(facts, moves);
+  }
+
+  /** Checks all moves of a rebalance before the first is recorded. */
+  async #confirmed(asked: readonly Move[]): Promise<ReadonlyMap<TopicFacts, readonly Move[]>> {
+    const isOdd = ({ to, queueIds }: Move) => to.length !== 1 || queueIds.length > METADATA_LIMITS.queueCountMax;
+    if (asked.length > MOVES.movesMax || asked.some(isOdd)) {
+      throw new BrokerError('badRequest', 'These are not the moves of a rebalance.');
+    }
+    for (const { topic, to } of asked) {
+      checkTopicName(topic);
+      for (const group of to) this.#member(group);
+    }
+    const checked = new Map<TopicFacts, readonly Move[]>();
+    for (const page of pagesOf([...new Set(asked.map(({ topic }) => topic))])) {
+      for (const facts of await factsOf(this.#context, page, false)) {
+        const own = asked.filter(({ topic }) => topic === facts.topic);
+        const targets = new Map(own.flatMap(({ queueIds, to }) => queueIds.map((id) => [id, to[0]] as const)));
+        const aim = { to: [], targetOf: (id: number) => targets.get(id), fixing: 'always' } as const;
+        // Only what later steps read is kept: the answers of all groups would add up.
+        const kept = { ...facts, held: new Map(), survey: { heard: new Map(), silences: [] } };
+        checked.set(kept, this.#checked(facts, [...targets.keys()], aim));
+      }
+    }
+    return checked;
+  }
+
+  async #beginRetire(log: MoveLog, request: MoveBeginRequest, actor: string): Promise<void> {
+    const { state } = this.#context;
+    const { brokerGroup } = request;
+    const row = this.#retiring(brokerGroup);
+    const wasAllowed = row.isLeaving && state.rows(retirements).get({ brokerGroup })?.allowsDuplicates === true;
+    const allowsDuplicates = request.allowsDuplicates || wasAllowed;
+    if (row.heir !== '' || (row.isLeaving && allowsDuplicates === wasAllowed)) return;
+    const details = allowsDuplicates ? 'allows duplicates' : '';
+    const planHash = shortened(request.planHash);
+    await log.write([
+      { kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: true },
+      { kind: 'retirementPut', brokerGroup, allowsDuplicates, actor },
+      log.note({ actor, action: `retire ${brokerGroup}`, phase: 'begin', planHash, details }),
+    ]);
+  }
+
+  #retiring(brokerGroup: string) {
+    const { groupId, state } = this.#context;
+    const row = this.#member(brokerGroup);
+    if (brokerGroup === groupId) {
+      throw new BrokerError('forbidden', `Broker group ${groupId} has the catalogue, and cannot retire.`);
+    }
+    const arriving = row.isLeaving ? undefined : movingTopics(state.tables).find((topic) => {
+      const { openIn = [], queues = [] } = plannedMoveOf(state.tables, topic) ?? {};
+      return openIn.includes(brokerGroup) || queues.some(({ to }) => to === brokerGroup);
+    });
+    if (arriving === undefined) return row;
+    const sentence = `Topic "${arriving}" is moving to ${brokerGroup}. Wait, or end that with: mq-raft topic move ${arriving} --cancel`;
+    throw new BrokerError('forbidden', sentence);
+  }
+
+  #member(brokerGroup: string) {
+    const rows = [...this.#context.state.rows(brokerGroups).rows()];
+    const row = rows.find((each) => each.brokerGroup === brokerGroup);
+    if (row !== undefined) return { number: row.number, isLeaving: row.isLeaving, heir: row.heir };
+    const names = rows.flatMap((each) => (each.heir === '' ? [each.brokerGroup] : [])).join(', ');
+    throw new BrokerError('groupNotFound', `There is no broker group "${quoted(brokerGroup)}". The cluster has ${names}.`);
+  }
+
+  #progress(wish: Wish): MoveProgress {
+    const topics = this.#topicsOf(wish);
+    const topicCount = topics.length;
+    if (wish.action !== 'retire') {
+      const waits = distinct(topics.flatMap((topic) => this.#mover.waitsOf(topic)));
+      return { isDone: topicCount === 0, topicCount, waits, heir: '' };
+    }
+    const { isLeaving, heir } = this.#member(wish.brokerGroup);
+    if (!isLeaving) throw new BrokerError('forbidden', `Broker group ${wish.brokerGroup} is not being retired.`);
+    const waits = heir === '' ? this.#retirer.waitsOf(wish.brokerGroup) : [];
+    return { isDone: heir !== '', topicCount, waits, heir };
+  }
+
+  /** The moves of a retirement have no actor. */
+  #topicsOf({ action, topic }: Wish): readonly string[] {
+    const { state } = this.#context;
+    if (action === 'move') {
+      checkTopicName(topic);
+      return plannedMoveOf(state.tables, topic) === null ? [] : [topic];
+    }
+    const moving = movingTopics(state.tables);
+    if (action === 'rebalance') return moving;
+    return moving.filter((each) => plannedMoveOf(state.tables, each)?.actor === '');
+  }
+
+  #cancel(request: MoveCancelRequest): Promise<boolean> {
+    const { locks, state } = this.#context;
+    const { action, brokerGroup } = request;
+    const log = new MoveLog(this.#context);
+    const subject = { move: `topic move ${request.topic}`, rebalance: 'rebalance', retire: `retire ${brokerGroup}` }[action];
+    const note = () => log.note({ actor: shortened(request.actor), action: subject, phase: 'cancelled' });
+    return log.exclusively(async () => {
+      if (action === 'retire') {
+        const row = this.#member(brokerGroup);
+        if (row.heir !== '') throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
+        if (!row.isLeaving) return false;
+        this.#retirer.cancelCount++;
+        await log.write([{ kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false }, note()]);
+      }
+      const topics = this.#topicsOf(request);
+      for (const topic of topics) {
+        await locks.withLock(topic, () => log.write(plannedMoveOf(state.tables, topic) ? [settling(topic)] : []));
+      }
+      if (action !== 'retire' && topics.length > 0) await log.write([note()]);
+      return action === 'retire' || topics.length > 0;
+    });
+  }
+}
+
+function shortened(text: string): string {
+  return text.slice(0, MOVES.textLengthMax).replace(/[\p{Cc}\p{Cs}]/gu, '?');
+}
+
+function distinct(waits: readonly Wait[]): readonly Wait[] {
+  return [...new Map(waits.map((wait) => [wait.what, wait])).values()].slice(0, MOVES.waitsMax);
+}

@@ -1,0 +1,168 @@
+/**
+ * Empties the broker groups that are leaving, and retires each when nothing is left in it. Runs in the catalogue's leader.
+ *
+ * Invariant: a group gets its heir only after two looks in a row have found nothing, each begun with every group's copy of
+ * the catalogue up to date. The second sees what was under way during the first.
+ */
+import type { Move, Wait } from '../../../protocol/requests/moves.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { plannedMoveOf, retirements } from '../../../store/state/features/placement/planned-moves.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { isReservedKind } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import { leftoversIn, minutesText, word } from './leftovers.ts';
+import { MOVES } from './limits.ts';
+import { MoveLog } from './move-log.ts';
+import type { Mover } from './mover.ts';
+import { planMove, plannedOf } from './plan-move.ts';
+import { Rounds } from './rounds.ts';
+import { askEach, askMembers, factsOf, fitGroups, membersOf, orderHomeOf, pagesOf, stayingOf, type TopicFacts } from './survey.ts';
+
+export interface Look {
+  /** At most `movesMax` and `waitsMax`. */
+  readonly moves: readonly Move[];
+  readonly waits: readonly Wait[];
+}
+
+type OnMoves = (facts: TopicFacts, moves: readonly Move[]) => Promise<void>;
+
+export class Retirer {
+  readonly rounds: Rounds;
+  /** A look is void if a retirement was cancelled meanwhile: the group may have taken a queue before it left again. */
+  cancelCount = 0;
+  readonly #context: GroupContext;
+  readonly #mover: Mover;
+  /** By broker group, as of the last round. */
+  #waits = new Map<string, readonly Wait[]>();
+
+  constructor(context: GroupContext, mover: Mover) {
+    this.#context = context;
+    this.#mover = mover;
+    this.rounds = new Rounds(context.clock, () => this.#round());
+  }
+
+  waitsOf(brokerGroup: string): readonly Wait[] {
+    return this.#waits.get(brokerGroup) ?? [];
+  }
+
+  /** What has to move, and what is left after that. It writes only through `onMoves`. */
+  async look(leaving: string, allowsDuplicates: boolean, onMoves?: OnMoves): Promise<Look> {
+    const context = this.#context;
+    const { brokerGroups: groups, catalogue } = context;
+    const copies = await askEach(membersOf(context), (group) => catalogue.reached(group, MOVES.callMs));
+    if (copies.silences.length > 0) return { moves: [], waits: copies.silences };
+    const inUse = await askEach([leaving], (group) => groups().ask(group, { kind: 'topicsInUse' }, MOVES.scanMs));
+    const [moves, waits]: [Move[], Wait[]] = [[], [...inUse.silences]];
+    const turn = { count: 0 };
+    for (const page of pagesOf(inUse.heard.get(leaving)?.topics ?? [])) {
+      const all = await factsOf(context, page, true);
+      const silences = all[0]?.survey.silences ?? [];
+      if (silences.length > 0) return { moves, waits: silences };
+      for (const facts of all) {
+        const found = await this.#lookAt(facts, leaving, turn, onMoves);
+        moves.push(...found.moves.slice(0, MOVES.movesMax - moves.length));
+        waits.push(...found.waits.slice(0, Math.max(0, MOVES.waitsMax - waits.length)));
+      }
+    }
+    return { moves, waits: [...waits, ...(await this.#groupWaits(leaving, allowsDuplicates))] };
+  }
+
+  async #lookAt(facts: TopicFacts, leaving: string, turn: { count: number }, onMoves?: OnMoves): Promise<Look> {
+    const { topic } = facts;
+    const leftovers = leftoversIn(facts, leaving);
+    if (isReservedKind(topic) || !facts.held.has(leaving)) return { moves: [], waits: leftovers };
+    if (plannedMoveOf(this.#context.state.tables, topic) !== null) {
+      const waits = this.#mover.waitsOf(topic);
+      return { moves: [], waits: waits.length > 0 ? waits : [{ what: `the move of ${topic}`, remedy: '' }] };
+    }
+    try {
+      const moves = this.#movesOf(facts, leaving, turn);
+      if (moves.length > 0) await onMoves?.(facts, moves);
+      const { topicId, isClosed } = facts.held.get(leaving) ?? {};
+      const isFixed = facts.placement.fixedCount > 0;
+      const follows = isFixed ? topicId === facts.placement.topicId : isClosed && topicId === '';
+      if (moves.length > 0 || follows) return { moves, waits: leftovers };
+      const what = `${topic}, which differs in ${leaving} from the catalogue`;
+      return { moves, waits: [{ what, remedy: 'mq-raft catalogue status' }] };
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      const remedy = error.code === 'forbidden' ? `when it is consumed: mq-raft topic delete ${word(topic)}` : '';
+      return { moves: [], waits: [{ what: `${topic} (${error.message})`, remedy }] };
+    }
+  }
+
+  #movesOf(facts: TopicFacts, leaving: string, turn: { count: number }): readonly Move[] {
+    const isFixed = facts.placement.fixedCount > 0;
+    const orderHome = orderHomeOf(facts);
+    if (!isFixed && !facts.open.includes(leaving) && orderHome !== leaving) return [];
+    const fit = fitGroups(this.#context, facts.survey).filter((group) => group !== leaving);
+    const next = (): string => {
+      const group = fit[turn.count++ % fit.length];
+      if (group === undefined) throw new BrokerError('busy', 'No broker group can take it now.');
+      return group;
+    };
+    const staying = stayingOf(this.#context);
+    const rest = facts.open.filter((group) => group !== leaving && staying.includes(group));
+    const to = isFixed || rest.length > 0 ? rest : [next()];
+    if (!isFixed && orderHome !== undefined && staying.includes(orderHome) && orderHome !== leaving) {
+      // Its ordered messages stay where they are.
+      const openIn = [...new Set([...rest, orderHome])].sort();
+      return [{ topic: facts.topic, from: facts.open, to: openIn, queueIds: [], becomesFixed: false }];
+    }
+    const targetOf = (_: number, owner: string) => (owner === leaving ? next() : undefined);
+    return planMove(facts, { to, targetOf, fixing: facts.isListed ? 'ifNeeded' : 'ifOrdered' });
+  }
+
+  async #groupWaits(leaving: string, allowsDuplicates: boolean): Promise<readonly Wait[]> {
+    const request = { kind: 'topicHoldings', topics: [], withBacklog: false } as const;
+    const { heard, silences } = await askMembers(this.#context, request);
+    const waits = [...silences];
+    for (const [group, { owedTo }] of heard) {
+      if (group === leaving ? owedTo.length === 0 : !owedTo.includes(leaving)) continue;
+      waits.push({ what: `broker group ${group} to pass on messages that fell due`, remedy: '' });
+    }
+    const windowLeftMs = heard.get(leaving)?.windowLeftMs ?? 0;
+    if (windowLeftMs === 0 || allowsDuplicates) return waits;
+    const what = `the de-duplication window of ${leaving}, ${minutesText(windowLeftMs)} more`;
+    const remedy = `wait, or let late retries be stored twice: mq-raft cluster retire ${leaving} --allow-duplicates`;
+    return [...waits, { what, remedy }];
+  }
+
+  async #round(): Promise<number> {
+    const { awaitsRejoin, catalogue, clock, state } = this.#context;
+    const leaving = [...state.rows(brokerGroups).rows()].filter((row) => row.isLeaving && row.heir === '');
+    if (!catalogue.isHere || awaitsRejoin() || leaving.length === 0) return MOVES.sweepPeriodMs;
+    const log = new MoveLog(this.#context);
+    const startMs = clock.monotonicMs();
+    const waits = new Map<string, readonly Wait[]>();
+    for (const { brokerGroup } of leaving) waits.set(brokerGroup, await this.#advance(log, brokerGroup));
+    this.#waits = waits;
+    const spentMs = clock.monotonicMs() - startMs;
+    return Math.max(MOVES.retirePauseMs, spentMs / MOVES.busyShareMax - spentMs);
+  }
+
+  async #advance(log: MoveLog, brokerGroup: string): Promise<readonly Wait[]> {
+    const { groupId: heir, state } = this.#context;
+    const rowOf = () => state.rows(brokerGroups).get({ brokerGroup });
+    const { allowsDuplicates = false, actor = '' } = state.rows(retirements).get({ brokerGroup }) ?? {};
+    const begin: OnMoves = async (facts, moves) => {
+      await log.exclusively(async () => {
+        if (rowOf()?.isLeaving) await log.begin(facts, plannedOf(facts, moves, ''), []);
+      });
+      this.#mover.rounds.wake();
+    };
+    const cancelCount = this.cancelCount;
+    for (const _ of ['first', 'second']) {
+      const { moves, waits } = await this.look(brokerGroup, allowsDuplicates, begin);
+      if (moves.length > 0 || waits.length > 0) return waits;
+    }
+    await log.exclusively(async () => {
+      const row = rowOf();
+      if (!row?.isLeaving || cancelCount !== this.cancelCount) return;
+      const note = { actor, action: `retire ${brokerGroup}`, phase: 'done', details: `heir ${heir}` };
+      // The catalogue's group cannot retire, so an heir never needs one itself.
+      await log.write([{ kind: 'brokerGroupPut', brokerGroup, ...row, heir }, log.note(note)]);
+    });
+    return [];
+  }
+}

@@ -1,0 +1,119 @@
+/** Asks all broker groups about some topics, and puts their answers beside the catalogue's word. */
+import { mapBounded } from '../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
+import type { Holding, Holdings, Wait } from '../../../protocol/requests/moves.ts';
+import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
+import { catalogueItems, itemKey } from '../../../store/state/features/catalogue/tables.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
+import { openPlacement } from '../catalogue/items.ts';
+import type { GroupContext } from '../context.ts';
+import { MOVES } from './limits.ts';
+
+export interface Answers<Answer> {
+  readonly heard: ReadonlyMap<string, Answer>;
+  /** One for each broker group that did not answer. */
+  readonly silences: readonly Wait[];
+}
+
+export type Survey = Answers<Holdings>;
+
+export interface TopicFacts {
+  readonly topic: string;
+  /** 0 while the catalogue's group lacks the topic. Tells it from a later one with the same name. */
+  readonly topicNumber: number;
+  /** false: a client created it, and the catalogue has not taken it in. */
+  readonly isListed: boolean;
+  readonly placement: TopicPlacement;
+  /** By broker group; only those that have the topic. */
+  readonly held: ReadonlyMap<string, Holding>;
+  /** The broker groups that take its messages, if it is spread. */
+  readonly open: readonly string[];
+  readonly survey: Survey;
+}
+
+/** Those that have not retired, sorted. */
+export function membersOf({ state }: GroupContext): readonly string[] {
+  const rows = [...state.rows(brokerGroups).rows()];
+  return rows.flatMap(({ brokerGroup, heir }) => (heir === '' ? [brokerGroup] : [])).sort();
+}
+
+/** Those that are not leaving, sorted. The catalogue's own group is always one. */
+export function stayingOf(context: GroupContext): readonly string[] {
+  const rows = context.state.rows(brokerGroups);
+  return membersOf(context).filter((brokerGroup) => !rows.get({ brokerGroup })?.isLeaving);
+}
+
+export async function askEach<Answer>(
+  groups: readonly string[],
+  ask: (brokerGroup: string) => Promise<Answer>,
+): Promise<Answers<Answer>> {
+  const outcomes = await mapBounded(groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+    try {
+      return { brokerGroup, answer: await ask(brokerGroup) };
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      const what = `broker group ${brokerGroup} to answer (${error.message})`;
+      return { silence: { what, remedy: `mq-raft check --group ${brokerGroup}` } };
+    }
+  });
+  return {
+    heard: new Map(outcomes.flatMap((o) => ('answer' in o ? [[o.brokerGroup, o.answer]] : []))),
+    silences: outcomes.flatMap((outcome) => outcome.silence ?? []),
+  };
+}
+
+export function askMembers<R extends BrokerRequest>(
+  context: GroupContext,
+  request: R,
+  timeoutMs: number = MOVES.callMs,
+): Promise<Answers<AnswerTo<R>>> {
+  const ask = (group: string) => context.brokerGroups().ask(group, request, timeoutMs);
+  return askEach(membersOf(context), ask);
+}
+
+/** @param topics at most one page */
+export async function factsOf(
+  context: GroupContext,
+  topics: readonly string[],
+  withBacklog: boolean,
+): Promise<readonly TopicFacts[]> {
+  const { state } = context;
+  // Read first: what the groups say is then at least as new as the placement.
+  const known = topics.map((topic) => ({
+    topic,
+    topicNumber: state.topicNumber(topic),
+    isListed: state.rows(catalogueItems).get({ key: itemKey('topic', topic) }) !== null,
+    placement: state.layout(topic)?.placement ?? openPlacement(topic),
+  }));
+  const members = membersOf(context);
+  const survey = await askMembers(context, { kind: 'topicHoldings', topics, withBacklog });
+  return known.map((each) => {
+    const held = new Map<string, Holding>();
+    for (const [brokerGroup, { holdings }] of survey.heard) {
+      const holding = holdings.find(({ topic }) => topic === each.topic);
+      if (holding !== undefined) held.set(brokerGroup, holding);
+    }
+    const having = each.isListed ? members : [...held.keys()];
+    const open = having.filter((group) => !each.placement.closed.includes(group));
+    return { ...each, held, open, survey };
+  });
+}
+
+export function pagesOf<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
+  const size = MOVES.topicsPerPageMax;
+  const pageCount = Math.ceil(items.length / size);
+  return Array.from({ length: pageCount }, (_, at) => items.slice(at * size, (at + 1) * size));
+}
+
+/** The broker group that stores the topic's ordered messages, chosen as in cluster/placement.ts. */
+export function orderHomeOf({ held }: TopicFacts): string | undefined {
+  return [...held].find(([, { orderedCount, hasLiteTopics }]) => orderedCount > 0 || hasLiteTopics)?.[0];
+}
+
+/** The least loaded first. Leaves out the broker groups that are leaving, silent or in trouble. */
+export function fitGroups(context: GroupContext, { heard }: Survey): readonly string[] {
+  const loadOf = (group: string): number => heard.get(group)?.perMinute ?? 0;
+  const fit = stayingOf(context).filter((group) => heard.get(group)?.trouble === '');
+  return fit.sort((a, b) => loadOf(a) - loadOf(b));
+}

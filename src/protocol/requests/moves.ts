@@ -1,0 +1,197 @@
+/** Moving topics between broker groups, and retiring a group (docs/operations/moving.md). */
+import { onCluster } from '../security/access.ts';
+import { field, flag, list, text, u32, u32List, u64, type ValueOf } from '../wire/record-fields.ts';
+import { listOf, word } from './call-fields.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { PLACEMENT_LEVEL } from './placement.ts';
+import { heldSpan } from './rejoin.ts';
+
+/** What the operator asks for. Fields of the other actions are empty. */
+const wish = {
+  action: field(1, word(['move', 'rebalance', 'retire'])),
+  topic: field(2, text),
+  /** Empty: all. */
+  queueIds: field(3, u32List),
+  to: field(4, listOf(text)),
+  makesFixed: field(5, flag),
+  /** The one that retires. */
+  brokerGroup: field(6, text),
+  /** It retires without waiting for the de-duplication window. */
+  allowsDuplicates: field(7, flag),
+};
+
+const move = {
+  topic: field(1, text),
+  from: field(2, listOf(text)),
+  /** One broker group if there are `queueIds`. */
+  to: field(3, listOf(text)),
+  /** Empty: the topic is spread, or only becomes fixed. */
+  queueIds: field(4, u32List),
+  becomesFixed: field(5, flag),
+};
+
+const wait = {
+  what: field(1, text),
+  /** Empty: it ends by itself. */
+  remedy: field(2, text),
+};
+
+const plan = {
+  moves: field(1, list(move)),
+  waits: field(2, list(wait)),
+  /** For a rebalance: messages a minute and fixed queues, now and after the moves. */
+  loads: field(
+    3,
+    list({
+      brokerGroup: field(1, text),
+      perMinute: field(2, u64),
+      perMinuteAfter: field(3, u64),
+      queueCount: field(4, u32),
+      queueCountAfter: field(5, u32),
+    }),
+  ),
+  state: field(4, word(['new', 'underWay', 'alreadySo'])),
+};
+
+const progress = {
+  isDone: field(1, flag),
+  /** Topics that are still moving. */
+  topicCount: field(2, u32),
+  waits: field(3, list(wait)),
+  /** Set when a broker group has retired. */
+  heir: field(4, text),
+};
+
+export const movePlan = defineRequest('movePlan', 1040, {
+  needs: [onCluster('list')],
+  since: PLACEMENT_LEVEL,
+  fields: wish,
+  answer: answer('movePlanned', 1040, plan),
+  routeBy: 'catalogue',
+});
+
+/** Records the plan. The leader of the catalogue's group carries it out. */
+export const moveBegin = defineRequest('moveBegin', 1041, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {
+    ...wish,
+    actor: field(8, text),
+    planHash: field(9, text),
+    /** For a rebalance: the moves that were confirmed. The load changes, and with it a new plan. */
+    moves: field(10, list(move)),
+  },
+  answer: answer('moveBegun', 1041, {}),
+  routeBy: 'catalogue',
+});
+
+export const moveProgress = defineRequest('moveProgress', 1042, {
+  needs: [onCluster('list')],
+  since: PLACEMENT_LEVEL,
+  fields: wish,
+  answer: answer('moveProgress', 1042, progress),
+  routeBy: 'catalogue',
+});
+
+/** Drops the steps that have not begun. A sealed queue still goes to its target. */
+export const moveCancel = defineRequest('moveCancel', 1043, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { ...wish, actor: field(8, text) },
+  answer: answer('moveCancelled', 1043, { wasUnderWay: field(1, flag) }),
+  routeBy: 'catalogue',
+});
+
+/** What one broker group has of a topic. */
+const holding = {
+  topic: field(1, text),
+  queueCount: field(2, u32),
+  /** From the group's copy of the placement. Empty: the topic is not fixed there. */
+  topicId: field(3, text),
+  isClosed: field(4, flag),
+  /** Message groups use this many queues. 0: it has stored no ordered message. */
+  orderedCount: field(5, u32),
+  hasLiteTopics: field(6, flag),
+  hasPriorities: field(7, flag),
+  /** It has had a message in a queue. */
+  isUsed: field(8, flag),
+  spans: field(9, list(heldSpan)),
+  /** By queue: its spans before this epoch have expired. Empty: none has. */
+  keptEpochs: field(10, u32List),
+  /** It has adopted a queue within the de-duplication window. */
+  hasNewSpan: field(11, flag),
+  storedCount: field(12, u64),
+  /** Stored messages, less replayed dead letters; 0 if the topic is consumed by broadcast. */
+  unclaimedCount: field(13, u64),
+  consumers: field(14, list({ group: field(1, text), lag: field(2, u64) })),
+  delayedCount: field(15, u64),
+  transactionCount: field(16, u64),
+  outboundCount: field(17, u64),
+  /** For how long the topic's minimum retention still keeps a message. */
+  keptMs: field(18, u64),
+};
+
+const holdings = {
+  holdings: field(1, list(holding)),
+  /** Why the group should take no queue now; empty if it can. */
+  trouble: field(2, text),
+  /** Messages that it stored in about the last minute. */
+  perMinute: field(3, u64),
+  /** Broker groups to which it still has to pass messages. */
+  owedTo: field(4, listOf(text)),
+  /** For how long a retry could still repeat one of its messages. */
+  windowLeftMs: field(5, u64),
+};
+
+export const topicHoldings = defineRequest('topicHoldings', 1044, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {
+    topics: field(1, listOf(text)),
+    /** Counting the backlog costs a step for each queue and consumer group. */
+    withBacklog: field(2, flag),
+  },
+  answer: answer('topicHoldings', 1044, holdings),
+  routeBy: 'namedGroup',
+});
+
+/** The topics that keep a broker group from retiring, or may: those that are open there, or have anything stored. */
+export const topicsInUse = defineRequest('topicsInUse', 1045, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {},
+  answer: answer('topicsInUse', 1045, { topics: field(1, listOf(text)) }),
+  routeBy: 'namedGroup',
+});
+
+const topicLoad = {
+  topic: field(1, text),
+  /** By queue: the messages that it stored in the measured time. */
+  counts: field(2, u32List),
+  hasOrder: field(3, flag),
+  canBeFixed: field(4, flag),
+};
+
+export const topicLoads = defineRequest('topicLoads', 1046, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {},
+  answer: answer('topicLoads', 1046, {
+    /** The busiest. */
+    topics: field(1, list(topicLoad)),
+    /** The messages of all others. */
+    restCount: field(2, u64),
+  }),
+  routeBy: 'namedGroup',
+});
+
+export type Wish = ValueOf<typeof wish>;
+export type Move = ValueOf<typeof move>;
+export type Wait = ValueOf<typeof wait>;
+export type MovePlan = ValueOf<typeof plan>;
+export type MoveProgress = ValueOf<typeof progress>;
+export type Holding = ValueOf<typeof holding>;
+export type Holdings = ValueOf<typeof holdings>;
+export type TopicLoad = ValueOf<typeof topicLoad>;
+export type MoveBeginRequest = RequestOf<typeof moveBegin>;
+export type MoveCancelRequest = RequestOf<typeof moveCancel>;
