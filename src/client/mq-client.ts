@@ -245,6 +245,11 @@ export class MqClient {
     return { ...answer, transactions: answer.transactions.slice(0, request.countMax) };
   }
 
+  /** For a request that any broker group passes to the catalogue's. */
+  askCatalogue<R extends BrokerRequest>(request: R, options: CallOptions): Promise<AnswerTo<R>> {
+    return this.#ask(request, options);
+  }
+
   /** Asks one broker group, even if others have the topic too. */
   async askGroup<R extends BrokerRequest>(
     brokerGroup: string,

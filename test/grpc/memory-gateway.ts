@@ -139,6 +139,13 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupList':
       case 'groupUsages':
       case 'historyPut':
+      case 'movePlan':
+      case 'moveBegin':
+      case 'moveProgress':
+      case 'moveCancel':
+      case 'topicHoldings':
+      case 'topicsInUse':
+      case 'topicLoads':
       case 'catalogueState':
       case 'catalogueStanding':
       case 'catalogueJoin':

@@ -163,6 +163,11 @@ export class Model {
       case 'catalogueAdvance':
         // test/broker/catalogue looks at what follows from them.
         return { kind: 'catalogueChanged' };
+      case 'topicMovePut':
+      case 'topicMoveEnd':
+      case 'retirementPut':
+        // test/broker/moves.test.ts looks at what follows from them.
+        return { kind: 'movesChanged' };
       case 'importAdvance':
         // test/broker/import.test.ts has the model of its rows.
         return { kind: 'importAdvanced' };

@@ -75,6 +75,7 @@ import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/trans
 import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
 import { GroupUses } from './metadata/group-uses.ts';
 import { Metadata } from './metadata/metadata.ts';
+import { Moves } from './moves/moves.ts';
 import { handOverHandlers } from './placement/hand-over.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
@@ -198,13 +199,14 @@ export class Broker {
     this.#receive = receiving;
     const renewer = new InvisibilityRenewer(context, deadLetterMover);
     const purger = new TopicPurger(context);
+    const moves = new Moves(context);
     this.#tasks = [
       renewer,
       retentionOf(context, purger, options),
       this.#holding,
       checker,
       lite,
-      ...(options.joinsCatalogue ? [catalogue] : []),
+      ...(options.joinsCatalogue ? [catalogue, ...moves.tasks] : []),
     ];
 
     const sending = { ...context, lite, meters: this.meters };
@@ -231,6 +233,7 @@ export class Broker {
       ...purger.handlers(),
       ...handOverHandlers(context),
       ...catalogue.handlers(),
+      ...moves.handlers(),
     });
     this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
     this.#changes = new Changes(context, catalogue, this.#handlers);

@@ -15,6 +15,7 @@ import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { checkReportJson, checkReportText } from './doctor-output.ts';
 import { initVerb } from './init.ts';
+import { rebalanceVerb, retireVerb } from './moving.ts';
 import { requireVerb } from './require.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { statusVerb } from './status.ts';
@@ -162,6 +163,8 @@ export function addClusterCommand(program: Command, run: Run): readonly Command[
     rollingRestart,
     unlock,
     resume,
+    rebalanceVerb,
+    retireVerb,
   ];
   const added = addNoun(program, { name: 'cluster', description, verbs }, run);
   const cluster = added.find((command) => command.name() === 'cluster');

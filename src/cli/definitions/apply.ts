@@ -156,6 +156,7 @@ function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): T
     mayCreate: true,
     messageTypes: types === 'mixed' ? [ANY_TYPE] : named,
     ...(queues !== undefined && { queueCount: queues }),
+    ...(entry.fixed === true && { isFixed: true }),
     ...(permission !== undefined && { permission: parsePermission(permission) }),
     ...(minRetention !== undefined && { minRetentionMs: durationMsOf(minRetention) }),
     ...(maxRetention !== undefined && { maxRetentionMs: durationMsOf(maxRetention) }),

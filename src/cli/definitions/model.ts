@@ -46,7 +46,8 @@ export function topicEntry(topic: TopicDescription) {
   return {
     name: topic.topic,
     // The broker adds queues for priorities by itself.
-    queues: topic.queues.filter(({ priority }) => priority === undefined).length,
+    queues: topic.queueCount - topic.queues.filter(({ priority }) => priority !== undefined).length,
+    ...(topic.isFixed === true && { fixed: true }),
     permission: permissionText(topic.permission),
     types: typesValue(topic.messageTypes),
     minRetention: durationValue(topic.minRetentionMs),

@@ -95,6 +95,7 @@ const named = {
 const topic = mapOf({
   ...named,
   queues: parsedBy(parseCount('value', 1, QUEUE_COUNT_MAX)).exactOptional(),
+  fixed: flag.refine((isFixed) => isFixed, 'must be true or left out').exactOptional(),
   permission: parsedBy((value) => permissionText(parsePermission(value))).exactOptional(),
   types: listOf(oneOf([...(Object.keys(MESSAGE_TYPES) as MessageType[]), 'mixed']))
     .refine(isFilled, 'is empty')

@@ -1,5 +1,6 @@
 /** `mq-raft topic purge`. */
 import type { Command } from 'commander';
+import { brokerGroupOption } from '../change/change.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { parsePastTime } from '../invocation/past-time.ts';
@@ -32,6 +33,7 @@ export function addTopicPurge(topic: Command, run: Run): void {
       'only messages stored before a date, or older than an age such as 2h; delayed ones stay',
     )
     .option('--keep-delayed', 'keep messages that wait for their delivery time')
+    .addOption(brokerGroupOption())
     .option('--dry-run', 'show what would be removed, and change nothing')
     .option('--yes', 'do not ask')
     .addHelpText('after', HELP)
@@ -51,7 +53,10 @@ async function purgeTopic(
   const age =
     before === undefined ? {} : { storedBeforeMs: parsePastTime('--before', before, nowMs) };
   const client = invocation.client();
-  const plans = await client.topicPurgePlans({ topic, ...age }, { signal });
+  const plans = await client.topicPurgePlans(
+    { topic, ...age },
+    { signal, ...invocation.brokerGroup },
+  );
   const withDelayed = before === undefined && !keepDelayed;
   const purge = { topic, plans, withDelayed, isDryRun };
   if (!isDryRun) {

@@ -1,4 +1,4 @@
-/** `mq-raft topic create|set|list|describe|delete|purge`. */
+/** `mq-raft topic create|set|list|describe|delete|purge|move`. */
 
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
@@ -12,6 +12,7 @@ import { type Invocation, parseCount, type Run } from '../invocation/invocation.
 import { noteAbsence } from '../invocation/silent-groups.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { plural } from '../output/text.ts';
+import { addTopicMove } from './topic-move.ts';
 import {
   contentText,
   liteExpiryText,
@@ -42,6 +43,10 @@ export function addTopicCommand(program: Command, run: Run): Command {
       'queues: the unit of order, and how many consumers work side by side',
       parseCount('--queues', 1, QUEUE_COUNT_MAX),
       DEFAULT_QUEUE_COUNT,
+    )
+    .option(
+      '--fixed',
+      'the queues are for the whole cluster: they can move, and keys keep their order',
     )
     .addOption(typeOption())
     .option(...DRY_RUN_OPTION)
@@ -80,6 +85,7 @@ export function addTopicCommand(program: Command, run: Run): Command {
       run(command, (invocation) => deleteTopic(invocation, name, options), 'write'),
     );
   addTopicPurge(topic, run);
+  addTopicMove(topic, run);
   return topic;
 }
 
@@ -160,24 +166,30 @@ async function deleteTopic(
 async function createTopic(
   invocation: Invocation,
   name: string,
-  { queues: queueCount, type: messageTypes }: CreateOptions,
+  { queues: queueCount, type: messageTypes, fixed }: CreateOptions,
 ): Promise<CliExit> {
   const { signal, output } = invocation;
   const client = invocation.client();
   const { created, topic } =
-    messageTypes === undefined
+    messageTypes === undefined && fixed === undefined
       ? {
           // The sequence of requests that 0.1.0 understands.
           created: await client.topicPut(name, queueCount, { signal }),
           topic: await client.topicDescribe(name, { signal }),
         }
       : await client.topicChange(
-          { topic: name, mayCreate: true, queueCount, messageTypes },
+          {
+            topic: name,
+            mayCreate: true,
+            queueCount,
+            messageTypes: messageTypes ?? [],
+            ...(fixed && { isFixed: true }),
+          },
           { signal },
         );
   const verb = created ? 'created' : 'exists already';
   const accepts = messageTypes === undefined ? '' : `, accepts ${typesText(topic)}`;
-  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, 'queue')}${accepts}\n`;
+  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}\n`;
   invocation.print(output === 'json' ? topicJson(topic, created) : text);
   return CLI_EXIT.ok;
 }
@@ -195,10 +207,11 @@ async function previewCreation(
     mayCreate: true,
     messageTypes: [],
     ...settings,
+    ...(options.fixed && { isFixed: true }),
     isDryRun: true,
   } as const;
   const groups = await client().directory.wholeCluster();
-  const steps: string[] = [];
+  const steps = new Set<string>();
   for (const { group } of groups) {
     const subject = `topic ${name}${groups.length > 1 ? ` in ${group}` : ''}`;
     try {
@@ -210,18 +223,22 @@ async function previewCreation(
       );
       const text = settingsText(after.topic, settings);
       if (text !== settingsText(now.topic, settings))
-        steps.push(`change ${subject} so that it ${text}`);
+        steps.add(`change ${subject} so that it ${text}`);
     } catch (error) {
       // The broker validates the name and the settings before it looks for the topic.
       if (!(error instanceof BrokerError) || error.code !== 'topicNotFound') throw error;
-      steps.push(`create ${subject} with ${plural(options.queues, 'queue')}`);
+      const fixed = `topic ${name} with ${plural(options.queues, 'fixed queue')}`;
+      steps.add(
+        `create ${options.fixed ? fixed : `${subject} with ${plural(options.queues, 'queue')}`}`,
+      );
     }
   }
-  return printDryRun(invocation, steps.join('; ') || null);
+  return printDryRun(invocation, [...steps].join('; ') || null);
 }
 
 interface CreateOptions extends DryRunFlag {
   readonly queues: number;
+  readonly fixed?: true;
   readonly type?: readonly number[];
 }
 
@@ -285,7 +302,7 @@ Without --type a topic accepts every type of messages.
 
 Examples:
   mq-raft topic create orders --queues 8
-  mq-raft topic create payments --type fifo
+  mq-raft topic create payments --type fifo --fixed --queues 64
   mq-raft topic create reminders --type delay,normal`;
 
 const SET_HELP = `

@@ -63,6 +63,7 @@ import {
   topicSet,
 } from './metadata.ts';
 import { firstReceipts, idsKnown, outboundPass } from './moved-sends.ts';
+import { MOVE_REQUESTS } from './moves.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
@@ -154,6 +155,7 @@ const REQUESTS = [
   queueSeal,
   queueAdopt,
   ...CATALOGUE_REQUESTS,
+  ...MOVE_REQUESTS,
   spanStates,
   spanReset,
   historyPut,

@@ -201,6 +201,8 @@ export const topicChange = defineRequest('topicChange', 42, {
     isDryRun: field(9, optional(flag)),
     /** The types, if they change, do not bind classic producers. */
     isClassicExempt: field(15, optional(flag), { since: 3 }),
+    /** A new topic has `queueCount` queues in the whole cluster. An existing one must be fixed already. */
+    isFixed: field(17, optional(flag), { since: 3 }),
   },
   answer: answer('topicChanged', 42, {
     created: field(1, flag),

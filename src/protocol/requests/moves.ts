@@ -62,7 +62,7 @@ const progress = {
   heir: field(4, text),
 };
 
-export const movePlan = defineRequest('movePlan', 1040, {
+const movePlan = defineRequest('movePlan', 1040, {
   needs: [onCluster('list')],
   since: PLACEMENT_LEVEL,
   fields: wish,
@@ -71,7 +71,7 @@ export const movePlan = defineRequest('movePlan', 1040, {
 });
 
 /** Records the plan. The leader of the catalogue's group carries it out. */
-export const moveBegin = defineRequest('moveBegin', 1041, {
+const moveBegin = defineRequest('moveBegin', 1041, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: {
@@ -85,7 +85,7 @@ export const moveBegin = defineRequest('moveBegin', 1041, {
   routeBy: 'catalogue',
 });
 
-export const moveProgress = defineRequest('moveProgress', 1042, {
+const moveProgress = defineRequest('moveProgress', 1042, {
   needs: [onCluster('list')],
   since: PLACEMENT_LEVEL,
   fields: wish,
@@ -94,7 +94,7 @@ export const moveProgress = defineRequest('moveProgress', 1042, {
 });
 
 /** Drops the steps that have not begun. A sealed queue still goes to its target. */
-export const moveCancel = defineRequest('moveCancel', 1043, {
+const moveCancel = defineRequest('moveCancel', 1043, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: { ...wish, actor: field(8, text) },
@@ -143,7 +143,7 @@ const holdings = {
   windowLeftMs: field(5, u64),
 };
 
-export const topicHoldings = defineRequest('topicHoldings', 1044, {
+const topicHoldings = defineRequest('topicHoldings', 1044, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: {
@@ -156,7 +156,7 @@ export const topicHoldings = defineRequest('topicHoldings', 1044, {
 });
 
 /** The topics that keep a broker group from retiring, or may: those that are open there, or have anything stored. */
-export const topicsInUse = defineRequest('topicsInUse', 1045, {
+const topicsInUse = defineRequest('topicsInUse', 1045, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: {},
@@ -172,7 +172,7 @@ const topicLoad = {
   canBeFixed: field(4, flag),
 };
 
-export const topicLoads = defineRequest('topicLoads', 1046, {
+const topicLoads = defineRequest('topicLoads', 1046, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: {},
@@ -184,6 +184,16 @@ export const topicLoads = defineRequest('topicLoads', 1046, {
   }),
   routeBy: 'namedGroup',
 });
+
+export const MOVE_REQUESTS = [
+  movePlan,
+  moveBegin,
+  moveProgress,
+  moveCancel,
+  topicHoldings,
+  topicsInUse,
+  topicLoads,
+] as const;
 
 export type Wish = ValueOf<typeof wish>;
 export type Move = ValueOf<typeof move>;

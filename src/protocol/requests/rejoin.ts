@@ -17,7 +17,7 @@ export const historyPut = defineRequest('historyPut', 1050, {
 });
 
 /** A span of the asked broker group, in cluster offsets. */
-const heldSpan = {
+export const heldSpan = {
   queueId: field(1, u32),
   epoch: field(2, u32),
   first: field(3, u64),

@@ -398,6 +398,10 @@ const TOLD = [
   'deadLetterTopic',
   'copyTo',
   'unusedForMs',
+  'action',
+  'brokerGroup',
+  'queueIds',
+  'allowsDuplicates',
 ];
 
 function eventOf(

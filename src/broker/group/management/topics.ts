@@ -22,6 +22,7 @@ import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { shownQueues } from '../metadata/shown-queues.ts';
 import { topicRoleOf } from '../metadata/topic-role.ts';
+import { checkFixedCreation, fixedPlacement, ownersOfNew } from '../moves/create-fixed.ts';
 import { chosenTypes, isClassicExempt } from '../produce/message-type.ts';
 
 export class Topics {
@@ -46,14 +47,20 @@ export class Topics {
    * Applies all settings or none.
    * @returns whether the topic is new
    */
-  change(change: TopicChangeRequest): Promise<boolean> {
-    const { state, proposer, capacity, gate, refusePolls, wakePulls } = this.#context;
-    const { topic, permission } = change;
+  async change(change: TopicChangeRequest): Promise<boolean> {
+    const { state, proposer, capacity, catalogue, gate, refusePolls, wakePulls } = this.#context;
+    const { topic, permission, queueCount = DEFAULT_QUEUE_COUNT } = change;
     checkTopicName(topic);
+    const mayFix = change.isFixed === true && change.mayCreate;
+    if (mayFix) await catalogue.requireHere();
     return this.#serialized(topic, async () => {
+      const isNewFixed = mayFix && state.topic(topic) === null;
+      const owners = isNewFixed ? await ownersOfNew(this.#context, topic) : null;
       const before = state.topic(topic);
       if (before === null && !change.mayCreate) throw topicNotFound(topic);
-      const commands = this.#commandsFor(change, before);
+      const placing =
+        owners === null ? [] : [fixedPlacement(this.#context, topic, queueCount, owners)];
+      const commands = [...this.#commandsFor(change, before), ...placing];
       if (commands.length === 0) return false;
       gate.requireRoom();
       const [term, records] = [proposer.requireTerm(), commands.map(commandRecord)];
@@ -102,6 +109,7 @@ export class Topics {
   /** Each command changes one setting, so that concurrent changes do not overwrite each other. */
   #commandsFor(change: TopicChangeRequest, before: TopicConfig | null): readonly Command[] {
     const { topic, minRetentionMs, messageTypes } = change;
+    if (change.isFixed === true) checkFixedCreation(this.#context, topic);
     if (change.queueCount !== undefined) this.#checkQueueCount(topic, change.queueCount);
     const queueCount =
       change.queueCount === undefined

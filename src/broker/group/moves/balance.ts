@@ -21,8 +21,14 @@ const GAP_SHARE_MAX = 0.75;
  * @param fixedCounts by broker group: its load that cannot move. Only these groups take part
  * @returns the new owners
  */
-export function balance(fixedCounts: ReadonlyMap<string, number>, units: readonly Unit[]): ReadonlyMap<Unit, string> {
-  const total = [...fixedCounts.values(), ...units.map(({ count }) => count)].reduce((a, b) => a + b, 0);
+export function balance(
+  fixedCounts: ReadonlyMap<string, number>,
+  units: readonly Unit[],
+): ReadonlyMap<Unit, string> {
+  const total = [...fixedCounts.values(), ...units.map(({ count }) => count)].reduce(
+    (a, b) => a + b,
+    0,
+  );
   const idleWeight = total === 0 ? 1 : (total * IDLE_SHARE) / units.length;
   const weightOf = ({ count }: Unit): number => count + idleWeight;
   const groups = [...fixedCounts].map(([name, load]) => ({ name, load, units: new Set<Unit>() }));
@@ -33,7 +39,8 @@ export function balance(fixedCounts: ReadonlyMap<string, number>, units: readonl
     group.units.add(unit);
     group.load += weightOf(unit);
   }
-  const toleratedGap = (groups.reduce((all, { load }) => all + load, 0) / groups.length) * MOVES.toleratedShare;
+  const toleratedGap =
+    (groups.reduce((all, { load }) => all + load, 0) / groups.length) * MOVES.toleratedShare;
   const owners = new Map<Unit, string>();
   /** Moves one queue to the lightest group, from the heaviest that has a fitting one. */
   const step = (gapMin: number): boolean => {
@@ -62,13 +69,18 @@ export function balance(fixedCounts: ReadonlyMap<string, number>, units: readonl
 /** A queue that closes less than this share of a gap is not worth a move, unless many such queues make up the load. */
 const GAP_SHARE_MIN = 0.1;
 
-function nearestHalf(units: ReadonlySet<Unit>, gap: number, weightOf: (unit: Unit) => number): Unit | null {
+function nearestHalf(
+  units: ReadonlySet<Unit>,
+  gap: number,
+  weightOf: (unit: Unit) => number,
+): Unit | null {
   let [best, bestMiss, fittingWeight]: [Unit | null, number, number] = [null, Infinity, 0];
   for (const unit of units) {
     const weight = weightOf(unit);
     if (weight > gap * GAP_SHARE_MAX) continue;
     fittingWeight += weight;
-    if (Math.abs(weight - gap / 2) < bestMiss) [best, bestMiss] = [unit, Math.abs(weight - gap / 2)];
+    if (Math.abs(weight - gap / 2) < bestMiss)
+      [best, bestMiss] = [unit, Math.abs(weight - gap / 2)];
   }
   return fittingWeight >= gap * GAP_SHARE_MIN ? best : null;
 }

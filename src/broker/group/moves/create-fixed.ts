@@ -9,17 +9,26 @@ import { askMembers, fitGroups } from './survey.ts';
 /** @throws BrokerError if the topic cannot be created as a fixed one */
 export function checkFixedCreation({ state }: GroupContext, topic: string): void {
   if (isReservedKind(topic)) {
-    throw new BrokerError('illegalTopic', `Topic "${topic}" belongs to the broker, and cannot be fixed.`);
+    throw new BrokerError(
+      'illegalTopic',
+      `Topic "${topic}" belongs to the broker, and cannot be fixed.`,
+    );
   }
-  if (state.topic(topic) !== null && !state.layout(topic)?.placement.fixedCount) throw existsSpread(topic);
+  if (state.topic(topic) !== null && !state.layout(topic)?.placement.fixedCount)
+    throw existsSpread(topic);
 }
 
 /** The broker groups that get the queues in turn. Hold the topic's lock. @throws BrokerError */
-export async function ownersOfNew(context: GroupContext, topic: string): Promise<readonly string[]> {
+export async function ownersOfNew(
+  context: GroupContext,
+  topic: string,
+): Promise<readonly string[]> {
   const request = { kind: 'topicHoldings', topics: [topic], withBacklog: false } as const;
   const survey = await askMembers(context, request);
   // A copy can still have a fixed topic that was deleted.
-  const hasSpread = [...survey.heard.values()].some(({ holdings }) => holdings[0]?.topicId === '' && holdings[0].isUsed);
+  const hasSpread = [...survey.heard.values()].some(
+    ({ holdings }) => holdings[0]?.topicId === '' && holdings[0].isUsed,
+  );
   if (hasSpread) throw existsSpread(topic);
   const fit = fitGroups(context, survey);
   if (fit.length === 0) {

@@ -26,7 +26,11 @@ interface Batch {
   readonly queues: { readonly queueId: number; readonly epoch: number }[];
 }
 
-export async function stepFixed(context: GroupContext, log: MoveLog, facts: TopicFacts): Promise<Outcome> {
+export async function stepFixed(
+  context: GroupContext,
+  log: MoveLog,
+  facts: TopicFacts,
+): Promise<Outcome> {
   const batches = batchesOf(context, facts);
   const outcomes = await Promise.all(
     batches.map(async (batch): Promise<Outcome> => {
@@ -37,11 +41,16 @@ export async function stepFixed(context: GroupContext, log: MoveLog, facts: Topi
   if (outcomes.includes('advanced')) return 'advanced';
   const waits = outcomes.flatMap((outcome) => (outcome === 'advanced' ? [] : outcome));
   // A silent owner may have sealed a queue, and a move must not end before it is adopted.
-  const isUnsure = lastSpansOf(facts.placement).some((span) => !facts.survey.heard.has(span.brokerGroup));
+  const isUnsure = lastSpansOf(facts.placement).some(
+    (span) => !facts.survey.heard.has(span.brokerGroup),
+  );
   return waits.length === 0 && isUnsure ? facts.survey.silences : waits;
 }
 
-function batchesOf({ state }: GroupContext, { topic, placement, held }: TopicFacts): readonly Batch[] {
+function batchesOf(
+  { state }: GroupContext,
+  { topic, placement, held }: TopicFacts,
+): readonly Batch[] {
   const planned = new Map<string, string>();
   for (const { queueId, epoch, to } of plannedMoveOf(state.tables, topic)?.queues ?? []) {
     planned.set(`${queueId} ${epoch}`, to);
@@ -67,7 +76,10 @@ function batchesOf({ state }: GroupContext, { topic, placement, held }: TopicFac
 }
 
 /** Sends wait from the seal to the adoption, so whatever could hold up the adoption is ruled out first. */
-function waitsBeforeSeal({ topic, placement, held, survey }: TopicFacts, { from, to }: Batch): readonly Wait[] {
+function waitsBeforeSeal(
+  { topic, placement, held, survey }: TopicFacts,
+  { from, to }: Batch,
+): readonly Wait[] {
   // Until the first move, a group that still takes the topic for spread could store its messages.
   const isFirst = placement.spans.every(({ epoch }) => epoch === 0);
   const needed = isFirst ? [...survey.heard.keys()] : [from, to];
@@ -75,17 +87,27 @@ function waitsBeforeSeal({ topic, placement, held, survey }: TopicFacts, { from,
   if (survey.silences.length > 0 && (isFirst || isSilent)) return survey.silences;
   const trouble = survey.heard.get(to)?.trouble ?? 'has retired';
   if (trouble !== '') {
-    return [{ what: `broker group ${to}, which ${trouble}`, remedy: `mq-raft check --group ${to}` }];
+    return [
+      { what: `broker group ${to}, which ${trouble}`, remedy: `mq-raft check --group ${to}` },
+    ];
   }
   const behind = needed.filter((group) => held.get(group)?.topicId !== placement.topicId);
   return behind.map((group) => placementWait(topic, group));
 }
 
 export function placementWait(topic: string, brokerGroup: string): Wait {
-  return { what: `broker group ${brokerGroup} to get the placement of ${topic}`, remedy: 'mq-raft catalogue status' };
+  return {
+    what: `broker group ${brokerGroup} to get the placement of ${topic}`,
+    remedy: 'mq-raft catalogue show',
+  };
 }
 
-async function handOver(context: GroupContext, log: MoveLog, facts: TopicFacts, batch: Batch): Promise<Outcome> {
+async function handOver(
+  context: GroupContext,
+  log: MoveLog,
+  facts: TopicFacts,
+  batch: Batch,
+): Promise<Outcome> {
   const { brokerGroups: groups, catalogue, groupId: here, state } = context;
   const { from, to, queues } = batch;
   const named = { topic: facts.topic, topicId: facts.placement.topicId };
@@ -113,7 +135,11 @@ async function handOver(context: GroupContext, log: MoveLog, facts: TopicFacts, 
 }
 
 /** Drops expired spans from the front of each queue. Not within the de-duplication window after a move. */
-export async function dropExpired(context: GroupContext, log: MoveLog, facts: TopicFacts): Promise<void> {
+export async function dropExpired(
+  context: GroupContext,
+  log: MoveLog,
+  facts: TopicFacts,
+): Promise<void> {
   const { groupId: here, state } = context;
   const { topic, placement, held, survey } = facts;
   if (survey.silences.length > 0 || [...held.values()].some(({ hasNewSpan }) => hasNewSpan)) return;
@@ -124,7 +150,8 @@ export async function dropExpired(context: GroupContext, log: MoveLog, facts: To
   };
   const keptEpochs = lastSpansOf(placement).map(({ epoch }) => epoch);
   for (const span of placement.spans) {
-    if (!hasExpired(span)) keptEpochs[span.queueId] = Math.min(span.epoch, keptEpochs[span.queueId] ?? 0);
+    if (!hasExpired(span))
+      keptEpochs[span.queueId] = Math.min(span.epoch, keptEpochs[span.queueId] ?? 0);
   }
   await log.change(facts, () => {
     const now = placementOf(state.tables, topic);

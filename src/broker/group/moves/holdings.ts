@@ -110,7 +110,11 @@ function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean
 function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: boolean): Holding {
   const { groupId, state, time } = context;
   const { topic } = config;
-  const [layout, own, ranges] = [state.layout(topic), spansIn(state.tables, topic), rangesOf(state, config)];
+  const [layout, own, ranges] = [
+    state.layout(topic),
+    spansIn(state.tables, topic),
+    rangesOf(state, config),
+  ];
   const queues = layout?.queues ?? [];
   const storedCount = sum(ranges.map(({ min, next }) => next - min));
   const lastStoredMs = ranges.flatMap(({ min, next }, queueId) => {

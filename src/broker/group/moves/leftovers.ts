@@ -16,10 +16,12 @@ export function unconsumedIn({ topic, held }: TopicFacts, brokerGroup: string): 
   }
   for (const { group, lag } of here.consumers) lags.set(group, lag);
   if (lags.size > 0) {
-    return [...lags].filter(([, lag]) => lag > 0).map(([group, lag]) => ({
-      what: `consumer group ${group} to finish ${counted(lag, 'message')} of ${topic} in ${brokerGroup}`,
-      remedy: `run its consumers, or give the messages up: ${purge}`,
-    }));
+    return [...lags]
+      .filter(([, lag]) => lag > 0)
+      .map(([group, lag]) => ({
+        what: `consumer group ${group} to finish ${counted(lag, 'message')} of ${topic} in ${brokerGroup}`,
+        remedy: `run its consumers, or give the messages up: ${purge}`,
+      }));
   }
   const count = here.unclaimedCount;
   if (count === 0) return [];
@@ -41,10 +43,26 @@ export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wa
   const delayed = groupOfRetryTopic(topic) === null ? 'delayed message' : 'delayed redelivery';
   const purge = `mq-raft topic purge ${word(topic)} --group ${brokerGroup}`;
   const kinds = [
-    [here.delayedCount, `${counted(here.delayedCount, delayed)} of ${topic} to fall due`, `wait, or give them up: ${purge}`],
-    [here.transactionCount, `${counted(here.transactionCount, 'open transaction')} of ${topic}`, `mq-raft transaction list --group ${brokerGroup}`],
-    [here.outboundCount, `${counted(here.outboundCount, 'message')} of ${topic} to be passed on`, ''],
-    [here.keptMs, `the minimum retention of ${topic}, ${minutesText(here.keptMs)} more`, `wait, or give the messages up: ${purge} --keep-delayed`],
+    [
+      here.delayedCount,
+      `${counted(here.delayedCount, delayed)} of ${topic} to fall due`,
+      `wait, or give them up: ${purge}`,
+    ],
+    [
+      here.transactionCount,
+      `${counted(here.transactionCount, 'open transaction')} of ${topic}`,
+      `mq-raft transaction list --group ${brokerGroup}`,
+    ],
+    [
+      here.outboundCount,
+      `${counted(here.outboundCount, 'message')} of ${topic} to be passed on`,
+      '',
+    ],
+    [
+      here.keptMs,
+      `the minimum retention of ${topic}, ${minutesText(here.keptMs)} more`,
+      `wait, or give the messages up: ${purge} --keep-delayed`,
+    ],
   ] as const;
   const waits = kinds.flatMap(([count, what, remedy]) => (count > 0 ? [{ what, remedy }] : []));
   return [...unconsumedIn(facts, brokerGroup), ...waits];

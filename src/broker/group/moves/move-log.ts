@@ -2,7 +2,10 @@
 import type { Term } from '../../../base/units.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
-import { type PlannedMove, plannedMoveOf } from '../../../store/state/features/placement/planned-moves.ts';
+import {
+  type PlannedMove,
+  plannedMoveOf,
+} from '../../../store/state/features/placement/planned-moves.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
@@ -45,7 +48,9 @@ export class MoveLog {
   /** Decides under the topic's lock, from the state of that moment. Writes nothing if the topic was deleted. */
   change({ topic, topicNumber }: TopicFacts, decide: () => readonly Command[]): Promise<void> {
     const { locks, state } = this.#context;
-    return locks.withLock(topic, () => this.write(state.topicNumber(topic) === topicNumber ? decide() : []));
+    return locks.withLock(topic, () =>
+      this.write(state.topicNumber(topic) === topicNumber ? decide() : []),
+    );
   }
 
   /** Orders the start of moves and the changes of a broker group's state, so that nothing begins to move to a leaving group. */
@@ -64,7 +69,9 @@ export class MoveLog {
       const recorded = plannedMoveOf(state.tables, topic);
       if (recorded !== null && covers(recorded, planned)) return [];
       if (recorded !== null) throw otherMove(topic);
-      const leaving = targets.find((brokerGroup) => state.rows(brokerGroups).get({ brokerGroup })?.isLeaving);
+      const leaving = targets.find(
+        (brokerGroup) => state.rows(brokerGroups).get({ brokerGroup })?.isLeaving,
+      );
       if (leaving !== undefined) throw refusal(topic, `broker group ${leaving} is leaving`);
       const now = state.layout(topic)?.placement;
       if (JSON.stringify(now?.spans ?? []) !== JSON.stringify(facts.placement.spans)) {
@@ -76,7 +83,10 @@ export class MoveLog {
 }
 
 export function otherMove(topic: string): BrokerError {
-  return refusal(topic, `another move of it is under way. Wait, or end it with: mq-raft topic move ${topic} --cancel`);
+  return refusal(
+    topic,
+    `another move of it is under way. Wait, or end it with: mq-raft topic move ${topic} --cancel`,
+  );
 }
 
 /** Takes the place of a cancelled move, until every queue that it has sealed is adopted. */

@@ -1,7 +1,10 @@
 /** Carries out the planned moves, and keeps the placements of fixed topics up to date. Runs in the catalogue's leader. */
 import type { Wait } from '../../../protocol/requests/moves.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
-import { movingTopics, plannedMoveOf } from '../../../store/state/features/placement/planned-moves.ts';
+import {
+  movingTopics,
+  plannedMoveOf,
+} from '../../../store/state/features/placement/planned-moves.ts';
 import type { GroupContext } from '../context.ts';
 import { dropExpired, type Outcome, stepFixed } from './fixed-steps.ts';
 import { MOVES } from './limits.ts';
@@ -35,7 +38,10 @@ export class Mover {
     const waits = new Map<string, readonly Wait[]>();
     let hasAdvanced = false;
     // Fixed topics first: a sealed queue may be waiting.
-    for (const page of [...pagesOf(moving.filter(isFixed)), ...pagesOf(moving.filter((t) => !isFixed(t)))]) {
+    for (const page of [
+      ...pagesOf(moving.filter(isFixed)),
+      ...pagesOf(moving.filter((t) => !isFixed(t))),
+    ]) {
       const all = await factsOf(this.#context, page, !page.every(isFixed));
       const steps = all.map(async (facts) => {
         const outcome = await this.#step(log, facts);
@@ -63,7 +69,8 @@ export class Mover {
     await log.change(facts, () => {
       if (JSON.stringify(plannedMoveOf(state.tables, topic)) !== JSON.stringify(planned)) return [];
       const { actor } = planned;
-      const notes = actor === '' ? [] : [log.note({ actor, action: `topic move ${topic}`, phase: 'done' })];
+      const notes =
+        actor === '' ? [] : [log.note({ actor, action: `topic move ${topic}`, phase: 'done' })];
       return [{ kind: 'topicMoveEnd', topic }, ...notes];
     });
     return [];
@@ -74,7 +81,9 @@ export class Mover {
     const { brokerGroups, clock, state } = this.#context;
     const topics: string[] = [];
     let fromTopicNumber = 0;
-    for (const row of state.rows(placements).rows({}, { topicNumber: this.#sweep.fromTopicNumber })) {
+    for (const row of state
+      .rows(placements)
+      .rows({}, { topicNumber: this.#sweep.fromTopicNumber })) {
       const topic = state.tables.topics.byNumber(row.topicNumber)?.config.topic;
       if (topic === undefined || row.fixedCount === 0) continue;
       if (topics.push(topic) < MOVES.topicsPerPageMax) continue;
@@ -83,7 +92,8 @@ export class Mover {
     }
     this.#sweep = { fromTopicNumber, dueAtMs: clock.monotonicMs() + MOVES.sweepPeriodMs };
     const isIdle = (topic: string): boolean => plannedMoveOf(state.tables, topic) === null;
-    const hasMoved = (topic: string) => state.layout(topic)?.queues.some(({ spans }) => spans.length > 1);
+    const hasMoved = (topic: string) =>
+      state.layout(topic)?.queues.some(({ spans }) => spans.length > 1);
     if (brokerGroups().groups.length > 1 ? topics.length === 0 : !topics.some(hasMoved)) return;
     for (const facts of await factsOf(this.#context, topics, false)) {
       const { topic } = facts;
@@ -97,7 +107,8 @@ export class Mover {
 function hasLooseSeal({ placement, held }: TopicFacts): boolean {
   const epochs = new Map(placement.spans.map(({ queueId, epoch }) => [queueId, epoch]));
   return [...held.values()].some(({ topicId, spans }) => {
-    const isLoose = ({ queueId, epoch, to }: (typeof spans)[number]) => to !== '' && epoch === epochs.get(queueId);
+    const isLoose = ({ queueId, epoch, to }: (typeof spans)[number]) =>
+      to !== '' && epoch === epochs.get(queueId);
     return topicId === placement.topicId && spans.some(isLoose);
   });
 }

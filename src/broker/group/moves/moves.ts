@@ -2,9 +2,21 @@
  * The operator's requests to move, rebalance and retire. They check and record a plan; mover.ts and retirer.ts carry it
  * out, so it outlives the command and any leader.
  */
-import type { Move, MoveBeginRequest, MoveCancelRequest, MovePlan, MoveProgress, Wait, Wish } from '../../../protocol/requests/moves.ts';
+import type {
+  Move,
+  MoveBeginRequest,
+  MoveCancelRequest,
+  MovePlan,
+  MoveProgress,
+  Wait,
+  Wish,
+} from '../../../protocol/requests/moves.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
-import { movingTopics, plannedMoveOf, retirements } from '../../../store/state/features/placement/planned-moves.ts';
+import {
+  movingTopics,
+  plannedMoveOf,
+  retirements,
+} from '../../../store/state/features/placement/planned-moves.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { METADATA_LIMITS } from '../../common/limits.ts';
 import { checkTopicName, isReservedKind, quoted } from '../../common/names.ts';
@@ -73,7 +85,8 @@ export class Moves {
     if (wish.action === 'rebalance' && movingTopics(tables).length > 0) {
       return { ...NOTHING, waits: this.#progress(wish).waits, state: 'underWay' };
     }
-    const plan = wish.action === 'move' ? await this.#planMove(wish) : await planRebalance(this.#context);
+    const plan =
+      wish.action === 'move' ? await this.#planMove(wish) : await planRebalance(this.#context);
     const isUnderWay = wish.action === 'move' && plannedMoveOf(tables, wish.topic) !== null;
     const state = isUnderWay ? 'underWay' : plan.moves.length > 0 ? 'new' : 'alreadySo';
     return { ...NOTHING, moves: plan.moves, loads: 'loads' in plan ? plan.loads : [], state };
@@ -92,10 +105,18 @@ export class Moves {
       const at = queueIds.length === 0 ? queueId : places.get(queueId);
       return at === undefined ? undefined : to[at % to.length];
     };
-    const moves = this.#checked(facts, queueIds, { to, targetOf, fixing: makesFixed ? 'always' : 'ifNeeded' });
-    const staysSpread = facts.placement.fixedCount === 0 && !moves.some((move) => move.becomesFixed);
+    const moves = this.#checked(facts, queueIds, {
+      to,
+      targetOf,
+      fixing: makesFixed ? 'always' : 'ifNeeded',
+    });
+    const staysSpread =
+      facts.placement.fixedCount === 0 && !moves.some((move) => move.becomesFixed);
     if (queueIds.length > 0 && staysSpread) {
-      throw refusal(topic, 'it is spread, so each broker group has all its queues. Leave out --queues, or add --fixed');
+      throw refusal(
+        topic,
+        'it is spread, so each broker group has all its queues. Leave out --queues, or add --fixed',
+      );
     }
     return { facts, moves };
   }
@@ -110,19 +131,26 @@ export class Moves {
     const queueCount = queueCountOf(facts);
     const odd = queueIds.find((queueId) => queueId >= queueCount);
     if (odd !== undefined) {
-      throw new BrokerError('badRequest', `Topic "${topic}" has no queue ${odd}: they are 0 to ${queueCount - 1}.`);
+      throw new BrokerError(
+        'badRequest',
+        `Topic "${topic}" has no queue ${odd}: they are 0 to ${queueCount - 1}.`,
+      );
     }
     const moves = planMove(facts, aim);
     if (recorded !== null) {
       // A spread topic has its new placement before every group knows it.
       if (moves.length === 0 && recorded.openIn.join() === aim.to.toSorted().join()) return moves;
-      const isElsewhere = recorded.queues.some(({ queueId, to }) => (aim.targetOf(queueId, to) ?? to) !== to);
+      const isElsewhere = recorded.queues.some(
+        ({ queueId, to }) => (aim.targetOf(queueId, to) ?? to) !== to,
+      );
       if (isElsewhere || !covers(recorded, plannedOf(facts, moves, ''))) throw otherMove(topic);
       return moves;
     }
     for (const group of new Set(moves.flatMap(({ to }) => to))) {
       if (!survey.heard.has(group)) requireAll(survey);
-      const trouble = this.#member(group).isLeaving ? 'is leaving' : survey.heard.get(group)?.trouble;
+      const trouble = this.#member(group).isLeaving
+        ? 'is leaving'
+        : survey.heard.get(group)?.trouble;
       if (trouble !== '') throw refusal(topic, `broker group ${group} ${trouble}`);
     }
     return moves;
@@ -132,15 +160,28 @@ export class Moves {
     const log = new MoveLog(this.#context);
     const actor = shortened(request.actor) || 'unknown';
     const note = (action: string, moves: readonly Move[]) => {
-      const details = shortened(moves.map(({ from, to, queueIds }) => `${queueIds.length || 'all'} queues ${from} to ${to}`).join('; '));
-      return log.note({ actor, action, phase: 'begin', planHash: shortened(request.planHash), details });
+      const details = shortened(
+        moves
+          .map(({ from, to, queueIds }) => `${queueIds.length || 'all'} queues ${from} to ${to}`)
+          .join('; '),
+      );
+      return log.note({
+        actor,
+        action,
+        phase: 'begin',
+        planHash: shortened(request.planHash),
+        details,
+      });
     };
     const record = async (facts: TopicFacts, moves: readonly Move[]): Promise<void> => {
       if (moves.length === 0) return;
       const action = `${request.action === 'move' ? 'topic move' : 'rebalance'} ${facts.topic}`;
-      await log.exclusively(() => log.begin(facts, plannedOf(facts, moves, actor), [note(action, moves)]));
+      await log.exclusively(() =>
+        log.begin(facts, plannedOf(facts, moves, actor), [note(action, moves)]),
+      );
     };
-    if (request.action === 'retire') return log.exclusively(() => this.#beginRetire(log, request, actor));
+    if (request.action === 'retire')
+      return log.exclusively(() => this.#beginRetire(log, request, actor));
     if (request.action === 'move') {
       const { facts, moves } = await this.#planMove(request);
       return record(facts, moves);
@@ -150,7 +191,8 @@ export class Moves {
 
   /** Checks all moves of a rebalance before the first is recorded. */
   async #confirmed(asked: readonly Move[]): Promise<ReadonlyMap<TopicFacts, readonly Move[]>> {
-    const isOdd = ({ to, queueIds }: Move) => to.length !== 1 || queueIds.length > METADATA_LIMITS.queueCountMax;
+    const isOdd = ({ to, queueIds }: Move) =>
+      to.length !== 1 || queueIds.length > METADATA_LIMITS.queueCountMax;
     if (asked.length > MOVES.movesMax || asked.some(isOdd)) {
       throw new BrokerError('badRequest', 'These are not the moves of a rebalance.');
     }
@@ -162,8 +204,14 @@ export class Moves {
     for (const page of pagesOf([...new Set(asked.map(({ topic }) => topic))])) {
       for (const facts of await factsOf(this.#context, page, false)) {
         const own = asked.filter(({ topic }) => topic === facts.topic);
-        const targets = new Map(own.flatMap(({ queueIds, to }) => queueIds.map((id) => [id, to[0]] as const)));
-        const aim = { to: [], targetOf: (id: number) => targets.get(id), fixing: 'always' } as const;
+        const targets = new Map(
+          own.flatMap(({ queueIds, to }) => queueIds.map((id) => [id, to[0]] as const)),
+        );
+        const aim = {
+          to: [],
+          targetOf: (id: number) => targets.get(id),
+          fixing: 'always',
+        } as const;
         // Only what later steps read is kept: the answers of all groups would add up.
         const kept = { ...facts, held: new Map(), survey: { heard: new Map(), silences: [] } };
         checked.set(kept, this.#checked(facts, [...targets.keys()], aim));
@@ -176,7 +224,8 @@ export class Moves {
     const { state } = this.#context;
     const { brokerGroup } = request;
     const row = this.#retiring(brokerGroup);
-    const wasAllowed = row.isLeaving && state.rows(retirements).get({ brokerGroup })?.allowsDuplicates === true;
+    const wasAllowed =
+      row.isLeaving && state.rows(retirements).get({ brokerGroup })?.allowsDuplicates === true;
     const allowsDuplicates = request.allowsDuplicates || wasAllowed;
     if (row.heir !== '' || (row.isLeaving && allowsDuplicates === wasAllowed)) return;
     const details = allowsDuplicates ? 'allows duplicates' : '';
@@ -192,12 +241,17 @@ export class Moves {
     const { groupId, state } = this.#context;
     const row = this.#member(brokerGroup);
     if (brokerGroup === groupId) {
-      throw new BrokerError('forbidden', `Broker group ${groupId} has the catalogue, and cannot retire.`);
+      throw new BrokerError(
+        'forbidden',
+        `Broker group ${groupId} has the catalogue, and cannot retire.`,
+      );
     }
-    const arriving = row.isLeaving ? undefined : movingTopics(state.tables).find((topic) => {
-      const { openIn = [], queues = [] } = plannedMoveOf(state.tables, topic) ?? {};
-      return openIn.includes(brokerGroup) || queues.some(({ to }) => to === brokerGroup);
-    });
+    const arriving = row.isLeaving
+      ? undefined
+      : movingTopics(state.tables).find((topic) => {
+          const { openIn = [], queues = [] } = plannedMoveOf(state.tables, topic) ?? {};
+          return openIn.includes(brokerGroup) || queues.some(({ to }) => to === brokerGroup);
+        });
     if (arriving === undefined) return row;
     const sentence = `Topic "${arriving}" is moving to ${brokerGroup}. Wait, or end that with: mq-raft topic move ${arriving} --cancel`;
     throw new BrokerError('forbidden', sentence);
@@ -208,7 +262,10 @@ export class Moves {
     const row = rows.find((each) => each.brokerGroup === brokerGroup);
     if (row !== undefined) return { number: row.number, isLeaving: row.isLeaving, heir: row.heir };
     const names = rows.flatMap((each) => (each.heir === '' ? [each.brokerGroup] : [])).join(', ');
-    throw new BrokerError('groupNotFound', `There is no broker group "${quoted(brokerGroup)}". The cluster has ${names}.`);
+    throw new BrokerError(
+      'groupNotFound',
+      `There is no broker group "${quoted(brokerGroup)}". The cluster has ${names}.`,
+    );
   }
 
   #progress(wish: Wish): MoveProgress {
@@ -219,7 +276,8 @@ export class Moves {
       return { isDone: topicCount === 0, topicCount, waits, heir: '' };
     }
     const { isLeaving, heir } = this.#member(wish.brokerGroup);
-    if (!isLeaving) throw new BrokerError('forbidden', `Broker group ${wish.brokerGroup} is not being retired.`);
+    if (!isLeaving)
+      throw new BrokerError('forbidden', `Broker group ${wish.brokerGroup} is not being retired.`);
     const waits = heir === '' ? this.#retirer.waitsOf(wish.brokerGroup) : [];
     return { isDone: heir !== '', topicCount, waits, heir };
   }
@@ -240,19 +298,30 @@ export class Moves {
     const { locks, state } = this.#context;
     const { action, brokerGroup } = request;
     const log = new MoveLog(this.#context);
-    const subject = { move: `topic move ${request.topic}`, rebalance: 'rebalance', retire: `retire ${brokerGroup}` }[action];
-    const note = () => log.note({ actor: shortened(request.actor), action: subject, phase: 'cancelled' });
+    const subject = {
+      move: `topic move ${request.topic}`,
+      rebalance: 'rebalance',
+      retire: `retire ${brokerGroup}`,
+    }[action];
+    const note = () =>
+      log.note({ actor: shortened(request.actor), action: subject, phase: 'cancelled' });
     return log.exclusively(async () => {
       if (action === 'retire') {
         const row = this.#member(brokerGroup);
-        if (row.heir !== '') throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
+        if (row.heir !== '')
+          throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
         if (!row.isLeaving) return false;
         this.#retirer.cancelCount++;
-        await log.write([{ kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false }, note()]);
+        await log.write([
+          { kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false },
+          note(),
+        ]);
       }
       const topics = this.#topicsOf(request);
       for (const topic of topics) {
-        await locks.withLock(topic, () => log.write(plannedMoveOf(state.tables, topic) ? [settling(topic)] : []));
+        await locks.withLock(topic, () =>
+          log.write(plannedMoveOf(state.tables, topic) ? [settling(topic)] : []),
+        );
       }
       if (action !== 'retire' && topics.length > 0) await log.write([note()]);
       return action === 'retire' || topics.length > 0;

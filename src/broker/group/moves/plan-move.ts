@@ -34,7 +34,8 @@ export function queueCountOf(facts: TopicFacts): number {
 export function obstacleOf(facts: TopicFacts): string | null {
   const queueCount = queueCountOf(facts);
   for (const [group, holding] of facts.held) {
-    if (holding.hasLiteTopics) return `it has lite topics in ${group}, whose subscriptions cannot move`;
+    if (holding.hasLiteTopics)
+      return `it has lite topics in ${group}, whose subscriptions cannot move`;
     if (holding.hasPriorities) return `it has queues for priorities in ${group}`;
     if (holding.topicId !== '') return `it is fixed in ${group}, but not in the catalogue`;
     if (holding.queueCount !== queueCount) {
@@ -48,20 +49,30 @@ export function obstacleOf(facts: TopicFacts): string | null {
 export function planMove(facts: TopicFacts, aim: Aim): readonly Move[] {
   const { topic, placement, open } = facts;
   if (placement.fixedCount > 0) {
-    const moves = queueMovesOf(topic, lastSpansOf(placement).map((s) => s.brokerGroup), aim, false);
+    const moves = queueMovesOf(
+      topic,
+      lastSpansOf(placement).map((s) => s.brokerGroup),
+      aim,
+      false,
+    );
     const addedCount = moves.flatMap(({ queueIds }) => queueIds).length;
-    if (addedCount === 0 || placement.spans.length + addedCount <= MOVES.spansPerTopicMax) return moves;
+    if (addedCount === 0 || placement.spans.length + addedCount <= MOVES.spansPerTopicMax)
+      return moves;
     throw refusal(topic, 'it has moved too often. Wait until its oldest messages have expired');
   }
   const to = aim.to.toSorted();
   if (!becomesFixed(facts, aim)) {
-    return to.join() === open.join() ? [] : [{ topic, from: open, to, queueIds: [], becomesFixed: false }];
+    return to.join() === open.join()
+      ? []
+      : [{ topic, from: open, to, queueIds: [], becomesFixed: false }];
   }
   const obstacle = obstacleOf(facts);
   if (obstacle !== null) throw refusal(topic, `it would have to become fixed, and ${obstacle}`);
   const home = homeOf(facts);
   const moves = queueMovesOf(topic, Array(queueCountOf(facts)).fill(home), aim, true);
-  return moves.length > 0 ? moves : [{ topic, from: open, to: [home], queueIds: [], becomesFixed: true }];
+  return moves.length > 0
+    ? moves
+    : [{ topic, from: open, to: [home], queueIds: [], becomesFixed: true }];
 }
 
 function becomesFixed(facts: TopicFacts, { to, fixing }: Aim): boolean {
@@ -75,13 +86,24 @@ function becomesFixed(facts: TopicFacts, { to, fixing }: Aim): boolean {
 }
 
 /** One move for each pair of broker groups. @param owners by queue id */
-function queueMovesOf(topic: string, owners: readonly string[], aim: Aim, isNew: boolean): readonly Move[] {
+function queueMovesOf(
+  topic: string,
+  owners: readonly string[],
+  aim: Aim,
+  isNew: boolean,
+): readonly Move[] {
   const moves = new Map<string, Move & { queueIds: number[] }>();
   for (const [queueId, from] of owners.entries()) {
     const to = aim.targetOf(queueId, from) ?? from;
     if (to === from) continue;
     const key = `${from} ${to}`;
-    const move = moves.get(key) ?? { topic, from: [from], to: [to], queueIds: [], becomesFixed: isNew };
+    const move = moves.get(key) ?? {
+      topic,
+      from: [from],
+      to: [to],
+      queueIds: [],
+      becomesFixed: isNew,
+    };
     move.queueIds.push(queueId);
     moves.set(key, move);
   }

@@ -18,14 +18,17 @@ export function requireAll({ silences }: Answers<unknown>): void {
   throw new BrokerError('busy', `The plan needs ${silence.what}. See: ${silence.remedy}`);
 }
 
-export async function planRebalance(context: GroupContext): Promise<Pick<MovePlan, 'moves' | 'loads'>> {
+export async function planRebalance(
+  context: GroupContext,
+): Promise<Pick<MovePlan, 'moves' | 'loads'>> {
   const { clock, state } = context;
   const answers = await askMembers(context, { kind: 'topicLoads' }, MOVES.scanMs);
   requireAll(answers);
   const base = new Map(stayingOf(context).map((g) => [g, answers.heard.get(g)?.restCount ?? 0]));
   const byTopic = new Map<string, Map<string, TopicLoad>>();
   for (const [group, { topics }] of answers.heard) {
-    for (const load of topics) byTopic.set(load.topic, (byTopic.get(load.topic) ?? new Map()).set(group, load));
+    for (const load of topics)
+      byTopic.set(load.topic, (byTopic.get(load.topic) ?? new Map()).set(group, load));
   }
   const units: Unit[] = [];
   const isFixed = (topic: string): boolean => (state.layout(topic)?.queues.length ?? 0) > 0;
@@ -34,7 +37,12 @@ export async function planRebalance(context: GroupContext): Promise<Pick<MovePla
     const loads = [...(byTopic.get(topic)?.values() ?? [])];
     // A queue's load counts for its owner, wherever it was stored. So a move shows in the next plan at once.
     for (const { queueId, brokerGroup: owner } of placement ? lastSpansOf(placement) : []) {
-      units.push({ topic, queueId, owner, count: sum(loads.map(({ counts }) => counts[queueId] ?? 0)) });
+      units.push({
+        topic,
+        queueId,
+        owner,
+        count: sum(loads.map(({ counts }) => counts[queueId] ?? 0)),
+      });
     }
   });
   for (const [topic, loads] of byTopic) {
@@ -45,12 +53,18 @@ export async function planRebalance(context: GroupContext): Promise<Pick<MovePla
       } else if (base.has(owner)) base.set(owner, (base.get(owner) ?? 0) + sum(load.counts));
     }
   }
-  const owners = balance(base, units.filter(({ owner }) => base.has(owner)));
+  const owners = balance(
+    base,
+    units.filter(({ owner }) => base.has(owner)),
+  );
   return { moves: movesOf(owners, isFixed), loads: loadsOf(base, units, owners) };
 }
 
 /** A topic that is open in several broker groups spreads its load by itself, except for its ordered messages. */
-function mayBecomeFixed(context: GroupContext, { topic, canBeFixed, hasOrder }: TopicLoad): boolean {
+function mayBecomeFixed(
+  context: GroupContext,
+  { topic, canBeFixed, hasOrder }: TopicLoad,
+): boolean {
   const { state } = context;
   const closed = state.layout(topic)?.placement.closed ?? [];
   const isListed = state.rows(catalogueItems).get({ key: itemKey('topic', topic) }) !== null;
@@ -58,11 +72,20 @@ function mayBecomeFixed(context: GroupContext, { topic, canBeFixed, hasOrder }: 
   return canBeFixed && (hasOrder || !isListed || openCount === 1);
 }
 
-function movesOf(owners: ReadonlyMap<Unit, string>, isFixed: (topic: string) => boolean): readonly Move[] {
+function movesOf(
+  owners: ReadonlyMap<Unit, string>,
+  isFixed: (topic: string) => boolean,
+): readonly Move[] {
   const moves = new Map<string, Move & { queueIds: number[] }>();
   for (const [{ topic, queueId, owner }, to] of owners) {
     const key = `${topic} ${owner} ${to}`;
-    const move = moves.get(key) ?? { topic, from: [owner], to: [to], queueIds: [], becomesFixed: !isFixed(topic) };
+    const move = moves.get(key) ?? {
+      topic,
+      from: [owner],
+      to: [to],
+      queueIds: [],
+      becomesFixed: !isFixed(topic),
+    };
     move.queueIds.push(queueId);
     moves.set(key, move);
   }
@@ -70,7 +93,11 @@ function movesOf(owners: ReadonlyMap<Unit, string>, isFixed: (topic: string) => 
   return [...moves].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, move]) => move);
 }
 
-function loadsOf(base: ReadonlyMap<string, number>, units: readonly Unit[], owners: ReadonlyMap<Unit, string>): MovePlan['loads'] {
+function loadsOf(
+  base: ReadonlyMap<string, number>,
+  units: readonly Unit[],
+  owners: ReadonlyMap<Unit, string>,
+): MovePlan['loads'] {
   const tally = (ownerOf: (unit: Unit) => string) => {
     const groups = new Map([...base].map(([group, count]) => [group, { count, queueCount: 0 }]));
     for (const unit of units) {

@@ -6,7 +6,10 @@
  */
 import type { Move, Wait } from '../../../protocol/requests/moves.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
-import { plannedMoveOf, retirements } from '../../../store/state/features/placement/planned-moves.ts';
+import {
+  plannedMoveOf,
+  retirements,
+} from '../../../store/state/features/placement/planned-moves.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isReservedKind } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
@@ -16,7 +19,17 @@ import { MoveLog } from './move-log.ts';
 import type { Mover } from './mover.ts';
 import { planMove, plannedOf } from './plan-move.ts';
 import { Rounds } from './rounds.ts';
-import { askEach, askMembers, factsOf, fitGroups, membersOf, orderHomeOf, pagesOf, stayingOf, type TopicFacts } from './survey.ts';
+import {
+  askEach,
+  askMembers,
+  factsOf,
+  fitGroups,
+  membersOf,
+  orderHomeOf,
+  pagesOf,
+  stayingOf,
+  type TopicFacts,
+} from './survey.ts';
 
 export interface Look {
   /** At most `movesMax` and `waitsMax`. */
@@ -49,9 +62,13 @@ export class Retirer {
   async look(leaving: string, allowsDuplicates: boolean, onMoves?: OnMoves): Promise<Look> {
     const context = this.#context;
     const { brokerGroups: groups, catalogue } = context;
-    const copies = await askEach(membersOf(context), (group) => catalogue.reached(group, MOVES.callMs));
+    const copies = await askEach(membersOf(context), (group) =>
+      catalogue.reached(group, MOVES.callMs),
+    );
     if (copies.silences.length > 0) return { moves: [], waits: copies.silences };
-    const inUse = await askEach([leaving], (group) => groups().ask(group, { kind: 'topicsInUse' }, MOVES.scanMs));
+    const inUse = await askEach([leaving], (group) =>
+      groups().ask(group, { kind: 'topicsInUse' }, MOVES.scanMs),
+    );
     const [moves, waits]: [Move[], Wait[]] = [[], [...inUse.silences]];
     const turn = { count: 0 };
     for (const page of pagesOf(inUse.heard.get(leaving)?.topics ?? [])) {
@@ -67,13 +84,21 @@ export class Retirer {
     return { moves, waits: [...waits, ...(await this.#groupWaits(leaving, allowsDuplicates))] };
   }
 
-  async #lookAt(facts: TopicFacts, leaving: string, turn: { count: number }, onMoves?: OnMoves): Promise<Look> {
+  async #lookAt(
+    facts: TopicFacts,
+    leaving: string,
+    turn: { count: number },
+    onMoves?: OnMoves,
+  ): Promise<Look> {
     const { topic } = facts;
     const leftovers = leftoversIn(facts, leaving);
     if (isReservedKind(topic) || !facts.held.has(leaving)) return { moves: [], waits: leftovers };
     if (plannedMoveOf(this.#context.state.tables, topic) !== null) {
       const waits = this.#mover.waitsOf(topic);
-      return { moves: [], waits: waits.length > 0 ? waits : [{ what: `the move of ${topic}`, remedy: '' }] };
+      return {
+        moves: [],
+        waits: waits.length > 0 ? waits : [{ what: `the move of ${topic}`, remedy: '' }],
+      };
     }
     try {
       const moves = this.#movesOf(facts, leaving, turn);
@@ -83,10 +108,13 @@ export class Retirer {
       const follows = isFixed ? topicId === facts.placement.topicId : isClosed && topicId === '';
       if (moves.length > 0 || follows) return { moves, waits: leftovers };
       const what = `${topic}, which differs in ${leaving} from the catalogue`;
-      return { moves, waits: [{ what, remedy: 'mq-raft catalogue status' }] };
+      return { moves, waits: [{ what, remedy: 'mq-raft catalogue show' }] };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      const remedy = error.code === 'forbidden' ? `when it is consumed: mq-raft topic delete ${word(topic)}` : '';
+      const remedy =
+        error.code === 'forbidden'
+          ? `when it is consumed: mq-raft topic delete ${word(topic)}`
+          : '';
       return { moves: [], waits: [{ what: `${topic} (${error.message})`, remedy }] };
     }
   }
@@ -104,10 +132,17 @@ export class Retirer {
     const staying = stayingOf(this.#context);
     const rest = facts.open.filter((group) => group !== leaving && staying.includes(group));
     const to = isFixed || rest.length > 0 ? rest : [next()];
-    if (!isFixed && orderHome !== undefined && staying.includes(orderHome) && orderHome !== leaving) {
+    if (
+      !isFixed &&
+      orderHome !== undefined &&
+      staying.includes(orderHome) &&
+      orderHome !== leaving
+    ) {
       // Its ordered messages stay where they are.
       const openIn = [...new Set([...rest, orderHome])].sort();
-      return [{ topic: facts.topic, from: facts.open, to: openIn, queueIds: [], becomesFixed: false }];
+      return [
+        { topic: facts.topic, from: facts.open, to: openIn, queueIds: [], becomesFixed: false },
+      ];
     }
     const targetOf = (_: number, owner: string) => (owner === leaving ? next() : undefined);
     return planMove(facts, { to, targetOf, fixing: facts.isListed ? 'ifNeeded' : 'ifOrdered' });
@@ -130,12 +165,15 @@ export class Retirer {
 
   async #round(): Promise<number> {
     const { awaitsRejoin, catalogue, clock, state } = this.#context;
-    const leaving = [...state.rows(brokerGroups).rows()].filter((row) => row.isLeaving && row.heir === '');
+    const leaving = [...state.rows(brokerGroups).rows()].filter(
+      (row) => row.isLeaving && row.heir === '',
+    );
     if (!catalogue.isHere || awaitsRejoin() || leaving.length === 0) return MOVES.sweepPeriodMs;
     const log = new MoveLog(this.#context);
     const startMs = clock.monotonicMs();
     const waits = new Map<string, readonly Wait[]>();
-    for (const { brokerGroup } of leaving) waits.set(brokerGroup, await this.#advance(log, brokerGroup));
+    for (const { brokerGroup } of leaving)
+      waits.set(brokerGroup, await this.#advance(log, brokerGroup));
     this.#waits = waits;
     const spentMs = clock.monotonicMs() - startMs;
     return Math.max(MOVES.retirePauseMs, spentMs / MOVES.busyShareMax - spentMs);
@@ -144,7 +182,8 @@ export class Retirer {
   async #advance(log: MoveLog, brokerGroup: string): Promise<readonly Wait[]> {
     const { groupId: heir, state } = this.#context;
     const rowOf = () => state.rows(brokerGroups).get({ brokerGroup });
-    const { allowsDuplicates = false, actor = '' } = state.rows(retirements).get({ brokerGroup }) ?? {};
+    const { allowsDuplicates = false, actor = '' } =
+      state.rows(retirements).get({ brokerGroup }) ?? {};
     const begin: OnMoves = async (facts, moves) => {
       await log.exclusively(async () => {
         if (rowOf()?.isLeaving) await log.begin(facts, plannedOf(facts, moves, ''), []);
@@ -159,7 +198,12 @@ export class Retirer {
     await log.exclusively(async () => {
       const row = rowOf();
       if (!row?.isLeaving || cancelCount !== this.cancelCount) return;
-      const note = { actor, action: `retire ${brokerGroup}`, phase: 'done', details: `heir ${heir}` };
+      const note = {
+        actor,
+        action: `retire ${brokerGroup}`,
+        phase: 'done',
+        details: `heir ${heir}`,
+      };
       // The catalogue's group cannot retire, so an heir never needs one itself.
       await log.write([{ kind: 'brokerGroupPut', brokerGroup, ...row, heir }, log.note(note)]);
     });

@@ -2,7 +2,10 @@
 import type { Wait } from '../../../protocol/requests/moves.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import { type PlannedMove, plannedMoveOf } from '../../../store/state/features/placement/planned-moves.ts';
+import {
+  type PlannedMove,
+  plannedMoveOf,
+} from '../../../store/state/features/placement/planned-moves.ts';
 import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
 import { openPlacement } from '../catalogue/items.ts';
 import type { GroupContext } from '../context.ts';
@@ -36,22 +39,40 @@ export class SpreadSteps {
     const queues = Array.from({ length: queueCountOf(facts) }, (_, queueId) => {
       return { queueId, epoch: 0, to: openIn[queueId % openIn.length] ?? orderHome };
     });
-    return this.#write(facts, { kind: 'topicMovePut', ...this.#planned, openIn: [], makesFixed: true, queues });
+    return this.#write(facts, {
+      kind: 'topicMovePut',
+      ...this.#planned,
+      openIn: [],
+      makesFixed: true,
+      queues,
+    });
   }
 
   /** The targets are open before another group closes, so a send always finds a group that stores it. */
   async #openOnly(facts: TopicFacts, targets: readonly string[]): Promise<Outcome> {
     const { topic, placement, held, open, survey } = facts;
     if (targets.some((group) => placement.closed.includes(group))) {
-      return this.#close(facts, placement.closed.filter((group) => !targets.includes(group)));
+      return this.#close(
+        facts,
+        placement.closed.filter((group) => !targets.includes(group)),
+      );
     }
-    const behind = membersOf(this.#context).filter((group) => held.get(group)?.isClosed !== !open.includes(group));
+    const behind = membersOf(this.#context).filter(
+      (group) => held.get(group)?.isClosed !== !open.includes(group),
+    );
     if (behind.length > 0) return behind.map((group) => placementWait(topic, group));
     const closing = open.filter((group) => !targets.includes(group));
     if (closing.length === 0) return [];
     const troubles = targets.flatMap((group): readonly Wait[] => {
       const trouble = survey.heard.get(group)?.trouble ?? 'has retired';
-      return trouble === '' ? [] : [{ what: `broker group ${group}, which ${trouble}`, remedy: `mq-raft check --group ${group}` }];
+      return trouble === ''
+        ? []
+        : [
+            {
+              what: `broker group ${group}, which ${trouble}`,
+              remedy: `mq-raft check --group ${group}`,
+            },
+          ];
     });
     if (troubles.length > 0) return troubles;
     const waits = await this.#prepare(facts, targets);
@@ -59,9 +80,13 @@ export class SpreadSteps {
   }
 
   /** The targets learn the consumer groups, or they would count no lag for stopped ones. Every group learns that they are open. */
-  async #prepare({ topic, held }: TopicFacts, targets: readonly string[]): Promise<readonly Wait[]> {
+  async #prepare(
+    { topic, held }: TopicFacts,
+    targets: readonly string[],
+  ): Promise<readonly Wait[]> {
     const { brokerGroups, catalogue } = this.#context;
-    const groupsIn = (brokerGroup: string) => held.get(brokerGroup)?.consumers.map(({ group }) => group) ?? [];
+    const groupsIn = (brokerGroup: string) =>
+      held.get(brokerGroup)?.consumers.map(({ group }) => group) ?? [];
     const all = new Set([...held.keys()].flatMap(groupsIn));
     const { silences } = await askEach(membersOf(this.#context), async (brokerGroup) => {
       await catalogue.reached(brokerGroup, MOVES.callMs);
@@ -76,9 +101,17 @@ export class SpreadSteps {
 
   #close(facts: TopicFacts, closed: readonly string[]): Promise<Outcome> {
     const stopping = facts.open.filter((group) => closed.includes(group));
-    const stopped = this.#stopped(facts.placement, stopping).filter((each) => closed.includes(each.brokerGroup));
+    const stopped = this.#stopped(facts.placement, stopping).filter((each) =>
+      closed.includes(each.brokerGroup),
+    );
     const here = this.#context.groupId;
-    return this.#write(facts, { kind: 'placementPut', ...facts.placement, closed: closed.toSorted(), stopped, here });
+    return this.#write(facts, {
+      kind: 'placementPut',
+      ...facts.placement,
+      closed: closed.toSorted(),
+      stopped,
+      here,
+    });
   }
 
   /** The home's queues become the first spans, so no other broker group may have anything left to deliver. */
@@ -118,7 +151,9 @@ export class SpreadSteps {
   /** Those that the others ask about retries. */
   #stopped({ stopped }: TopicPlacement, stopping: readonly string[]): TopicPlacement['stopped'] {
     const atMs = this.#context.time.nowMs();
-    const recent = stopped.filter((each) => each.atMs > atMs - DEDUP_WINDOW_MS && !stopping.includes(each.brokerGroup));
+    const recent = stopped.filter(
+      (each) => each.atMs > atMs - DEDUP_WINDOW_MS && !stopping.includes(each.brokerGroup),
+    );
     return [...recent, ...stopping.map((brokerGroup) => ({ brokerGroup, atMs }))];
   }
 
@@ -127,8 +162,13 @@ export class SpreadSteps {
     const { state } = this.#context;
     const { topic } = facts;
     await this.#log.change(facts, () => {
-      const now = [plannedMoveOf(state.tables, topic), state.layout(topic)?.placement ?? openPlacement(topic)];
-      return JSON.stringify(now) === JSON.stringify([this.#planned, facts.placement]) && holds() ? [command] : [];
+      const now = [
+        plannedMoveOf(state.tables, topic),
+        state.layout(topic)?.placement ?? openPlacement(topic),
+      ];
+      return JSON.stringify(now) === JSON.stringify([this.#planned, facts.placement]) && holds()
+        ? [command]
+        : [];
     });
     return 'advanced';
   }

@@ -50,16 +50,16 @@ export async function askEach<Answer>(
 ): Promise<Answers<Answer>> {
   const outcomes = await mapBounded(groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     try {
-      return { brokerGroup, answer: await ask(brokerGroup) };
+      return { heard: [[brokerGroup, await ask(brokerGroup)] as const], silences: [] };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       const what = `broker group ${brokerGroup} to answer (${error.message})`;
-      return { silence: { what, remedy: `mq-raft check --group ${brokerGroup}` } };
+      return { heard: [], silences: [{ what, remedy: `mq-raft check --group ${brokerGroup}` }] };
     }
   });
   return {
-    heard: new Map(outcomes.flatMap((o) => ('answer' in o ? [[o.brokerGroup, o.answer]] : []))),
-    silences: outcomes.flatMap((outcome) => outcome.silence ?? []),
+    heard: new Map(outcomes.flatMap(({ heard }) => heard)),
+    silences: outcomes.flatMap(({ silences }) => silences),
   };
 }
 
@@ -108,7 +108,9 @@ export function pagesOf<Item>(items: readonly Item[]): readonly (readonly Item[]
 
 /** The broker group that stores the topic's ordered messages, chosen as in cluster/placement.ts. */
 export function orderHomeOf({ held }: TopicFacts): string | undefined {
-  return [...held].find(([, { orderedCount, hasLiteTopics }]) => orderedCount > 0 || hasLiteTopics)?.[0];
+  return [...held].find(
+    ([, { orderedCount, hasLiteTopics }]) => orderedCount > 0 || hasLiteTopics,
+  )?.[0];
 }
 
 /** The least loaded first. Leaves out the broker groups that are leaving, silent or in trouble. */

@@ -5,6 +5,7 @@ import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/request
 import { histories } from '../../../store/state/features/placement/histories.ts';
 import { OPEN, ownSpans } from '../../../store/state/features/placement/own-spans.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
+import { plannedMoveOf } from '../../../store/state/features/placement/planned-moves.ts';
 import type { Tables } from '../../../store/state/tables/tables.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -50,5 +51,10 @@ export function spansIn(tables: Tables, topic: string): TopicSpans | null {
     const next = localEnd === OPEN ? tables.queues.range(topicNumber, queueId).next : localEnd;
     return { queueId, epoch, first, end: first + next - localFirst, to };
   });
-  return { topic, topicId: placement.topicId, spans, planned: [] };
+  return {
+    topic,
+    topicId: placement.topicId,
+    spans,
+    planned: plannedMoveOf(tables, topic)?.queues ?? [],
+  };
 }

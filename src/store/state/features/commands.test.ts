@@ -163,6 +163,27 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record({ kind: fc.constant('orderBegin' as const), topic: aName }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('topicMovePut' as const),
+      topic: aName,
+      openIn: fc.array(aName),
+      makesFixed: fc.boolean(),
+      queues: fc.array(fc.record({ queueId: aU32, epoch: aU32, to: aName }, PLAIN)),
+      actor: aName,
+    },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('topicMoveEnd' as const), topic: aName }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('retirementPut' as const),
+      brokerGroup: aName,
+      allowsDuplicates: fc.boolean(),
+      actor: aName,
+    },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('priorityBegin' as const), topic: aName, priority: aU32 }, PLAIN),
   fc.record({ kind: fc.constant('liteBegin' as const), topic: aName, liteTopic: aName }, PLAIN),
   fc.record(

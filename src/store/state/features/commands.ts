@@ -37,6 +37,7 @@ import { brokerGroupPut } from './placement/broker-groups.ts';
 import { historyPut } from './placement/histories.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';
+import { retirementPut, topicMoveEnd, topicMovePut } from './placement/planned-moves.ts';
 import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
 import {
@@ -104,6 +105,9 @@ const DECLARATIONS = [
   holdOutbound,
   inboundAdvance,
   brokerGroupPut,
+  topicMovePut,
+  topicMoveEnd,
+  retirementPut,
   catalogueBegin,
   catalogueEnter,
   catalogueClose,

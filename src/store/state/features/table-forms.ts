@@ -36,6 +36,7 @@ import { brokerGroups } from './placement/broker-groups.ts';
 import { histories } from './placement/histories.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
+import { queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
 import { spanReleases } from './placement/span-releases.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
@@ -283,6 +284,9 @@ export const TABLE_FORMS: readonly TableForm[] = [
   spanReleases,
   inboundProgress,
   brokerGroups,
+  topicMoves,
+  queueMoves,
+  retirements,
   catalogueHead,
   catalogueItems,
   catalogueJournal,

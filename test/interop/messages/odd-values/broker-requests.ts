@@ -8,6 +8,8 @@ import type { Scene } from './variants.ts';
 /** The gRPC port covers `liteSync`. */
 const LEFT_OUT = ['transactionCheck', 'groupTransactionCheck', 'accessExplain', 'liteSync'];
 
+const MOVE = { action: 'move', to: ['broker-a'] };
+
 /** For fields that share their name with another kind of value. */
 const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   catalogueJoin: { topics: ['t'] },
@@ -17,6 +19,10 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
     keys: ['user u'],
   },
   catalogueOwn: { keys: ['user u'] },
+  movePlan: MOVE,
+  moveBegin: MOVE,
+  moveProgress: MOVE,
+  moveCancel: MOVE,
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },

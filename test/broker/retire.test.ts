@@ -1,0 +1,96 @@
+/** A broker group retires only when nothing is left in it. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import { brokerGroups } from '../../src/store/state/features/placement/broker-groups.ts';
+import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
+import { GROUP, TOPIC } from './broker-fixture.ts';
+import { aCluster, moveTo, retire } from './move-scene.ts';
+import { finished, keyOfQueue } from './moved-scene.ts';
+
+const B = retire('broker-b');
+const IN_B = { messageGroup: keyOfQueue(1, 3) };
+
+test('it moves fixed, spread and automatic topics, waits for consumers, and sets the heir', async (t) => {
+  const { groups, a, b, carryOut, consume, create, owners, placement, plan, progress, run, send } = await aCluster(t);
+  await create(3);
+  await create(2, false, 'clicks');
+  await finished(groups, b.send({ topic: 'made' }));
+  await send(a, IN_B);
+  await consume(a);
+  const waits = (await carryOut(B)) ?? '';
+  match(waits, /billing to finish 1 message of payments in broker-b/);
+  match(waits, /1 message of made in broker-b that no consumer group reads.*topic purge made --group broker-b/);
+  match(owners(), /^a[ac]c$/);
+  for (const topic of ['clicks', 'made']) ok(placement(topic)?.closed.includes('broker-b'));
+  await rejects(plan(moveTo('broker-b')), /broker-b is leaving/);
+  await create(4, true, 'later');
+  match(owners('later'), /^[ac]{4}$/);
+  await consume(b);
+  await b.call({ kind: 'topicDelete', topic: 'made' });
+  await run();
+  deepEqual([(await progress(B)).heir, (await plan(B)).state], ['broker-a', 'alreadySo']);
+});
+
+test('it waits for a delayed message, and for the de-duplication window unless told not to', async (t) => {
+  const { groups, a, carryOut, clock, create, progress, run, send } = await aCluster(t);
+  await create(3);
+  await send(a, { ...IN_B, messageId: 'now' });
+  const patient = retire('broker-b', false);
+  for (let n = 0; groups.named('broker-b').replica.state.holds.total(1) === 0; n++) {
+    await send(a, { messageId: `late${n}`, delayMs: 60_000 });
+  }
+  const waits = (await carryOut(patient)) ?? '';
+  match(waits, /1 delayed message of payments/);
+  match(waits, /de-duplication window.*--allow-duplicates/);
+  await groups.named('broker-b').ack(...(await groups.named('broker-b').receive()).map(({ handle }) => handle));
+  await clock.advanceSettling(60_000);
+  await run(5_000);
+  deepEqual((await progress(patient)).waits.map(({ what }) => what.slice(0, 25)), ['the de-duplication window']);
+  await clock.advanceSettling(DEDUP_WINDOW_MS);
+  await run(5_000);
+  equal((await progress(patient)).heir, 'broker-a');
+});
+
+test('it waits for a message in flight, a dead letter, a transaction and the minimum retention', async (t) => {
+  const { a, b, ask, carryOut, create, send } = await aCluster(t);
+  await create(3);
+  await ask({ kind: 'topicSet', topic: TOPIC, minRetentionMs: 3_600_000 });
+  for (const _ of [1, 2]) await send(a, { messageGroup: keyOfQueue(1, 3) });
+  const [dying] = await b.receive({ batchSize: 1 });
+  await b.call({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle: dying?.handle ?? '' });
+  equal((await b.receive()).length, 1);
+  for (let n = 0; b.replica.state.holds.total(2) === 0; n++) {
+    await send(a, { messageId: `half${n}`, transaction: { producerGroup: 'shop', checkAfterMs: 0 } });
+  }
+  const waits = (await carryOut(B)) ?? '';
+  match(waits, /billing to finish 1 message/);
+  match(waits, /1 dead letter of billing in broker-b: mq-raft dlq replay billing --all --group broker-b/);
+  match(waits, /1 open transaction of payments/);
+  match(waits, /minimum retention of payments, 60 minutes more/);
+});
+
+test('an ordered topic of the leaving group becomes fixed, and one with lite topics keeps it', async (t) => {
+  const { groups, b, carryOut, owners } = await aCluster(t);
+  await finished(groups, b.send({ messageGroup: 'alice' }));
+  await finished(groups, b.send({ topic: 'chats', liteTopic: 'bob' }));
+  match((await carryOut(B)) ?? '', /chats .*lite topics.*topic delete chats/);
+  match(owners(), /^[ac]+$/);
+});
+
+test('it can be cancelled, waits for a silent group, and is refused for the catalogue', async (t) => {
+  const { a, c, cancel, carryOut, create, consume, b, plan, progress, run, send } = await aCluster(t);
+  await rejects(plan(retire('broker-a')), /has the catalogue/);
+  await create(3);
+  await send(a, IN_B);
+  ok(await carryOut(B));
+  equal((await cancel(B)).wasUnderWay, true);
+  await consume(b);
+  await run();
+  equal(a.replica.state.rows(brokerGroups).get({ brokerGroup: 'broker-b' })?.isLeaving, false);
+  c.isSilent = true;
+  match((await carryOut(B)) ?? '', /broker-c to answer/);
+  c.isSilent = false;
+  await run();
+  equal((await progress(B)).heir, 'broker-a');
+  await rejects(cancel(B), /retired already/);
+});
