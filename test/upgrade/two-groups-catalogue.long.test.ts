@@ -68,7 +68,7 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     const shown = await run('catalogue show');
     match(shown, /topic orders: queue count 4 \(catalogue: 2\)/);
     match(shown, /user shop: only in the catalogue/);
-    match(await run('check'), /differ from the catalogue: 2/);
+    match((await mqRaft(owner, cwd, ...argsOf('check'))).stdout, /differ from the catalogue: 2/);
     await run('catalogue settle topic orders --from broker-b');
     await run('user rotate shop');
     await runOld('topic create refunds --queues 2');
