@@ -113,7 +113,10 @@ test('commands reach the named group only, and show what remains', { timeout: 17
     ] as const) {
       const { stdout, stderr } = await run(`${line} --timeout 2s`, 6);
       match(stdout, shown);
-      match(stderr, /^error: .*: incomplete, without broker group broker-b\n/);
+      // Progress lines may come first.
+      match(stderr, /^(.* \.\.\.\n)*error: .*: incomplete, without broker group broker-b\n/);
     }
+    match((await run('backup partial', 6)).stdout, /partial\/broker-a is complete/);
+    match((await run('backup verify partial', 8)).stderr, /broker-b is no complete backup/);
   }),
 );
