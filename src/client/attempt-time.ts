@@ -13,7 +13,8 @@ const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
 
 /** @param leftMs the rest of the caller's time */
 export function attemptMsOf(request: BrokerRequest, leftMs: number): number {
-  if (request.kind === 'receive' && request.waitMs > 0) return request.waitMs + LONG_POLL_SLACK_MS;
+  if ((request.kind === 'receive' || request.kind === 'pull') && request.waitMs > 0)
+    return request.waitMs + LONG_POLL_SLACK_MS;
   // The other half is for another node.
   return Math.max(ATTEMPT_TIMEOUT_MS, WHOLE_LISTS.includes(request.kind) ? leftMs / 2 : 0);
 }

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
-import { physicalOffsetOf } from '../../src/broker/front/classic/place-id.ts';
+import { placeOfId } from '../../src/broker/front/classic/place-id.ts';
 import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
 import { RecordBatch } from '../../src/broker/group/leader/record-batch.ts';
 import { readMessageAt } from '../../src/broker/group/messages/message-reader.ts';
@@ -67,7 +67,7 @@ type Port = Awaited<ReturnType<typeof openPort>>;
 
 /** The answer and the stored message, without the port of the client. */
 async function outcomeOf({ replica }: Port, { code, remark, fields }: Frame) {
-  const place = physicalOffsetOf(fields.get('msgId') ?? '');
+  const place = placeOfId(fields.get('msgId') ?? '')?.physicalOffset ?? null;
   const stored = place === null ? null : await readMessageAt(replica.log, place);
   return { code, remark, fields: [...fields], stored: stored && { ...stored, bornHost: '' } };
 }
@@ -376,7 +376,7 @@ test('whatever byte of a draft is changed, it is refused, declined, or stored as
         const isDeclined = viewOf(receipts).getUint32(0) === DECLINED;
         fates.add(isDeclined ? 'declined' : 'stored');
         if (isDeclined) continue;
-        const place = physicalOffsetOf(Buffer.from(receipts).toString('hex', 4))!;
+        const place = placeOfId(Buffer.from(receipts).toString('hex', 4))!.physicalOffset;
         const message = (await readMessageAt(replica.log, place))!;
         // A dead letter is made this way.
         encodeMessageRecord(message);

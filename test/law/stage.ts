@@ -83,12 +83,8 @@ async function openLogs(hasCopy: boolean): Promise<GroupLogs> {
 }
 
 function kindsOfGroup({ has, random, saw }: World): readonly ConsumerKind[] {
-  // Classic consumers of a fixed queue, and pulls of one, are not simulated.
-  const possible = CONSUMER_KINDS.filter(
-    ({ keepsOffsets, port }) => (port === 'grpc' && !keepsOffsets) || !has(FIXED_TOPICS),
-  );
-  const chosen = possible.filter(({ name }) => has(name));
-  const kinds = chosen.length > 0 ? chosen : possible;
+  const chosen = CONSUMER_KINDS.filter(({ name }) => has(name));
+  const kinds = chosen.length > 0 ? chosen : CONSUMER_KINDS;
   // Most applications have push consumers, and most rules are about them.
   const kind = random.chance(1, 4) ? kinds[0]! : random.pick(kinds);
   if (kind.alone === 'single') return [kind];

@@ -2,9 +2,10 @@
  * A node's gateway in a cluster with several broker groups. Requests go through the router, which passes on those that
  * belong to another group. If there is one broker group, they go straight to its gateway.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../io/clock.ts';
-import { routeOf } from '../../protocol/requests/broker-requests.ts';
+import { checkedAnswer, routeOf } from '../../protocol/requests/broker-requests.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import {
   type BrokerCall,
@@ -21,6 +22,7 @@ import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { orderHomeUnknown } from './placement.ts';
+import { goesByQueue, type QueueRouterOptions, routeByQueue } from './queue-router.ts';
 import { type AskOwn, Router } from './router.ts';
 import { isLoneSend, SendRouter, type SendRouterOptions } from './send-router.ts';
 
@@ -55,6 +57,8 @@ export class ClusterGateway implements Gateway {
   founder(): string | null {
     return this.#options.own.founder();
   }
+
+  readonly listed: Gateway['listed'] = (key) => this.#options.own.listed(key);
 
   get waitingCount(): number {
     return this.#options.own.waitingCount;
@@ -102,13 +106,38 @@ export class ClusterGateway implements Gateway {
     if (this.#mayBeElsewhere(request)) {
       throw orderHomeUnknown(orderedTopicOf(request) ?? '', 'a name server answers');
     }
+    const { clock, groupId, others, own } = this.#options;
+    const usual = (each: BrokerRequest) => this.#routeAsDeclared(askOwn, each, context);
+    if (!goesByQueue(own, request)) return usual(request);
+    const ask: QueueRouterOptions['ask'] = async (brokerGroup, each, call) =>
+      brokerGroup === groupId
+        ? checkedAnswer(each, await askOwn(each, call))
+        : others.ask(brokerGroup, each, call);
+    const layout = (topic: string) => own.layout(topic);
+    return routeByQueue(
+      { clock, groupId, listed: own.listed, layout, ask, usual },
+      request,
+      context,
+    );
+  }
+
+  #routeAsDeclared(
+    askOwn: AskOwn,
+    request: BrokerRequest,
+    context: CallContext,
+  ): Promise<BrokerResponse> {
     if (this.#isOwn(request)) return askOwn(request, context);
     const founder = () => this.founder();
     return orAtFounder(request, founder, (each) => this.#router(askOwn).answer(each, context));
   }
 
   #isOwn(request: BrokerRequest): boolean {
-    return this.#isAlone && !this.#mayBeElsewhere(request) && !hasNamedHandle(request);
+    return (
+      this.#isAlone &&
+      !this.#mayBeElsewhere(request) &&
+      !hasNamedHandle(request) &&
+      !goesByQueue(this.#options.own, request)
+    );
   }
 
   /** Until a name server has answered, the topic's order home may be a broker group that this node does not know. */

@@ -9,6 +9,7 @@
  *
  * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
  */
+
 import { unreachable } from '../../base/assert.ts';
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import type { NodeId, Term } from '../../base/units.ts';
@@ -18,6 +19,10 @@ import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-req
 import { elsewhereOf } from '../../protocol/stored-elsewhere.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
+import {
+  type ListedGroup,
+  listedGroup,
+} from '../../store/state/features/placement/broker-groups.ts';
 import {
   type AckRequest,
   type BrokerCall,
@@ -78,6 +83,8 @@ export interface Gateway extends BrokerGateway {
   layout(topic: string): TopicLayout | null;
   /** The first broker group of the cluster; null: there is no catalogue yet. */
   founder(): string | null;
+  /** The catalogue's row for the broker group with this name or number. */
+  readonly listed: (key: string | number) => ListedGroup | null;
   /** A call that came in over the port for peers and administration. */
   answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   /** Calls that wait for a leader. */
@@ -176,6 +183,8 @@ class GroupGateway implements Gateway {
   }
 
   readonly founder = (): string | null => this.#options.replica.state.founder();
+  readonly listed: Gateway['listed'] = (key) =>
+    listedGroup(this.#options.replica.state.tables, key);
 
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
     await this.call({ kind: 'topicPut', topic, queueCount, isAutomatic: true }, context);

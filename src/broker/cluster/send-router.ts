@@ -3,6 +3,7 @@
  * other is routed as its declaration says, and follows the refusal of a group that is closed, or that knows more than
  * this node.
  */
+
 import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { Term } from '../../base/units.ts';
@@ -32,12 +33,13 @@ import { draftsOf, layoutsOf, queueKeysOf } from '../common/drafts.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
 import { MOVED_SENDS as LIMITS } from '../common/limits.ts';
 import type { Gateway } from './gateway.ts';
+import { numberOf } from './group-numbers.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { PlainDrafts, type PlainDraftsOptions } from './plain-drafts.ts';
 import { type Parcel, pauseMsOf, QueueLanes } from './queue-lanes.ts';
 
 export interface SendRouterOptions {
-  readonly own: Pick<Gateway, 'answer' | 'call' | 'layout'>;
+  readonly own: Pick<Gateway, 'answer' | 'call' | 'layout' | 'listed'>;
   readonly groupId: string;
   readonly others: Pick<OtherGroups, 'names' | 'ask'>;
   readonly clock: Clock;
@@ -221,20 +223,26 @@ export class SendRouter {
     request: SendDraftsRequest,
     context: CallContext,
   ): Promise<AnswerTo<SendDraftsRequest>> {
-    const { groupId, others } = this.#options;
+    const { groupId, others, own } = this.#options;
     const isOwn = brokerGroup === groupId;
     const answer = await (isOwn
       ? this.#askOwn(request, context)
       : others.ask(brokerGroup, request, context));
     if (isOwn && others.names.length === 0) return checkedAnswer(request, answer);
     const named = checkedAnswer(request, withNamedHandles(request, answer, brokerGroup));
-    if (isOwn) return named;
-    const outcomes = named.outcomes.map((outcome) => ({
-      ...outcome,
-      receipts: outcome.receipts.map((each) => ({
-        ...each,
-        brokerGroup: each.brokerGroup ?? brokerGroup,
-      })),
+    // A duplicate names the earlier owner that has the message.
+    const located = (receipt: SendReceipt): SendReceipt => {
+      if (isOwn && receipt.brokerGroup === undefined) return receipt;
+      const storer = receipt.brokerGroup ?? brokerGroup;
+      return {
+        ...receipt,
+        brokerGroup: storer,
+        groupNumber: numberOf({ groupId, listed: own.listed }, storer),
+      };
+    };
+    const outcomes = named.outcomes.map((each) => ({
+      ...each,
+      receipts: each.receipts.map(located),
     }));
     return { ...named, outcomes };
   }

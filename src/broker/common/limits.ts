@@ -101,6 +101,8 @@ export const PULL_LIMITS = {
   silenceMsMax: 60_000,
   /** Pause before a pull looks again at a message that another consumer has in flight. */
   heldPauseMs: 500,
+  /** Pause before a pull looks again for a span that has not begun. */
+  spanPauseMs: 100,
   /** Nodes report their members every 5 s; a report expires after this time. */
   reportSilenceMsMax: 12_000,
 } as const;

@@ -146,3 +146,6 @@ export function quoted(text: string): string {
   const plain = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, '?');
   return plain.length > QUOTED_LENGTH_MAX ? `${plain.slice(0, QUOTED_LENGTH_MAX)}...` : plain;
 }
+
+/** mqadmin and the dashboard browse queues as this group. An offset for it would show as lag and hold back retention. */
+export const TOOLS_GROUP = 'TOOLS_CONSUMER';

@@ -19,3 +19,20 @@ export function readHandle(text: string, groups: readonly string[]): NamedHandle
   if (dotAt < 0 || !groups.includes(group)) return { handle: text, group: null };
   return { handle: text.slice(0, dotAt), group };
 }
+
+const NUMBER_MARK = '.#';
+
+/** For classic clients, which have room only for the broker group's number: `HANDLE.#NUMBER`. 0 leaves it bare. */
+export function numberedHandle(handle: string, groupNumber: number): string {
+  return groupNumber === 0 ? handle : `${handle}${NUMBER_MARK}${groupNumber}`;
+}
+
+export function isNumberedHandle(text: string): boolean {
+  return text.includes(NUMBER_MARK);
+}
+
+/** The handle is bare. The number is 0 if the text has none. */
+export function readNumberedHandle(text: string): { handle: string; groupNumber: number } {
+  const [, handle = '', digits = '0'] = /^([^.]*)(?:\.#(\d{1,4})$)?/.exec(text) ?? [];
+  return { handle, groupNumber: Number(digits) };
+}

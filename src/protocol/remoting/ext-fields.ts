@@ -25,7 +25,7 @@ export function extText(name: string, otherwise?: string): ExtField<string> {
   return (fields) => fields.get(name) ?? given(name, otherwise);
 }
 
-/** Whole numbers, negative ones too: the largest are offsets in the log, which stay below 2^53. */
+/** Whole numbers, negative ones too, below 2^53. */
 export function extInt(name: string, otherwise?: number): ExtField<number> {
   return (fields) => {
     const text = fields.get(name);

@@ -2,6 +2,7 @@
 
 import { type ExtValues, extFlag, extInt, extRange, extText } from './ext-fields.ts';
 import type { ExtFields } from './object-fields.ts';
+import { extPlace } from './shown-offset.ts';
 
 /** Flags of a pull. */
 export const PULL_FLAG = { commitOffset: 1, suspend: 2, subscription: 4 } as const;
@@ -80,7 +81,7 @@ export const COMMIT_OFFSET = { ...GROUP_QUEUE, offset: extInt('commitOffset') };
 
 export const SEND_BACK = {
   group: extText('group'),
-  physicalOffset: extInt('offset'),
+  place: extPlace('offset'),
   /** Negative: move the message to the dead-letter topic. */
   delayLevel: extInt('delayLevel'),
   retriesMax: extInt('maxReconsumeTimes', -1),
@@ -140,7 +141,7 @@ export const QUERY_MESSAGE = {
   toMs: extText('endTimestamp', ''),
   isId: extFlag('_UNIQUE_KEY_QUERY'),
 };
-export const VIEW_MESSAGE = { physicalOffset: extInt('offset') };
+export const VIEW_MESSAGE = { place: extPlace('offset') };
 
 export const TOPIC = { topic: extText('topic') };
 export const PUT_TOPIC = {

@@ -39,12 +39,19 @@ export const findByKey = defineRequest('findByKey', 67, {
   routeBy: 'askedGroup',
 });
 
+/** The broker group in whose log a physical offset lies; absent: the asked one. The node that routes the request removes it. */
+export const groupNumber = optional(u32);
+
 /** By physical offset. The answer is empty if no message is there. */
 export const findByPlace = defineRequest('findByPlace', 68, {
   needs: 'operator',
   since: 2,
   answeredBy: 'replica',
-  fields: { physicalOffset: field(1, physicalOffset), ...followerOption },
+  fields: {
+    physicalOffset: field(1, physicalOffset),
+    groupNumber: field(2, groupNumber, { since: 3 }),
+    ...followerOption,
+  },
   answer: answer('foundAt', 68, records),
   routeBy: 'askedGroup',
 });
@@ -73,7 +80,11 @@ export const queueProgress = defineRequest('queueProgress', 69, {
   ],
   since: 2,
   fields: { topic: field(1, text), group: field(2, orNull(text)) },
-  answer: answer('queueProgress', 69, { queues: field(1, list(queueStats)) }),
+  answer: answer('queueProgress', 69, {
+    queues: field(1, list(queueStats)),
+    /** For a fixed topic: the broker name under which classic clients see the queues. */
+    home: field(2, optional(text)),
+  }),
   routeBy: 'askedGroup',
 });
 

@@ -31,6 +31,8 @@ export const receipt = {
   firstBornTimestampMs: field(7, optional(u64)),
   /** Where it is stored, if that is not the broker group that was asked. `recallHandle` then names it already. */
   brokerGroup: field(9, optional(text)),
+  /** The number of `brokerGroup`, for classic clients. */
+  groupNumber: field(10, optional(u32)),
 };
 
 /** The receipts of a send, or why it was refused. */

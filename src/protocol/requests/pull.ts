@@ -1,4 +1,5 @@
 /** Requests of classic consumers, which divide the queues of a topic among themselves. */
+
 import { consumes, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -16,6 +17,7 @@ import { body, listOf, optional, orNull, word } from './call-fields.ts';
 import { messageFilter } from './consume.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { groupNumber } from './find.ts';
 import { followerOption, nextPullAt, unconfirmedMark } from './follower-reads.ts';
 
 const queue = { group: field(1, text), topic: field(2, text), queueId: field(4, u32) };
@@ -25,6 +27,12 @@ const queue = { group: field(1, text), topic: field(2, text), queueId: field(4, 
  * that is nearest.
  */
 const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
+
+/**
+ * Why a span of a fixed queue did not serve a pull. `nextSpan`: it has ended. `noSpan`: the broker group does not have
+ * it. `reset`: an operator's reset is pending, and may lead to another span. `wait`: the group was restored.
+ */
+const DETOURS = ['nextSpan', 'noSpan', 'reset', 'wait'] as const;
 
 export const pull = defineRequest('pull', 60, {
   stream: 'polls',
@@ -42,6 +50,10 @@ export const pull = defineRequest('pull', 60, {
     broadcaster: field(8, optional(text)),
     /** With `broadcaster`: the `topicNumber` of the answer that gave it its offset. */
     topicNumber: field(9, optional(u32)),
+    /** For a fixed queue: the span to read. Set by the node that routes the pull, as is `isSettled`. */
+    epoch: field(10, optional(u32), { since: 3 }),
+    /** The pending reset leads to this offset. */
+    isSettled: field(11, optional(flag), { since: 3 }),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
@@ -58,6 +70,11 @@ export const pull = defineRequest('pull', 60, {
     /** For a `broadcaster`. A topic that is deleted and created again has another number. */
     topicNumber: field(7, optional(u32)),
     nextPullAt: field(8, nextPullAt),
+    /** With `nothingNew`, for the node that routes the pull. */
+    detour: field(9, optional(word(DETOURS))),
+    nextBrokerGroup: field(10, optional(text)),
+    /** For a fixed queue: the number of the broker group that the records are from. */
+    groupNumber: field(11, optional(u32)),
     ...unconfirmedMark,
   }),
   routeBy: 'askedGroup',
@@ -90,7 +107,12 @@ export const offsetPut = defineRequest('offsetPut', 62, {
   needs: consumes,
   since: 2,
   fields: { ...queue, queueOffset: field(5, queueOffset) },
-  answer: answer('offsetKept', 62, {}),
+  answer: answer('offsetKept', 62, {
+    /** For a fixed queue: a pending reset leads elsewhere, so nothing was saved. */
+    isOverruled: field(1, optional(flag)),
+    /** Where the queue went from this broker group. */
+    nextBrokerGroup: field(2, optional(text)),
+  }),
   routeBy: 'askedGroup',
 });
 
@@ -168,6 +190,7 @@ export const sendBack = defineRequest('sendBack', 65, {
     /** The retries before it becomes a dead letter. Absent: the consumer group's setting. */
     retriesMax: field(6, optional(u32)),
     isGivenUp: field(7, flag),
+    groupNumber: field(8, groupNumber, { since: 3 }),
   },
   answer: answer('sentBack', 65, { isDead: field(1, flag) }),
   routeBy: 'askedGroup',

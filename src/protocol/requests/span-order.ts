@@ -1,10 +1,40 @@
 /** What the broker groups of a fixed queue ask each other to keep a consumer group's order across moves (ADR-23). */
-import { field, flag, list, text, u32, u32List, u64, type ValueOf } from '../wire/record-fields.ts';
+import {
+  field,
+  flag,
+  list,
+  message,
+  text,
+  u32,
+  u32List,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
 import { optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { PLACEMENT_LEVEL } from './placement.ts';
 
 const ofGroup = { topic: field(1, text), topicId: field(2, text), group: field(3, text) };
+
+/** What pull consumers and their tools need besides. A store time is 0 if the span has no such message. */
+const pulling = {
+  first: field(1, u64),
+  /** The broker group of the next span; empty: it is open. */
+  to: field(2, text),
+  /** The target of a pending reset, or else the first message that is not consumed. */
+  consumerOffset: field(3, u64),
+  hasOffset: field(4, flag),
+  isPulled: field(5, flag),
+  isReset: field(6, flag),
+  isBroadcasting: field(7, flag),
+  /** A POP consumer would get a message of this broker group now. */
+  hasMessage: field(8, flag),
+  firstStoredMs: field(9, u64),
+  lastStoredMs: field(10, u64),
+  /** Of the messages before and at `consumerOffset`. */
+  consumedStoredMs: field(11, u64),
+  waitingStoredMs: field(12, u64),
+};
 
 /** Offsets are cluster offsets, and are within the span or at its end. */
 const spanState = {
@@ -21,12 +51,18 @@ const spanState = {
   /** These two are the same for all spans of a queue in one broker group (span-releases.ts). */
   releasedEpoch: field(8, u32),
   resetId: field(9, u64),
+  pulling: field(20, optional(message(pulling))),
 };
 
 export const spanStates = defineRequest('spanStates', 1020, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
-  fields: { ...ofGroup, queueIds: field(4, u32List), atMs: field(5, optional(u64)) },
+  fields: {
+    ...ofGroup,
+    queueIds: field(4, u32List),
+    atMs: field(5, optional(u64)),
+    withPulling: field(20, optional(flag)),
+  },
   answer: answer('spanStates', 1020, { spans: field(1, list(spanState)) }),
   routeBy: 'namedGroup',
 });

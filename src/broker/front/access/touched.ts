@@ -47,10 +47,14 @@ export function touchedBy(
  * request is served.
  */
 async function topicOfMessage(
-  { physicalOffset }: SendBackRequest,
+  { physicalOffset, groupNumber }: SendBackRequest,
   lookup: Lookup,
 ): Promise<readonly Need[]> {
-  const { records } = await ask(lookup, { kind: 'findByPlace', physicalOffset });
+  const { records } = await ask(lookup, {
+    kind: 'findByPlace',
+    physicalOffset,
+    ...(groupNumber !== undefined && { groupNumber }),
+  });
   if (records.length > 0) return [onTopic(decodeMessageRecord(records).topic, 'sub')];
   throw new BrokerError(
     'badRequest',

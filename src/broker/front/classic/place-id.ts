@@ -1,24 +1,32 @@
 /** RocketMQ's offset message id: address, port and physical offset in hexadecimal. */
-import { PhysicalOffset } from '../../../base/units.ts';
+
 import { parseHostAddress } from '../../../protocol/message/host-address.ts';
+import {
+  highWordOf,
+  type MessagePlace,
+  placeOfShown,
+} from '../../../protocol/remoting/shown-offset.ts';
+import type { SendReceipt } from '../../common/broker-api.ts';
 
 const HEX_DIGITS = '0123456789ABCDEF';
 
 /** A node has one store host, so its digits are computed once. */
 let known = { storeHost: '', digits: '' };
 
-export function placeId(physicalOffset: PhysicalOffset, storeHost: string): string {
+export function placeId(
+  { physicalOffset, groupNumber }: Pick<SendReceipt, 'physicalOffset' | 'groupNumber'>,
+  storeHost: string,
+): string {
   if (known.storeHost !== storeHost) known = { storeHost, digits: hostDigitsOf(storeHost) };
-  return known.digits + hex(Math.floor(physicalOffset / 2 ** 32)) + hex(physicalOffset >>> 0);
+  return known.digits + hex(highWordOf(physicalOffset, groupNumber)) + hex(physicalOffset >>> 0);
 }
 
 const OFFSET_DIGITS = 16;
 
 /** null: the text is not such an id. The address is IPv4 or IPv6. */
-export function physicalOffsetOf(id: string): PhysicalOffset | null {
+export function placeOfId(id: string): MessagePlace | null {
   if (!/^([0-9a-f]{32}|[0-9a-f]{56})$/i.test(id)) return null;
-  const offset = Number.parseInt(id.slice(-OFFSET_DIGITS), 16);
-  return Number.isSafeInteger(offset) ? PhysicalOffset(offset) : null;
+  return placeOfShown(BigInt(`0x${id.slice(-OFFSET_DIGITS)}`));
 }
 
 export function hostDigitsOf(storeHost: string): string {

@@ -1,8 +1,9 @@
 /** Message lookup by id, key or physical offset. */
-import { PhysicalOffset } from '../../../base/units.ts';
+
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { QUERY_MESSAGE, VIEW_MESSAGE } from '../../../protocol/remoting/requests.ts';
+import type { MessagePlace } from '../../../protocol/remoting/shown-offset.ts';
 import { ask, type FindByKeyRequest } from '../../common/broker-api.ts';
 import { OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
@@ -45,22 +46,22 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
 };
 
 export const viewMessageById: Handler = async ({ fields }, peer, environment) => {
-  const physicalOffset = PhysicalOffset(Math.max(0, readExt(VIEW_MESSAGE, fields).physicalOffset));
-  return { ...OK, body: await recordAt(physicalOffset, peer, environment) };
+  const { place } = readExt(VIEW_MESSAGE, fields);
+  return { ...OK, body: await recordAt(place, peer, environment) };
 };
 
 /** @throws Refusal if no message starts there */
 export async function recordAt(
-  physicalOffset: PhysicalOffset,
+  place: MessagePlace,
   peer: Peer,
   environment: Environment,
 ): Promise<Uint8Array> {
   const context = within(environment, peer, LIMITS.callMs);
-  const request = { kind: 'findByPlace', physicalOffset, allowsFollower: true } as const;
+  const request = { kind: 'findByPlace', ...place, allowsFollower: true } as const;
   const { records, isUnconfirmed } = await ask(environment.gateway, request, context);
   if (records.length > 0) return foundRecords(records, environment);
   if (isUnconfirmed === true) throw notFoundHere();
-  throw new Refusal(CODE.systemError, `No message is at ${physicalOffset} in the log.`);
+  throw new Refusal(CODE.systemError, `No message is at ${place.physicalOffset} in the log.`);
 }
 
 function notFoundHere(): Refusal {

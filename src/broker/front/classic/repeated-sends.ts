@@ -3,6 +3,7 @@
  * clients keep the id in the message object, so the leader takes both for repetitions. Where the sender cannot have missed
  * the first answer, the message is sent once more, under a sender that is used for nothing else.
  */
+import { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import {
@@ -74,13 +75,13 @@ export function receiptsToTell(
   if (first === undefined || message === undefined) return receipts;
   const isTold =
     !receipts.some(({ duplicate }) => duplicate) &&
-    told.tryTell(
-      first.physicalOffset,
-      message.bornTimestampMs,
-      send.recipient,
-      clock.monotonicMs(),
-    );
+    told.tryTell(toldKeyOf(first), message.bornTimestampMs, send.recipient, clock.monotonicMs());
   return isTold ? receipts : settle(send, receipts, environment);
+}
+
+/** The logs of broker groups have the same offsets. Shifted by 8 TiB each, those of recent messages hardly meet. */
+function toldKeyOf({ physicalOffset, groupNumber = 0 }: SendReceipt): PhysicalOffset {
+  return PhysicalOffset((physicalOffset + groupNumber * 2 ** 43) % 2 ** 53);
 }
 
 async function settle(
@@ -108,7 +109,7 @@ async function settle(
       gapMs <= (isSameQueue ? LIMITS.retryMs : LIMITS.otherQueueRetryMs));
   // A batch is retried as a whole. Its first receipt stands for all.
   const isPartlyNew = receipts.some(({ duplicate }) => duplicate !== first.duplicate);
-  const use = { physicalOffset: first.physicalOffset, bornTimestampMs };
+  const use = { physicalOffset: toldKeyOf(first), bornTimestampMs };
   const isGranted = canBeRetry && (await environment.told.claim(use, recipient, isOwnCopy));
   if (isGranted && !isPartlyNew) return receipts;
   const anew = receipts.flatMap(({ duplicate }, at) => (duplicate || !isPartlyNew ? at : []));

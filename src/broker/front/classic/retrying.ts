@@ -20,13 +20,13 @@ export function isRetryTopic(topic: string): boolean {
 }
 
 export const sendMessageBack: Handler = async ({ fields }, peer, environment) => {
-  const { group, physicalOffset, delayLevel, retriesMax } = readExt(SEND_BACK, fields);
+  const { group, place, delayLevel, retriesMax } = readExt(SEND_BACK, fields);
   const request: SendBackRequest = {
     kind: 'sendBack',
     group,
     copy: null,
     reconsumeTimes: 0,
-    physicalOffset: PhysicalOffset(Math.max(0, physicalOffset)),
+    ...place,
     ...policyOf(delayLevel, retriesMax),
   };
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));

@@ -112,8 +112,7 @@ export function clientIdOf(producerGroup: string, address: string): string {
 function answerOf(topic: string, receipts: readonly SendReceipt[], storeHost: string): Answer {
   const first = receipts[0];
   let msgId = '';
-  for (const { physicalOffset } of receipts)
-    msgId += (msgId === '' ? '' : ',') + placeId(physicalOffset, storeHost);
+  for (const receipt of receipts) msgId += (msgId === '' ? '' : ',') + placeId(receipt, storeHost);
   return {
     code: OK.code,
     fields: {

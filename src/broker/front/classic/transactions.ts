@@ -84,7 +84,7 @@ export class ClassicProducers implements ProducerSource {
       transactionId: `${topic}${TOPIC_END}${transactionId}`,
       tranStateTableOffset: 0,
       commitLogOffset: 0,
-      offsetMsgId: placeId(PhysicalOffset(0), this.#storeHost),
+      offsetMsgId: placeId({ physicalOffset: PhysicalOffset(0) }, this.#storeHost),
     };
     producer.notify(REQUEST_CODE.checkTransactionState, fields, record);
     return true;

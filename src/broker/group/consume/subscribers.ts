@@ -9,14 +9,11 @@ import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
-import { checkGroupName, retryTopicOf } from '../../common/names.ts';
+import { checkGroupName, retryTopicOf, TOOLS_GROUP } from '../../common/names.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';
 import type { Proposer } from '../leader/proposer.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import type { Metadata } from '../metadata/metadata.ts';
-
-/** mqadmin and the dashboard browse queues as this group. An offset for it would show as lag and hold back retention. */
-export const TOOLS_GROUP = 'TOOLS_CONSUMER';
 
 export interface SubscribersOptions {
   readonly state: DerivedState;

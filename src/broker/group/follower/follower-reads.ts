@@ -5,13 +5,21 @@
  * - Without one, the answer is marked as unconfirmed, and is given only for a limited time.
  * - A refusal is never given here, because this node may only lack something. The leader gets the request instead.
  */
+
 import { CorruptionError } from '../../../base/errors.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
-import { BrokerError, type BrokerRequest, type BrokerResponse } from '../../common/broker-api.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type BrokerRequest,
+  type BrokerResponse,
+  type PullRequest,
+} from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import type { Pulling } from '../pull/pulling.ts';
+import { pullAtSpan } from '../pull/span-pulls.ts';
 import { FollowerPulls } from './follower-pulls.ts';
 import { LeaderContact } from './leader-contact.ts';
 
@@ -86,7 +94,8 @@ export class FollowerReads {
   }
 
   async #confirmed(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
-    if (request.kind === 'pull') return this.#pulls.confirmed(request);
+    if (request.kind === 'pull')
+      return this.#pull(request, (local) => this.#pulls.confirmed(local));
     // Only the leader can tell that two nodes got the same query (query/find-messages.ts).
     if (request.kind === 'findByKey' && request.askedNode !== undefined) return null;
     return (await this.#contact.confirm()) ? readHere() : null;
@@ -94,8 +103,19 @@ export class FollowerReads {
 
   async #unconfirmed(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
     if (!this.#contact.mayServeAlone) return null;
-    const answer = await (request.kind === 'pull' ? this.#pulls.unconfirmed(request) : readHere());
+    const answer = await (request.kind === 'pull'
+      ? this.#pull(request, (local) => this.#pulls.unconfirmed(local))
+      : readHere());
     return answer && { ...answer, ...UNCONFIRMED };
+  }
+
+  /** Only the leader knows for sure where a span begins and ends. */
+  async #pull(
+    request: PullRequest,
+    serve: (local: PullRequest) => Promise<AnswerTo<PullRequest> | null>,
+  ): Promise<BrokerResponse | null> {
+    const pulled = await pullAtSpan<null>(this.#context, request, serve);
+    return pulled?.outcome === 'found' || pulled?.outcome === 'passed' ? pulled : null;
   }
 
   /** While a snapshot is installed, the state does not match the log. A removed node learns of no change. */

@@ -1,4 +1,5 @@
 /** Reads the message that an entry of a consume queue points to. */
+
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
@@ -12,6 +13,7 @@ import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
 import type { QueueUnit } from '../../../store/state/derived-state.ts';
+import { BrokerError } from '../../common/broker-api.ts';
 
 const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
 
@@ -93,4 +95,17 @@ export async function readRecordsUnlessGone(
   });
   const read = await Promise.all(runs.map((run) => readRecordUnlessGone(log, run)));
   return places.map(({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null);
+}
+
+/** A request that still has a number was not routed. Its offset may name another message here than the one that was authorized. */
+export function requireOwnLog({
+  groupNumber,
+}: {
+  readonly groupNumber?: number | undefined;
+}): void {
+  if (groupNumber === undefined) return;
+  throw new BrokerError(
+    'badRequest',
+    'A request cannot name a broker group both by name and by number.',
+  );
 }

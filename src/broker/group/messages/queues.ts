@@ -53,3 +53,16 @@ export function isPurged(state: DerivedState, message: StoredMessage): boolean {
   const { topic, queueId, queueOffset } = message;
   return !isHeld(message) && queueOffset < state.queueRange(topic, queueId).min;
 }
+
+/** Whether the queue has a deliverable message: new, expired, or no longer blocked by its message group. */
+export function hasMessage(
+  state: DerivedState,
+  { group, topic, queueId }: GroupQueue,
+  nowMs: number,
+): boolean {
+  if (state.pulling.queues(group, topic).has(queueId)) return false;
+  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
+  const [due] = deliveries.dueUntil(nowMs);
+  const { next } = state.queueRange(topic, queueId);
+  return nextOffset < next || due !== undefined || order.ready.length > 0;
+}

@@ -12,16 +12,13 @@ import { traceTime } from '../leader/leader-time.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { type GroupQueue, queueOf } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
-import { firstLeftOf, resetOf } from './pull-scan.ts';
-import type { PullTurns } from './pull-turns.ts';
+import { firstLeftOf, hasOffset, resetOf } from './pull-scan.ts';
 
 export class GroupOffsets {
   readonly #context: GroupContext;
-  readonly #turns: PullTurns;
 
-  constructor(context: GroupContext, turns: PullTurns) {
+  constructor(context: GroupContext) {
     this.#context = context;
-    this.#turns = turns;
   }
 
   /** null if the consumer group has no offset in the queue. */
@@ -29,7 +26,7 @@ export class GroupOffsets {
     const { state } = this.#context;
     checkGroupName(queue.group);
     queueOf(state, queue);
-    if (!this.#turns.isKnown(queue)) return resetOf(state, queue);
+    if (!hasOffset(state, queue)) return resetOf(state, queue);
     return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
   }
 

@@ -9,14 +9,13 @@ import type { QueueOffset } from '../../../base/units.ts';
 import type { AnswerTo } from '../../../protocol/broker-api.ts';
 import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
-import { checkGroupName } from '../../common/names.ts';
-import { TOOLS_GROUP } from '../consume/subscribers.ts';
+import { checkGroupName, TOOLS_GROUP } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { ServeContext } from '../leader/handlers.ts';
 import { queueOf } from '../messages/queues.ts';
 import { PERMISSION, topicNotReadable } from '../metadata/metadata.ts';
 import type { PullPlaces } from './pull-places.ts';
-import { resetOf } from './pull-scan.ts';
+import { mustResolveReset, resetOf, spanEndOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
 import type { QueueReader } from './queue-reader.ts';
 
@@ -55,6 +54,8 @@ export class PullMessages {
       if ((permission & PERMISSION.read) === 0) {
         throw topicNotReadable(request.topic);
       }
+      if (mustResolveReset(replica.state, request))
+        return this.#answer(request, 'nothingNew', request.queueOffset);
       const elsewhere = await this.#redirect(request, from);
       if (elsewhere !== null) return elsewhere;
       const { nextOffset, records, invisibleUntilMs } = await this.#reader.read(
@@ -69,7 +70,9 @@ export class PullMessages {
       const sentTo = resetOf(replica.state, request);
       if (sentTo !== null && sentTo !== from) return this.#answer(request, 'moved', sentTo);
       const leftMs = untilMs - clock.monotonicMs();
-      if (leftMs <= 0 || call.signal.aborted) {
+      const isOver =
+        from >= spanEndOf(replica.state, request) || mustResolveReset(replica.state, request);
+      if (leftMs <= 0 || call.signal.aborted || isOver) {
         const outcome = from > request.queueOffset ? 'passed' : 'nothingNew';
         return this.#answer(request, outcome, from);
       }

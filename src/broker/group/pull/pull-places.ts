@@ -2,9 +2,8 @@
 import type { QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
-import { groupOfRetryTopic } from '../../common/names.ts';
+import { groupOfRetryTopic, TOOLS_GROUP } from '../../common/names.ts';
 import { type Meters, RECEIVING } from '../../common/quota-meters.ts';
-import { TOOLS_GROUP } from '../consume/subscribers.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { PERMISSION } from '../metadata/metadata.ts';

@@ -4,6 +4,7 @@
  * Pop consumers may have used the queue before. Messages that they acknowledged are skipped, and those still in flight
  * are waited for.
  */
+
 import { advance, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type {
@@ -11,9 +12,12 @@ import type {
   InFlightMessages,
   QueueUnit,
 } from '../../../store/state/derived-state.ts';
+import type { PullRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
+
+type PulledQueue = GroupQueue & Pick<PullRequest, 'epoch' | 'isSettled'>;
 
 export interface FoundUnit {
   readonly unit: QueueUnit;
@@ -31,7 +35,7 @@ export interface PullScan {
 
 export interface PullScanOptions {
   readonly state: DerivedState;
-  readonly queue: GroupQueue;
+  readonly queue: PulledQueue;
   readonly from: QueueOffset;
   readonly countMax: number;
   readonly nowMs: number;
@@ -42,7 +46,7 @@ export interface PullScanOptions {
 export function scanQueue(options: PullScanOptions): PullScan {
   const { state, queue, from, countMax, nowMs, mayMatch } = options;
   const { group, topic, queueId } = queue;
-  const end = state.queueRange(topic, queueId).next;
+  const end = Math.min(state.queueRange(topic, queueId).next, spanEndOf(state, queue));
   const progress = state.inFlightOf(group, topic, queueId);
   const firstLeft = firstLeftOf(state, queue, progress);
   const units: FoundUnit[] = [];
@@ -65,6 +69,18 @@ export function scanQueue(options: PullScanOptions): PullScan {
     at = advance(at, 1);
   }
   return { units, nextOffset: at, invisibleUntilMs: null };
+}
+
+/** The local offset at which the pulled span ends. A pull from before its topic became fixed is in the first span. */
+export function spanEndOf(state: DerivedState, { epoch = 0, queueId, topic }: PulledQueue): number {
+  const span = state.layout(topic)?.queues[queueId]?.own.find((each) => each.epoch === epoch);
+  return span?.localEnd ?? Number.POSITIVE_INFINITY;
+}
+
+/** In a queue that has moved, only the whole chain of spans tells where a pending reset leads. */
+export function mustResolveReset(state: DerivedState, queue: PulledQueue): boolean {
+  const hasMoved = (state.layout(queue.topic)?.queues[queue.queueId]?.epoch ?? 0) > 0;
+  return hasMoved && queue.isSettled !== true && state.pulling.reset(queue) !== null;
 }
 
 /** The offset to which members must move, clamped to the queue; null if no reset is pending. */
@@ -93,4 +109,13 @@ function isConsumed(
   if (at >= nextOffset || deliveries.at(at) !== null) return false;
   const waiting = unit.orderKey === NO_ORDER ? null : order.waiting(unit.orderKey);
   return waiting === null || at < waiting.firstOffset;
+}
+
+/** Whether the consumer group has an offset in the queue that its members should use. */
+export function hasOffset(state: DerivedState, { group, topic, queueId }: GroupQueue): boolean {
+  const pulled = state.pulling.queues(group, topic);
+  if (pulled.size === 0) return state.topicsOf(group).includes(topic);
+  if (pulled.has(queueId)) return true;
+  // Pop consumers may have used the queue meanwhile.
+  return state.inFlightOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min;
 }

@@ -18,7 +18,7 @@ import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import type { GroupQueue } from '../messages/queues.ts';
-import { firstLeftOf } from './pull-scan.ts';
+import { firstLeftOf, hasOffset } from './pull-scan.ts';
 
 export class PullTurns {
   readonly #context: GroupContext;
@@ -45,18 +45,6 @@ export class PullTurns {
     this.#pulledAtMs.set(keyOf(group, topic), this.#context.clock.monotonicMs());
   }
 
-  /** Whether the consumer group has an offset in the queue that its members should use. */
-  isKnown({ group, topic, queueId }: GroupQueue): boolean {
-    const { state } = this.#context;
-    const pulled = state.pulling.queues(group, topic);
-    if (pulled.size === 0) return state.topicsOf(group).includes(topic);
-    if (pulled.has(queueId)) return true;
-    // Pop consumers may have used the queue meanwhile.
-    return (
-      state.inFlightOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min
-    );
-  }
-
   /**
    * Takes the queue away from pop consumers.
    * @param from where the first pull starts
@@ -80,7 +68,7 @@ export class PullTurns {
     if (pulled.has(queueId)) return null;
     const firstLeft = firstLeftOf(state, queue, state.inFlightOf(group, topic, queueId));
     if (firstLeft < from) return QueueOffset(firstLeft);
-    const isKnown = this.isKnown(queue);
+    const isKnown = hasOffset(state, queue);
     // After pop consumers have used a topic, the consumer group has an offset in all its queues.
     const queueIds = isKnown && pulled.size === 0 ? allQueues(state, topic) : [queueId];
     const atMs = time.nowMs();

@@ -7,6 +7,7 @@ import type { Meters } from '../../common/quota-meters.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../messages/queues.ts';
+import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { GroupMemberTable } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
@@ -17,6 +18,8 @@ import { lockQueues } from './queue-locks.ts';
 import { QueueReader } from './queue-reader.ts';
 import { RetryHandOver } from './retry-hand-over.ts';
 import { SendBack } from './send-back.ts';
+import { putAtSpans } from './span-offsets.ts';
+import { pullAtSpan } from './span-pulls.ts';
 
 type Kind =
   | 'pull'
@@ -48,11 +51,17 @@ export class Pulling {
     });
     this.retries = new RetryHandOver(context, this.turns);
     this.sendingBack = new SendBack(context);
-    this.offsets = new GroupOffsets(context, this.turns);
+    this.offsets = new GroupOffsets(context);
     this.reader = new QueueReader(context);
     this.places = new PullPlaces(context, this.reader, meters);
     this.#pulls = new PullMessages(context, this.turns, this.reader, this.places);
     this.#members = new GroupMemberTable(context);
+    // A pull that waits at the end of a span must go on when the span is sealed.
+    context.state.watch((changes) => {
+      for (const change of changes ?? []) {
+        if (change.kind === 'topic') this.#pulls.wakeTopic(change.name);
+      }
+    });
   }
 
   get waitingCount(): number {
@@ -71,22 +80,34 @@ export class Pulling {
       // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
       // majority has to confirm `moved`.
       pull: {
-        answer: (request, call) => this.#pulls.pull(request, call),
+        answer: (request, call) =>
+          pullAtSpan<never>(this.#context, request, (local) => this.#pulls.pull(local, call)),
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
       subscribe: decided(async ({ group, topics }) => {
         await subscribers.announce(group, topics);
         return { kind: 'subscribed' };
       }),
-      offsetGet: read((request) => ({ kind: 'offsetOfGroup', queueOffset: offsets.get(request) })),
+      offsetGet: read((request) => {
+        const local = offsets.get(request);
+        const queueOffset =
+          local === null ? null : shownOffsetOf(state, { ...request, queueOffset: local });
+        return { kind: 'offsetOfGroup', queueOffset };
+      }),
       offsetPut: read(async (request) => {
+        const queue = state.layout(request.topic)?.queues[request.queueId];
+        if (queue !== undefined) return putAtSpans(this.#context, this, queue, request);
         await offsets.put(request);
         await subscribers.savesOffset(request);
         return { kind: 'offsetKept' };
       }),
       offsetAtTime: read(({ topic, queueId, atMs }) => {
         queueOf(state, { topic, queueId });
-        return { kind: 'offsetOfTime', queueOffset: firstStoredFrom(state, topic, queueId, atMs) };
+        const queueOffset = firstStoredFrom(state, topic, queueId, atMs);
+        return {
+          kind: 'offsetOfTime',
+          queueOffset: shownOffsetOf(state, { topic, queueId, queueOffset }),
+        };
       }),
       membersReport: decided(({ bootId, groups }) => ({
         kind: 'members',

@@ -27,7 +27,7 @@ import { checkMessage } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { holdRecordsOf, isHeld, unqueuedAt } from '../messages/hold-records.ts';
-import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
+import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 
@@ -52,6 +52,7 @@ export class SendBack {
   async sendBack(request: SendBackRequest): Promise<boolean> {
     const { gate, locks, metadata, replica } = this.#context;
     checkGroupName(request.group);
+    requireOwnLog(request);
     if (request.copy !== null) {
       checkTopicName(request.copy.topic);
       checkMessage(request.copy);

@@ -13,8 +13,9 @@ import { FOUND } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
-import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
-import { type GroupQueue, isPurged } from '../messages/queues.ts';
+import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
+import { hasMessage, isPurged } from '../messages/queues.ts';
+import { shownOffsetOf } from '../messages/shown-message.ts';
 import { groupsReading } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { messageViewHandlers } from './message-views.ts';
@@ -69,12 +70,13 @@ export function findHandlers({
     findByKey: read(async (request) => {
       const isAnswered = sameQuestions.isAnsweredElsewhere(request, time.nowMs());
       const found = isAnswered ? [] : await findByKey(replica, request);
-      return { kind: 'found', records: recordsOf(found) };
+      return { kind: 'found', records: recordsOf(replica.state, found) };
     }),
-    findByPlace: read(async ({ physicalOffset }) => {
-      const message = await findMessageAt(replica, physicalOffset);
+    findByPlace: read(async (request) => {
+      requireOwnLog(request);
+      const message = await findMessageAt(replica, request.physicalOffset);
       const isGone = message === null || isPurged(replica.state, message);
-      return { kind: 'foundAt', records: recordsOf(isGone ? [] : [message]) };
+      return { kind: 'foundAt', records: recordsOf(replica.state, isGone ? [] : [message]) };
     }),
     groupsOfTopic: read(({ topic }) => {
       const { state } = replica;
@@ -126,6 +128,8 @@ function queuesOf(
     const saved =
       group === null ? QueueOffset(0) : state.progress(group, topic, queueId).consumerOffset;
     const consumerOffset = isBroadcasting ? nextOffset : saved;
+    const shown = (queueOffset: QueueOffset) =>
+      shownOffsetOf(state, { topic, queueId, queueOffset });
     const first = state.queueUnit(topic, queueId, minOffset);
     const waitingOffset = QueueOffset(Math.max(minOffset, consumerOffset));
     const waiting = group === null ? null : state.queueUnit(topic, queueId, waitingOffset);
@@ -133,9 +137,9 @@ function queuesOf(
       ...(first !== null && { firstStoredMs: first.storeTimestampMs }),
       ...(waiting !== null && { waitingStoredMs: waiting.storeTimestampMs }),
       queueId,
-      minOffset,
-      nextOffset,
-      consumerOffset,
+      minOffset: shown(minOffset),
+      nextOffset: shown(nextOffset),
+      consumerOffset: shown(consumerOffset),
       lastStoredMs: storedBefore(nextOffset),
       consumedStoredMs: storedBefore(consumerOffset),
       hasMessage: group !== null && hasMessage(state, { group, topic, queueId }, nowMs),
@@ -143,19 +147,9 @@ function queuesOf(
   });
 }
 
-/** Whether the queue has a deliverable message: new, expired, or no longer blocked by its message group. */
-function hasMessage(
-  state: DerivedState,
-  { group, topic, queueId }: GroupQueue,
-  nowMs: number,
-): boolean {
-  if (state.pulling.queues(group, topic).has(queueId)) return false;
-  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
-  const [due] = deliveries.dueUntil(nowMs);
-  const { next } = state.queueRange(topic, queueId);
-  return nextOffset < next || due !== undefined || order.ready.length > 0;
-}
-
-function recordsOf(messages: readonly StoredMessage[]): Uint8Array {
-  return concatBytes(messages.filter((each) => !isHeld(each)).map(encodePlacedRecord));
+function recordsOf(state: DerivedState, messages: readonly StoredMessage[]): Uint8Array {
+  const shown = messages
+    .filter((each) => !isHeld(each))
+    .map((each) => ({ ...each, queueOffset: shownOffsetOf(state, each) }));
+  return concatBytes(shown.map(encodePlacedRecord));
 }

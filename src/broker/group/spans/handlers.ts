@@ -22,7 +22,7 @@ export function spanHandlers(
     }),
     spanStates: read((request) => {
       if (!context.awaitsRejoin())
-        return { kind: 'spanStates', spans: spanStatesOf(state, request) };
+        return { kind: 'spanStates', spans: spanStatesOf(state, request, context.time.nowMs()) };
       throw new BrokerError(
         'busy',
         'This broker group was restored, and waits for `mq-raft resume`.',

@@ -1,17 +1,25 @@
 /** A consumer group's progress in the spans of fixed queues: those stored here, and how to ask for the others. */
+import { QueueOffset } from '../../../base/units.ts';
 import type { SpanState, SpanStatesRequest } from '../../../protocol/requests/span-order.ts';
-import { isFixed, type QueueLayout, type TopicLayout } from '../../../protocol/topic-layout.ts';
+import {
+  isFixed,
+  type OwnSpan,
+  type QueueLayout,
+  type TopicLayout,
+} from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
 import { spanReleaseOf } from '../../../store/state/features/placement/span-releases.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
-import { firstStoredFrom } from '../messages/queues.ts';
+import { firstStoredFrom, type GroupQueue, hasMessage } from '../messages/queues.ts';
+import { hasOffset, resetOf } from '../pull/pull-scan.ts';
 
 export function spanStatesOf(
   state: DerivedState,
   request: SpanStatesRequest,
+  nowMs: number,
 ): readonly SpanState[] {
   const { group, topic, atMs } = request;
   const { queues } = requireLayout(state, request);
@@ -22,7 +30,8 @@ export function spanStatesOf(
     const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
     const { releasedEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
     const atTime = atMs === undefined ? next : firstStoredFrom(state, topic, queueId, atMs);
-    return own.map(({ epoch, first, localFirst, localEnd }) => {
+    return own.map((span) => {
+      const { epoch, first, localFirst, localEnd } = span;
       const within = (local: number): number =>
         first + Math.max(0, Math.min(local, localEnd) - localFirst);
       const isFinished =
@@ -37,9 +46,44 @@ export function spanStatesOf(
         atTime: within(atTime),
         releasedEpoch,
         resetId,
+        ...(request.withPulling && {
+          pulling: pullingOf(state, { group, topic, queueId }, span, nowMs),
+        }),
       };
     });
   });
+}
+
+function pullingOf(
+  state: DerivedState,
+  queue: GroupQueue,
+  { first, localFirst, localEnd, to }: OwnSpan,
+  nowMs: number,
+): NonNullable<SpanState['pulling']> {
+  const { group, topic, queueId } = queue;
+  const range = state.queueRange(topic, queueId);
+  const inside = (local: number): number => Math.max(localFirst, Math.min(local, localEnd));
+  const [min, end] = [inside(range.min), inside(range.next)];
+  const storedMs = (local: number): number =>
+    local < min || local >= end
+      ? 0
+      : (state.queueUnit(topic, queueId, QueueOffset(local))?.storeTimestampMs ?? 0);
+  const reset = resetOf(state, queue);
+  const consumed = inside(reset ?? state.progress(group, topic, queueId).consumerOffset);
+  return {
+    first,
+    to,
+    consumerOffset: first + consumed - localFirst,
+    hasOffset: reset !== null || hasOffset(state, queue),
+    isPulled: state.pulling.isPulled(queue),
+    isReset: reset !== null,
+    isBroadcasting: state.pulling.isBroadcasting(group, topic) === true,
+    hasMessage: hasMessage(state, queue, nowMs),
+    firstStoredMs: storedMs(min),
+    lastStoredMs: storedMs(end - 1),
+    consumedStoredMs: storedMs(consumed - 1),
+    waitingStoredMs: storedMs(Math.max(min, consumed)),
+  };
 }
 
 /** @throws BrokerError illegalGroup, topicNotFound */

@@ -77,7 +77,7 @@ async function offsetsOf(
   const parts = await Promise.all(
     topics.map(async (each) => {
       const request = { kind: 'queueProgress', topic: each, group: consumerGroup } as const;
-      const { queues } = await ask(gateway, request, context);
+      const { queues, home = brokerName } = await ask(gateway, request, context);
       return queues.map((queue) => {
         const { consumedStoredMs: lastTimestamp, consumerOffset, nextOffset, queueId } = queue;
         const stats = {
@@ -86,7 +86,7 @@ async function offsetsOf(
           lastTimestamp,
           pullOffset: consumerOffset,
         };
-        return [{ brokerName, queueId, topic: each }, stats] as const;
+        return [{ brokerName: home, queueId, topic: each }, stats] as const;
       });
     }),
   );

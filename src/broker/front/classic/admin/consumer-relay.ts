@@ -12,7 +12,7 @@ import { quoted } from '../../../common/names.ts';
 import { type Answer, Refusal } from '../answer.ts';
 import type { Environment, Handler } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
-import { physicalOffsetOf } from '../place-id.ts';
+import { placeOfId } from '../place-id.ts';
 import { recordAt } from '../queries.ts';
 
 /** Queues, cached messages, rates and optionally the threads of a consumer. */
@@ -27,8 +27,8 @@ export const getConsumerRunningInfo: Handler = async ({ fields }, _, environment
 /** Runs a consumer's listener on one stored message. No offset or retry count changes. */
 export const consumeDirectly: Handler = async ({ fields }, peer, environment) => {
   const header = { ...readExt(CONSUME_DIRECTLY, fields), brokerName: environment.brokerName };
-  const physicalOffset = physicalOffsetOf(header.msgId);
-  if (physicalOffset === null) {
+  const place = placeOfId(header.msgId);
+  if (place === null) {
     throw new Refusal(
       CODE.invalidParameter,
       `"${quoted(header.msgId)}" is not the offset id of a message.`,
@@ -37,7 +37,7 @@ export const consumeDirectly: Handler = async ({ fields }, peer, environment) =>
   return relay(
     REQUEST.consumeDirectly,
     header,
-    await recordAt(physicalOffset, peer, environment),
+    await recordAt(place, peer, environment),
     environment,
   );
 };

@@ -82,12 +82,16 @@ export const getConsumeTimeSpans: Handler = async ({ fields }, peer, environment
   const { brokerName, clock, gateway } = environment;
   const { group: consumerGroup, topic } = readExt(GROUP_TOPIC, fields);
   const request = { kind: 'queueProgress', topic, group: consumerGroup } as const;
-  const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+  const { queues, home = brokerName } = await ask(
+    gateway,
+    request,
+    within(environment, peer, LIMITS.callMs),
+  );
   const nowMs = clock.wallMs();
   const consumeTimeSpanSet = queues.map((queue) => {
     const { firstStoredMs = NO_TIME, queueId, waitingStoredMs = nowMs } = queue;
     return {
-      messageQueue: { brokerName, queueId, topic },
+      messageQueue: { brokerName: home, queueId, topic },
       minTimeStamp: firstStoredMs,
       maxTimeStamp: queue.lastStoredMs || NO_TIME,
       consumeTimeStamp: queue.consumedStoredMs || firstStoredMs,

@@ -93,10 +93,14 @@ export const getTopicStats: Handler = async ({ fields }, peer, environment) => {
   const { brokerName, gateway } = environment;
   const { topic } = readExt(TOPIC, fields);
   const request = { kind: 'queueProgress', topic, group: null } as const;
-  const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+  const { queues, home = brokerName } = await ask(
+    gateway,
+    request,
+    within(environment, peer, LIMITS.callMs),
+  );
   const rows = queues.map(({ lastStoredMs, minOffset, nextOffset, queueId }) => {
     const stats = { lastUpdateTimestamp: lastStoredMs, maxOffset: nextOffset, minOffset };
-    return [{ brokerName, queueId, topic }, stats] as const;
+    return [{ brokerName: home, queueId, topic }, stats] as const;
   });
   return { ...OK, body: queueKeyedJson('offsetTable', rows) };
 };

@@ -59,14 +59,22 @@ async function brokersWith(
   const { brokerName, gateway } = environment;
   const request = { kind: 'topicDescribe', topic } as const;
   const answer = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+  if (answer.topic.isFixed === true) {
+    const { home = brokerName, queues } = await ask(
+      gateway,
+      { kind: 'queueProgress', topic, group: null },
+      within(environment, peer, LIMITS.callMs),
+    );
+    return [{ brokerName: home, queueCount: queues.length }];
+  }
   const others = (await gateway.elsewhere(topic)).flatMap((route) => {
     return route.topic === null
       ? []
       : [{ brokerName: route.group, queueCount: route.topic.queueCount }];
   });
-  return [{ brokerName, queueCount: answer.topic.queueCount }, ...others].sort((a, b) =>
-    a.brokerName < b.brokerName ? -1 : 1,
-  );
+  const own =
+    answer.topic.isUnused === true ? [] : [{ brokerName, queueCount: answer.topic.queueCount }];
+  return [...own, ...others].sort((a, b) => (a.brokerName < b.brokerName ? -1 : 1));
 }
 
 /** RocketMQ can restrict each POP member to some queues; here each gets all, so no member is left idle. */

@@ -3,11 +3,13 @@
  *
  * A client identifies a delivery by a text of eight fields, and rebuilds that text itself after changing the invisible time.
  * RocketMQ's "revive queue" field holds the attempt number here: with the message's position it identifies the delivery on any
- * node and under any leader.
+ * node and under any leader. For a fixed topic the field also holds the number of the broker group that delivered, and the
+ * text has that group's local offset.
  */
 
 import { QueueOffset } from '../../../../base/units.ts';
 import { encodeMessageRecord } from '../../../../protocol/message/message-record.ts';
+import { numberedHandle, readNumberedHandle } from '../../../../protocol/message/named-handle.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import {
@@ -20,7 +22,7 @@ import { U32_MAX } from '../../../../protocol/wire/protobuf-bytes.ts';
 import { ask, type DeliveredMessage, type ReceiveRequest } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits.ts';
 import { storedMessageOf } from '../../../common/message-contents.ts';
-import { handleOfAttempt } from '../../../common/receipt-handle.ts';
+import { decodeReceiptHandle, handleOfAttempt } from '../../../common/receipt-handle.ts';
 import { checkNameSizes } from '../../../common/request-bounds.ts';
 import { type Answer, OK, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
@@ -33,12 +35,15 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 const IS_NO_RETRY = 0;
 const PROPERTY = 'POP_CK';
 const BYTE_BITS = 8;
+/** In the "revive queue" field, the broker group's number counts in this unit. */
+const GROUP_UNIT = 2 ** 20;
 
 interface Popped {
   readonly group: string;
   readonly topic: string;
   readonly queueId: number;
   readonly queueOffset: number;
+  /** With the broker group's number. */
   readonly attempt: number;
 }
 
@@ -83,8 +88,11 @@ async function answerOf(
     const { attempt, queueId, queueOffset, storeHost, storeTimestampMs } = message;
     const place = { queueId, queueOffset, storeTimestampMs };
     const stored = storedMessageOf({ ...message, isTraced: true }, null, place, storeHost);
-    const name = [queueOffset, popTime, invisibleTime, attempt, IS_NO_RETRY, brokerName, queueId];
-    const properties = new Map(stored.properties).set(PROPERTY, [...name, queueOffset].join(' '));
+    const { handle, groupNumber } = readNumberedHandle(message.handle);
+    const local = decodeReceiptHandle(handle)?.queueOffset ?? queueOffset;
+    const delivery = attempt + groupNumber * GROUP_UNIT;
+    const name = [local, popTime, invisibleTime, delivery, IS_NO_RETRY, brokerName, queueId, local];
+    const properties = new Map(stored.properties).set(PROPERTY, name.join(' '));
     return { ...stored, properties, reconsumeTimes: attempt - 1 };
   });
   // A leader of version 0.2.0 leaves gzip as it is. What does not fit then comes again after its invisible time.
@@ -213,5 +221,7 @@ function handleOf({ attempt, queueOffset, ...queue }: Popped): string {
       `No message can be in queue ${queueId} at offset ${queueOffset}.`,
     );
   }
-  return handleOfAttempt({ ...queue, queueOffset: QueueOffset(queueOffset) }, attempt);
+  const place = { ...queue, queueOffset: QueueOffset(queueOffset) };
+  const groupNumber = Math.max(0, Math.floor(attempt / GROUP_UNIT));
+  return numberedHandle(handleOfAttempt(place, attempt % GROUP_UNIT), groupNumber);
 }

@@ -1,8 +1,10 @@
 /** Pulls: a consumer reads a queue at an offset of its choice, and may save the consumer offset with the request. */
+
 import { QueueOffset } from '../../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { PULL, PULL_FLAG } from '../../../../protocol/remoting/requests.ts';
+import { stampGroupNumber } from '../../../../protocol/remoting/shown-offset.ts';
 import {
   type AnswerTo,
   ask,
@@ -59,6 +61,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     };
     const pulled = await ask(environment.gateway, request, context);
     const { records, restOffset } = await pulledRecords(pulled.records, environment);
+    stampGroupNumber(records, pulled.groupNumber ?? 0);
     const sent = { ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset };
     const { gateway, members } = environment;
     members.pulls.answered(peer, request, sent);

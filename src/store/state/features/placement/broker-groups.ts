@@ -52,3 +52,17 @@ export function heirsOf(tables: Tables, brokerGroup: string): readonly string[] 
   }
   return heirs;
 }
+
+export interface ListedGroup {
+  readonly brokerGroup: string;
+  readonly number: number;
+  readonly heir: string;
+}
+
+/** By name or by number. */
+export function listedGroup(tables: Tables, key: string | number): ListedGroup | null {
+  const rows = tables.of(brokerGroups);
+  if (typeof key === 'number') return [...rows.rows()].find(({ number }) => number === key) ?? null;
+  const row = rows.get({ brokerGroup: key });
+  return row && { ...row, brokerGroup: key };
+}

@@ -1,0 +1,44 @@
+/**
+ * Classic clients have no room for the name of a broker group in what they hand back, so its number stands for it: in
+ * physical offsets, and in the handles of POP.
+ */
+import {
+  nameHandle,
+  numberedHandle,
+  readNumberedHandle,
+} from '../../protocol/message/named-handle.ts';
+import { UNKNOWN_GROUP_NUMBER } from '../../protocol/remoting/shown-offset.ts';
+import { BrokerError } from '../common/broker-api.ts';
+import type { Gateway } from './gateway.ts';
+
+interface Numbering extends Pick<Gateway, 'listed'> {
+  readonly groupId: string;
+}
+
+/** 0 means the asked group. Another group without a number gets one that leads nowhere. */
+export function numberOf({ groupId, listed }: Numbering, brokerGroup: string): number {
+  const number = listed(brokerGroup)?.number ?? (brokerGroup === groupId ? 0 : Infinity);
+  return Math.min(number, UNKNOWN_GROUP_NUMBER);
+}
+
+/** @throws BrokerError badRequest */
+export function groupNumbered({ listed }: Numbering, number: number): string {
+  const row = number === UNKNOWN_GROUP_NUMBER ? null : listed(number);
+  if (row?.heir === '') return row.brokerGroup;
+  throw new BrokerError(
+    'badRequest',
+    `The message is from broker group number ${number}, which is unknown or retired.`,
+  );
+}
+
+export function withIssuerNumber(numbering: Numbering, text: string): string {
+  const dotAt = text.indexOf('.');
+  if (dotAt < 0) return numberedHandle(text, numberOf(numbering, numbering.groupId));
+  return numberedHandle(text.slice(0, dotAt), numberOf(numbering, text.slice(dotAt + 1)));
+}
+
+/** @throws BrokerError badRequest */
+export function withIssuerName(numbering: Numbering, text: string): string {
+  const { handle, groupNumber } = readNumberedHandle(text);
+  return groupNumber === 0 ? text : nameHandle(handle, groupNumbered(numbering, groupNumber));
+}

@@ -1,0 +1,93 @@
+/** Takes a pull of a fixed queue to the span that has its offset, and on from span to span (ADR-23). */
+import { QueueOffset } from '../../base/units.ts';
+import type { QueueLayout, TopicLayout } from '../../protocol/topic-layout.ts';
+import type { AnswerTo, CallContext, PullRequest } from '../common/broker-api.ts';
+import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../common/limits.ts';
+import { numberOf } from './group-numbers.ts';
+import { type ChainOptions, chainsOf, firstUnfinished, isRetired, whole } from './span-chains.ts';
+
+type Pulled = AnswerTo<PullRequest>;
+
+interface Link {
+  readonly epoch: number;
+  readonly brokerGroup: string;
+}
+
+export async function pullFixed(
+  options: ChainOptions,
+  layout: TopicLayout,
+  queue: QueueLayout,
+  request: PullRequest,
+  context: CallContext,
+): Promise<Pulled> {
+  const { clock, groupId } = options;
+  const lastMs = context.deadlineAtMonotonicMs - CONSUME_LIMITS.answerMarginMs;
+  const untilMs = Math.min(clock.monotonicMs() + request.waitMs, lastMs);
+  const leftMs = (): number => Math.max(0, Math.floor(untilMs - clock.monotonicMs()));
+  const live = queue.spans.filter(({ brokerGroup }) => !isRetired(options, brokerGroup));
+  const after = (epoch: number) => live.find((span) => span.epoch > epoch);
+  const holder = queue.spans.findLast(({ first }) => first <= request.queueOffset);
+  let link: Link = after((holder?.epoch ?? 0) - 1) ?? { epoch: queue.epoch, brokerGroup: groupId };
+  let isSettled = false;
+  // Each round moves on to a later epoch, settles a reset once, or uses up waiting time.
+  for (;;) {
+    const asked = { ...request, waitMs: isSettled ? 0 : leftMs(), ...(isSettled && { isSettled }) };
+    const { detour, nextBrokerGroup, ...pulled } = await askSpan(options, link, asked, context);
+    if (detour === undefined) return pulled;
+    const handedOn =
+      nextBrokerGroup === undefined || isRetired(options, nextBrokerGroup)
+        ? undefined
+        : { epoch: link.epoch + 1, brokerGroup: nextBrokerGroup };
+    // A span that the catalogue has seen end, and that its group lacks, was lost in a restore.
+    const next =
+      detour === 'nextSpan' || detour === 'noSpan' ? (handedOn ?? after(link.epoch)) : undefined;
+    if (next !== undefined) {
+      link = next;
+      continue;
+    }
+    const target =
+      detour === 'reset' && !isSettled
+        ? await resetTargetOf(options, layout, request, context)
+        : null;
+    if (target === request.queueOffset) isSettled = true;
+    else if (target !== null) return { ...pulled, outcome: 'moved', nextOffset: target };
+    else if (leftMs() === 0 || context.signal.aborted) return pulled;
+    else {
+      const pauseMs = Math.min(leftMs(), LIMITS.spanPauseMs);
+      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    }
+  }
+}
+
+/** Clients know the followers of the asked broker group only, so another group's leader answers itself. */
+async function askSpan(
+  options: ChainOptions,
+  { brokerGroup, epoch }: Link,
+  request: PullRequest,
+  context: CallContext,
+): Promise<Pulled> {
+  const allowsFollower = request.allowsFollower === true && brokerGroup === options.groupId;
+  const pulled = await options.ask(brokerGroup, { ...request, epoch, allowsFollower }, context);
+  return pulled.records.length === 0
+    ? pulled
+    : { ...pulled, groupNumber: numberOf(options, brokerGroup) };
+}
+
+/**
+ * Where an operator's reset sends the member. A span at which it has arrived already does not count.
+ * @returns null while the reset has not reached all earlier spans
+ */
+async function resetTargetOf(
+  options: ChainOptions,
+  layout: TopicLayout,
+  { group, queueId, queueOffset }: PullRequest,
+  context: CallContext,
+): Promise<QueueOffset | null> {
+  const chain = whole(await chainsOf(options, layout, { group, queueIds: [queueId] }, context));
+  const pending = chain.findLast(({ isReset }) => isReset);
+  if (pending === undefined) return queueOffset;
+  const earlier = chain.filter(({ epoch, min, end }) => epoch < pending.epoch && min < end);
+  if (earlier.some(({ resetId }) => resetId < pending.resetId)) return null;
+  const open = chain.filter((span) => span.isReset || (span.hasOffset && !span.isPulled));
+  return QueueOffset((firstUnfinished(open, 'consumerOffset') ?? pending).consumerOffset);
+}

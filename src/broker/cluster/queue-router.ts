@@ -1,0 +1,248 @@
+/**
+ * Routes the requests that name a place in a fixed queue, or a message by its broker group's number. Classic clients
+ * ask the nodes of a topic's home for all of its queues, and those nodes forward (ADR-23).
+ */
+import { concatBytes } from '../../base/bytes.ts';
+import { QueueOffset } from '../../base/units.ts';
+import { isNumberedHandle } from '../../protocol/message/named-handle.ts';
+import { isFixed, type QueueLayout, type TopicLayout } from '../../protocol/topic-layout.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type BrokerRequest,
+  type BrokerResponse,
+  type CallContext,
+  type FindByKeyRequest,
+  type OffsetPutRequest,
+  type QueueStats,
+} from '../common/broker-api.ts';
+import { FOUND } from '../common/limits.ts';
+import { TOOLS_GROUP } from '../common/names.ts';
+import type { Gateway } from './gateway.ts';
+import { groupNumbered, withIssuerName, withIssuerNumber } from './group-numbers.ts';
+import { pullFixed } from './queue-pulls.ts';
+import {
+  type ChainOptions,
+  type ChainSpan,
+  chainsOf,
+  consumerOffsetOf,
+  firstUnfinished,
+  followChain,
+  groupsOfChains,
+  hasPulledIn,
+  isRetired,
+  whole,
+} from './span-chains.ts';
+
+type RequestOfKind<Kind> = Extract<BrokerRequest, { readonly kind: Kind }>;
+
+export interface QueueRouterOptions extends ChainOptions, Pick<Gateway, 'layout'> {
+  /** Routes a request as its declaration says. */
+  readonly usual: (request: BrokerRequest) => Promise<BrokerResponse>;
+}
+
+/** Whether `routeByQueue` takes the request. Cheap, since every request passes it. */
+export function goesByQueue(own: Pick<Gateway, 'layout'>, request: BrokerRequest): boolean {
+  switch (request.kind) {
+    case 'pull':
+    case 'offsetGet':
+    case 'offsetPut':
+    case 'offsetAtTime':
+    case 'queueProgress':
+    case 'findByKey':
+    case 'queueLock':
+      return isFixed(own.layout(request.topic));
+    case 'receive':
+      return request.isClassic === true && isFixed(own.layout(request.topic));
+    case 'sendBack':
+    case 'findByPlace':
+      return request.groupNumber !== undefined;
+    case 'ack':
+      return request.handles.some(isNumberedHandle);
+    case 'changeInvisible':
+      return isNumberedHandle(request.handle);
+    default:
+      return false;
+  }
+}
+
+export async function routeByQueue(
+  options: QueueRouterOptions,
+  request: BrokerRequest,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const { usual } = options;
+  switch (request.kind) {
+    case 'sendBack':
+    case 'findByPlace': {
+      const { groupNumber = 0, ...local } = request;
+      return options.ask(groupNumbered(options, groupNumber), local, context);
+    }
+    case 'ack':
+      return usual({
+        ...request,
+        handles: request.handles.map((each) => withIssuerName(options, each)),
+      });
+    case 'changeInvisible':
+      return usual({ ...request, handle: withIssuerName(options, request.handle) });
+    case 'receive': {
+      const answer = await usual(request);
+      if (answer.kind !== 'received') return answer;
+      const messages = answer.messages.map((each) => ({
+        ...each,
+        handle: withIssuerNumber(options, each.handle),
+      }));
+      return { ...answer, messages };
+    }
+    default: {
+      const layout = 'topic' in request ? options.layout(request.topic) : null;
+      return (isFixed(layout) && routeInTopic(options, layout, request, context)) || usual(request);
+    }
+  }
+}
+
+/** null: the own broker group answers, as for a queue that does not exist. */
+function routeInTopic(
+  options: ChainOptions,
+  layout: TopicLayout,
+  request: BrokerRequest,
+  context: CallContext,
+): Promise<BrokerResponse> | null {
+  if (request.kind === 'queueProgress') return progress(options, layout, request, context);
+  if (request.kind === 'findByKey') return findByKey(options, layout, request, context);
+  if (request.kind === 'queueLock') return options.ask(keeperOf(options, layout), request, context);
+  const queue = 'queueId' in request ? layout.queues[request.queueId ?? -1] : undefined;
+  if (queue === undefined) return null;
+  if (request.kind === 'pull') return pullFixed(options, layout, queue, request, context);
+  if (request.kind === 'offsetGet') return offsetGet(options, layout, request, context);
+  if (request.kind === 'offsetPut') return offsetPut(options, queue, request, context);
+  return request.kind === 'offsetAtTime' ? offsetAtTime(options, layout, request, context) : null;
+}
+
+/** The broker group that answers to the name of the topic's home. */
+function keeperOf({ listed }: ChainOptions, { placement }: TopicLayout): string {
+  const seen = new Set<string>();
+  let name = placement.home;
+  for (; !seen.has(name); name = listed(name)?.heir || name) seen.add(name);
+  return name;
+}
+
+async function offsetGet(
+  options: ChainOptions,
+  layout: TopicLayout,
+  { group, queueId }: RequestOfKind<'offsetGet'>,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const chains = await chainsOf(options, layout, { group, queueIds: [queueId] }, context);
+  // Members that have pulled in a span are done with the earlier ones, so those need not answer.
+  const begun = chains.spans.findLast(hasPulledIn);
+  const isPassed = (brokerGroup: string): boolean => {
+    const last = layout.queues[queueId]?.spans.findLast((span) => span.brokerGroup === brokerGroup);
+    return last !== undefined && begun !== undefined && last.epoch < begun.epoch;
+  };
+  const chain = [...chains.silent.keys()].every(isPassed) ? chains.spans : whole(chains);
+  const offset = consumerOffsetOf(chain);
+  return { kind: 'offsetOfGroup', queueOffset: offset === null ? null : QueueOffset(offset) };
+}
+
+/** The span with the offset goes first: if a reset overrules the offset there, the others must not take it either. */
+async function offsetPut(
+  options: ChainOptions,
+  queue: QueueLayout,
+  request: OffsetPutRequest,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const put = (brokerGroup: string) => options.ask(brokerGroup, request, context);
+  const holder = queue.spans.findLast(({ first }) => first <= request.queueOffset)?.brokerGroup;
+  const first = holder === undefined || isRetired(options, holder) ? null : await put(holder);
+  if (first?.isOverruled === true) return { kind: 'offsetKept' };
+  const failures: BrokerError[] = [];
+  await followChain(options, groupsOfChains(options, [queue]), async (brokerGroup) => {
+    try {
+      const kept = (brokerGroup === holder ? first : null) ?? (await put(brokerGroup));
+      return [kept.nextBrokerGroup ?? ''];
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      failures.push(error);
+      return [];
+    }
+  });
+  for (const failure of failures) throw failure;
+  return { kind: 'offsetKept' };
+}
+
+async function offsetAtTime(
+  options: ChainOptions,
+  layout: TopicLayout,
+  { atMs, queueId }: RequestOfKind<'offsetAtTime'>,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const question = { group: TOOLS_GROUP, queueIds: [queueId], atMs };
+  const chain = whole(await chainsOf(options, layout, question, context));
+  return {
+    kind: 'offsetOfTime',
+    queueOffset: QueueOffset(firstUnfinished(chain, 'atTime')?.atTime ?? 0),
+  };
+}
+
+async function progress(
+  options: ChainOptions,
+  layout: TopicLayout,
+  { group }: RequestOfKind<'queueProgress'>,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const queueIds = layout.queues.map((_, queueId) => queueId);
+  const question = { group: group ?? TOOLS_GROUP, queueIds };
+  const chains = queueIds.map((): ChainSpan[] => []);
+  for (const span of whole(await chainsOf(options, layout, question, context))) {
+    chains[span.queueId]?.push(span);
+  }
+  const queues = chains.map((chain, queueId) => statsOf(chain, queueId, group !== null));
+  return { kind: 'queueProgress', queues, home: layout.placement.home };
+}
+
+function statsOf(chain: readonly ChainSpan[], queueId: number, hasGroup: boolean): QueueStats {
+  const oldest = firstUnfinished(chain, 'min');
+  const [minOffset, nextOffset] = [
+    QueueOffset(oldest?.min ?? 0),
+    QueueOffset(chain.at(-1)?.end ?? 0),
+  ];
+  // A broadcasting group has no offset, and tools would show the whole queue as its lag.
+  const isBroadcasting = chain.some((span) => span.isBroadcasting);
+  const saved = isBroadcasting ? nextOffset : (consumerOffsetOf(chain) ?? minOffset);
+  const waiting = hasGroup ? chain.find(({ end }) => end > saved) : undefined;
+  const consumed = hasGroup
+    ? chain.findLast(({ min, end }) => min < Math.min(saved, end))
+    : undefined;
+  return {
+    ...(oldest?.firstStoredMs && { firstStoredMs: oldest.firstStoredMs }),
+    ...(waiting?.waitingStoredMs && { waitingStoredMs: waiting.waitingStoredMs }),
+    queueId,
+    minOffset,
+    nextOffset,
+    consumerOffset: QueueOffset(hasGroup ? saved : 0),
+    lastStoredMs: chain.findLast(({ min, end }) => min < end)?.lastStoredMs ?? 0,
+    consumedStoredMs: consumed?.consumedStoredMs ?? 0,
+    hasMessage: hasGroup && chain.some(({ hasMessage }) => hasMessage),
+  };
+}
+
+/** One broker group after the other, so that the answer stays near the size of one group's. */
+async function findByKey(
+  options: ChainOptions,
+  { queues }: TopicLayout,
+  request: FindByKeyRequest,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const parts: AnswerTo<FindByKeyRequest>[] = [];
+  let sizeBytes = 0;
+  for (const brokerGroup of groupsOfChains(options, queues).toReversed()) {
+    if (sizeBytes > FOUND.sizeBytesMax) break;
+    const part = await options.ask(brokerGroup, request, context);
+    parts.push(part);
+    sizeBytes += part.records.length;
+  }
+  const isUnconfirmed = parts.some((part) => part.isUnconfirmed === true);
+  const records = concatBytes(parts.map((part) => part.records));
+  return { kind: 'found', records, ...(isUnconfirmed && { isUnconfirmed }) };
+}

@@ -1,0 +1,53 @@
+/**
+ * One broker group's part of a consumer offset in a fixed queue. Every group of the chain gets the cluster offset, and
+ * keeps the nearest local one: the end of an earlier span, or the start of a later one. So lag and retention are true in each.
+ */
+import { QueueOffset } from '../../../base/units.ts';
+import type { QueueLayout } from '../../../protocol/topic-layout.ts';
+import { localOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
+import type { AnswerTo, OffsetPutRequest } from '../../common/broker-api.ts';
+import { checkGroupName } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import type { GroupOffsets } from './group-offsets.ts';
+import { resetOf } from './pull-scan.ts';
+import type { PullTurns } from './pull-turns.ts';
+
+interface Services {
+  readonly offsets: GroupOffsets;
+  readonly turns: PullTurns;
+}
+
+export async function putAtSpans(
+  context: GroupContext,
+  { offsets, turns }: Services,
+  { own }: QueueLayout,
+  request: OffsetPutRequest,
+): Promise<AnswerTo<OffsetPutRequest>> {
+  const { metadata, state, subscribers } = context;
+  const { group, topic, queueId, queueOffset: at } = request;
+  const to = own.at(-1)?.to ?? '';
+  const kept = { kind: 'offsetKept', ...(to !== '' && { nextBrokerGroup: to }) } as const;
+  if (own.length === 0) return kept;
+  checkGroupName(group);
+  const { min, next } = state.queueRange(topic, queueId);
+  const queueOffset = QueueOffset(Math.max(min, Math.min(localOffsetOf(own, at), next)));
+  const local = { ...request, queueOffset };
+  const before = own.findLast(({ first }) => first <= at);
+  const isInside = before !== undefined && at - before.first < before.localEnd - before.localFirst;
+  if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
+    return { ...kept, isOverruled: true };
+  if (!isInside) {
+    await metadata.groupForReceive(group);
+    await subscribers.share(group, topic);
+    // No pull will come to this offset, so the save stands for the member's arrival.
+    const reset = state.pulling.reset(request);
+    if (reset !== null) await turns.arrived(request, reset);
+    // Pop consumers may be ahead in a span that no pull has reached.
+    if (before === undefined && !state.pulling.isPulled(request)) return kept;
+    turns.note(request);
+    await turns.begin(request, queueOffset);
+  }
+  await offsets.put(local);
+  await subscribers.savesOffset(request);
+  return kept;
+}

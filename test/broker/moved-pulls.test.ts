@@ -1,0 +1,170 @@
+/** Pulls and consumer offsets of a fixed queue, asked at the topic's home while the queue moves. */
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
+import type { PullRequest, ResetTarget } from '../../src/broker/common/broker-api.ts';
+import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
+import { settled } from '../memory/manual-clock.ts';
+import { TOPIC } from './broker-fixture.ts';
+import { type BrokerGroup, openGroups } from './groups-fixture.ts';
+import { finished } from './moved-scene.ts';
+
+const QUEUE = { group: 'billing', topic: TOPIC, queueId: 0 } as const;
+
+async function openQueue(t: TestContext) {
+  const scene = await openGroups(t);
+  const { groups, a } = scene;
+  await groups.createFixed([a]);
+  const pull = async (offset: number, more: Partial<PullRequest> = {}, at = a) => {
+    const filter = { kind: 'all' } as const;
+    const asked = { ...QUEUE, filter, queueOffset: QueueOffset(offset), countMax: 32, waitMs: 0 };
+    const { outcome, nextOffset, records } = await at.call({ kind: 'pull', ...asked, ...more });
+    const found = decodeMessageRecords(records).map(
+      (each) => `${messageIdOf(each)}@${each.queueOffset}`,
+    );
+    return [outcome, ...found, nextOffset].join(' ');
+  };
+  const store = async (at: BrokerGroup, ...ids: readonly string[]) => {
+    for (const messageId of ids) await at.send({ messageId });
+  };
+  return {
+    ...scene,
+    pull,
+    store,
+    put: (offset: number) =>
+      a.call({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(offset) }),
+    get: async (at = a) => (await at.call({ kind: 'offsetGet', ...QUEUE })).queueOffset,
+    reset: (to: ResetTarget) => a.call({ kind: 'resetOffset', ...QUEUE, to, dryRun: false }),
+    /** Two messages in each of three spans: a, b and a again. */
+    thereAndBack: async () => {
+      await store(a, 'A0', 'A1');
+      await groups.move(0, scene.b);
+      await store(scene.b, 'B2', 'B3');
+      await groups.move(0, a);
+      await store(a, 'A4', 'A5');
+    },
+  };
+}
+
+test('pulls cross the ends of spans, and their records have cluster offsets', async (t) => {
+  const { c, pull, thereAndBack } = await openQueue(t);
+  await thereAndBack();
+  for (const at of [undefined, c]) {
+    equal(await pull(0, {}, at), 'found A0@0 A1@1 2');
+    equal(await pull(2, {}, at), 'found B2@2 B3@3 4');
+    equal(await pull(4, {}, at), 'found A4@4 A5@5 6');
+    equal(await pull(6, {}, at), 'nothingNew 6');
+    equal(await pull(9, {}, at), 'moved 6');
+  }
+});
+
+test('a waiting pull follows the queue through two moves that its node has not heard of', async (t) => {
+  const { groups, a, b, c, pull, store } = await openQueue(t);
+  await store(a, 'A0');
+  const waiting = pull(1, { waitMs: 15_000 });
+  await settled();
+  for (const to of [b, c]) {
+    const move = groups.planMove(0, to);
+    await move.seal();
+    await groups.clock.advanceSettling(300);
+    await move.adopt();
+    await move.publish([]);
+  }
+  await store(c, 'C1');
+  equal(await finished(groups, waiting), 'found C1@1 2');
+});
+
+test('every saved offset is read back exactly, and each group has its own share of the lag', async (t) => {
+  const { a, b, c, get, pull, put, thereAndBack } = await openQueue(t);
+  await thereAndBack();
+  equal(await get(), null);
+  await pull(0);
+  const lagAt = ({ replica: { state } }: BrokerGroup) =>
+    state.queueRange(TOPIC, 0).next - state.progress(QUEUE.group, TOPIC, 0).consumerOffset;
+  for (const offset of [0, 1, 2, 3, 4, 5, 6, 3, 0, 6, 4, 2]) {
+    await put(offset);
+    deepEqual([await get(), await get(c), lagAt(a) + lagAt(b)], [offset, offset, 6 - offset]);
+  }
+  const { queues, home } = await c.call({
+    kind: 'queueProgress',
+    topic: TOPIC,
+    group: QUEUE.group,
+  });
+  const rows = queues.map((each) => [each.minOffset, each.consumerOffset, each.nextOffset]);
+  deepEqual([home, rows], ['broker-a', [[0, 2, 6]]]);
+});
+
+test('a silent group hides the offset only from members that may still be in its span', async (t) => {
+  const { b, get, pull, put, thereAndBack } = await openQueue(t);
+  await thereAndBack();
+  await pull(0);
+  await put(3);
+  b.isSilent = true;
+  await rejects(get(), { code: 'timeout' });
+  await rejects(put(5), { code: 'timeout' });
+  equal(await get(), 5);
+});
+
+test('a reset reaches a member that waits at the start of a later span, and late saves do not undo it', async (t) => {
+  const { groups, a, b, get, pull, put, reset, store } = await openQueue(t);
+  await store(a, 'A0', 'A1');
+  await pull(0);
+  await groups.move(0, b);
+  await put(2);
+  const waiting = pull(2, { waitMs: 15_000 });
+  await settled();
+  await reset({ kind: 'earliest' });
+  equal(await finished(groups, waiting), 'moved 0');
+  await put(2);
+  equal(await get(), 0);
+  equal(await pull(0), 'found A0@0 A1@1 2');
+  await store(b, 'B2');
+  equal(await pull(2), 'found B2@2 3');
+});
+
+test('a reset forward takes a member past the spans between', async (t) => {
+  const { get, pull, put, reset, thereAndBack } = await openQueue(t);
+  await thereAndBack();
+  await pull(0);
+  await put(1);
+  await reset({ kind: 'offset', offset: QueueOffset(3) });
+  equal(await pull(1), 'moved 3');
+  equal(await get(), 3);
+  equal(await pull(3), 'found B3@3 4');
+  equal(await pull(4), 'found A4@4 A5@5 6');
+});
+
+test('a search by time or key covers all spans', async (t) => {
+  const { groups, clock, a, b, c, store } = await openQueue(t);
+  await store(a, 'A0');
+  await groups.move(0, b);
+  await clock.advanceSettling(1_000);
+  const atMs = clock.wallMs();
+  await store(b, 'B1');
+  const at = async (ms: number) =>
+    (await c.call({ kind: 'offsetAtTime', topic: TOPIC, queueId: 0, atMs: ms })).queueOffset;
+  deepEqual([await at(0), await at(atMs), await at(atMs + 1)], [0, 1, 2]);
+  const range = { countMax: 8, fromMs: 0, toMs: atMs };
+  const { records } = await a.call({ kind: 'findByKey', topic: TOPIC, key: 'B1', ...range });
+  deepEqual(
+    decodeMessageRecords(records).map(({ queueOffset }) => queueOffset),
+    [1],
+  );
+});
+
+test('the span of a retired group is never asked, and a pull in it is sent on', async (t) => {
+  const { groups, a, b, get, pull, put, thereAndBack } = await openQueue(t);
+  await thereAndBack();
+  await a.commit({
+    kind: 'brokerGroupPut',
+    brokerGroup: b.groupId,
+    number: 2,
+    isLeaving: true,
+    heir: a.groupId,
+  });
+  groups.calls.length = 0;
+  await pull(0);
+  equal(await pull(2), 'moved 4');
+  await put(5);
+  deepEqual([await get(), groups.calls], [5, []]);
+});
