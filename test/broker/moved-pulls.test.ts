@@ -16,7 +16,7 @@ async function openQueue(t: TestContext) {
   const { groups, a } = scene;
   await groups.createFixed([a]);
   const pull = async (offset: number, more: Partial<PullRequest> = {}, at = a) => {
-    const filter = { kind: 'all' } as const;
+    const filter = { tags: [] };
     const asked = { ...QUEUE, filter, queueOffset: QueueOffset(offset), countMax: 32, waitMs: 0 };
     const { outcome, nextOffset, records } = await at.call({ kind: 'pull', ...asked, ...more });
     const found = decodeMessageRecords(records).map(

@@ -147,6 +147,7 @@ export class Model {
       case 'historyPut':
       case 'spanRelease':
       case 'spanReset':
+      case 'nameInherit':
       case 'placementPut':
       case 'brokerGroupPut':
         return { kind: command.kind };

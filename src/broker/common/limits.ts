@@ -150,6 +150,10 @@ export const QUEUE_LOCKS = {
   lockMs: 60_000,
   /** A lock with more time left than this is not renewed, which saves an entry. */
   renewBelowMs: 35_000,
+  /** Clients learn the heir of a broker name within 30 s, and a lock from just before that lasts its time. */
+  handOverMs: 90_000,
+  /** For the retired group's answer. Members wait 1 s for a lock. */
+  handOverCallMs: 500,
 } as const;
 
 /** Bounds for choosing the leader's time (leader-time.ts). */

@@ -3,12 +3,12 @@ import {
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
 } from '../../../src/protocol/message/message-properties.ts';
-import type { StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import type { Send } from '../model/facts.ts';
 import type { Delivery } from '../model/ledger.ts';
 import { groupOfStoreHost } from '../world/names.ts';
 import { TOPICS } from '../world/world.ts';
 import { consume, type Member, receive } from './application.ts';
+import type { ShownRecord } from './classic-message.ts';
 import { type ClassicMessage, isRetry, receivedMessage } from './classic-message.ts';
 import { ClassicProducer } from './classic-producer.ts';
 import { ClassicWire } from './classic-wire.ts';
@@ -21,7 +21,7 @@ export const SUBSCRIPTION_VERSION = 1;
 export interface Received {
   /** Of the queue that it came from. */
   readonly brokerName: string;
-  readonly record: StoredMessage;
+  readonly record: ShownRecord;
   readonly message: ClassicMessage;
   readonly delivery: Delivery;
 }
@@ -57,7 +57,7 @@ export class ClassicListener {
   }
 
   receive(
-    records: readonly StoredMessage[],
+    records: readonly ShownRecord[],
     brokerName: string,
     askedMs: number,
   ): readonly Received[] {

@@ -1,6 +1,7 @@
 /** The `Message` object of the Java client. It keeps its id and all properties when it is sent again, also if it was received. */
 import {
   decodeMessageRecord,
+  PHYSICAL_OFFSET_AT,
   type StoredMessage,
 } from '../../../src/protocol/message/message-record.ts';
 import type { Contents, Send } from '../model/facts.ts';
@@ -27,11 +28,18 @@ export function newMessage(topic: string, contents: Contents, codec: CodecName):
   };
 }
 
-export function recordsIn(body: Uint8Array): readonly StoredMessage[] {
+export interface ShownRecord extends StoredMessage {
+  /** All 64 bits of the physical offset, as the client keeps them. */
+  readonly shownOffset: bigint;
+}
+
+export function recordsIn(body: Uint8Array): readonly ShownRecord[] {
   const bytes = Buffer.from(body);
-  const records: StoredMessage[] = [];
+  const records: ShownRecord[] = [];
   for (let at = 0; at < bytes.length; at += bytes.readUInt32BE(at)) {
-    records.push(decodeMessageRecord(bytes, at));
+    const shownOffset = bytes.readBigInt64BE(at + PHYSICAL_OFFSET_AT);
+    bytes.writeBigUInt64BE(BigInt.asUintN(53, shownOffset), at + PHYSICAL_OFFSET_AT);
+    records.push({ ...decodeMessageRecord(bytes, at), shownOffset });
   }
   return records;
 }

@@ -55,7 +55,9 @@ async function pop(listener: ClassicListener, topic: string, brokerName: string,
 /** Neither request is repeated: the message comes again when its time is over. */
 async function settle(listener: ClassicListener, received: Received): Promise<void> {
   const { program, reader } = listener.member;
-  const { topic, queueId, queueOffset: offset, properties } = received.record;
+  const { topic, queueId, properties } = received.record;
+  // The client takes the offset from the handle, not from the record.
+  const offset = properties.get('POP_CK')?.split(' ')[7] ?? '';
   const extraInfo = properties.get('POP_CK') ?? '';
   const fields = { consumerGroup: reader.group, topic, queueId, offset, extraInfo };
   const isConsumed = await listener.consume(received);

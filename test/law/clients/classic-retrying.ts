@@ -22,7 +22,7 @@ export async function consumeConcurrently(
     if ((await listener.consume(received)) || isDropped()) return;
     const fields = {
       group: reader.group,
-      offset: record.physicalOffset,
+      offset: String(record.shownOffset),
       delayLevel: 0,
       originTopic: received.message.topic,
       maxReconsumeTimes: RETRIES_DEFAULT,

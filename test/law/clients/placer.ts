@@ -74,12 +74,17 @@ export class Placer {
   }
 
   async #copy(topic: string, group: BrokerGroup): Promise<void> {
-    const { timeline } = this.#world;
+    const { cluster, timeline } = this.#world;
     const here = group.options.name;
     for (; ; await timeline.sleep(PAUSE_MS)) {
       if (timeline.monotonicMs() < (this.staleUntilMs.get(here) ?? 0)) continue;
       const placement = this.placements.get(topic)!;
-      const records = encodeCommandRecord({ kind: 'placementPut', ...placement, here });
+      const rows = cluster.groups.map(({ options }, at) => {
+        const row = { brokerGroup: options.name, number: at + 1, isLeaving: false, heir: '' };
+        return encodeCommandRecord({ kind: 'brokerGroupPut', ...row });
+      });
+      const placed = encodeCommandRecord({ kind: 'placementPut', ...placement, here });
+      const records = Buffer.concat([...rows, placed]);
       const outcome = await group.leader?.view.propose({ records, messageRecordAt: [] });
       if (outcome?.kind === 'applied') return;
     }

@@ -11,6 +11,7 @@ import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { GroupMemberTable } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
+import { watchInheritance } from './inherited-locks.ts';
 import { PullMessages } from './pull-messages.ts';
 import { PullPlaces } from './pull-places.ts';
 import { PullTurns } from './pull-turns.ts';
@@ -56,6 +57,7 @@ export class Pulling {
     this.places = new PullPlaces(context, this.reader, meters);
     this.#pulls = new PullMessages(context, this.turns, this.reader, this.places);
     this.#members = new GroupMemberTable(context);
+    watchInheritance(context);
     // A pull that waits at the end of a span must go on when the span is sealed.
     context.state.watch((changes) => {
       for (const change of changes ?? []) {

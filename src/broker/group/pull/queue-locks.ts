@@ -10,13 +10,15 @@ import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import { unclaimedQueues } from './inherited-locks.ts';
 
 /** @returns the queues that the member has locked or unlocked */
 export async function lockQueues(
-  { clientId, group, isLocked, queueIds, topic }: QueueLockRequest,
+  request: QueueLockRequest,
   context: GroupContext,
 ): Promise<readonly number[]> {
   const { proposer, state, time } = context;
+  const { clientId, group, isLocked, topic } = request;
   checkGroupName(group);
   if (clientId === '' || clientId.length > NAME_LIMITS.clientIdLengthMax) {
     throw new BrokerError(
@@ -26,6 +28,7 @@ export async function lockQueues(
   }
   if (state.topic(topic) === null) throw topicNotFound(topic);
   const term = proposer.requireTerm();
+  const queueIds = await unclaimedQueues(context, request);
   await shortenLocks({ group, topic }, context);
   const atMs = time.nowMs();
   const locks = state.pulling.locks(group, topic);

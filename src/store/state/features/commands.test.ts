@@ -319,6 +319,10 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record(
+    { kind: fc.constant('nameInherit' as const), brokerGroup: aName, atMs: anOffset },
+    PLAIN,
+  ),
+  fc.record(
     {
       kind: fc.constant('queueReset' as const),
       group: aName,

@@ -35,6 +35,7 @@ import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
 import { historyPut } from './placement/histories.ts';
+import { nameInherit } from './placement/inherited-names.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';
 import { retirementPut, topicMoveEnd, topicMovePut } from './placement/planned-moves.ts';
@@ -102,6 +103,7 @@ const DECLARATIONS = [
   queueAdopt,
   spanRelease,
   spanReset,
+  nameInherit,
   holdOutbound,
   inboundAdvance,
   brokerGroupPut,

@@ -34,6 +34,7 @@ import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
 import { histories } from './placement/histories.ts';
+import { inheritedNames } from './placement/inherited-names.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
 import { queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
@@ -282,6 +283,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   stoppedGroups,
   ownSpans,
   spanReleases,
+  inheritedNames,
   inboundProgress,
   brokerGroups,
   topicMoves,
