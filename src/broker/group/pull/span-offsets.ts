@@ -36,8 +36,8 @@ export async function putAtSpans(
   const isInside = before !== undefined && at - before.first < before.localEnd - before.localFirst;
   if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
     return { ...kept, isOverruled: true };
+  await metadata.groupForReceive(group);
   if (!isInside) {
-    await metadata.groupForReceive(group);
     await subscribers.share(group, topic);
     // No pull will come to this offset, so the save stands for the member's arrival.
     const reset = state.pulling.reset(request);
