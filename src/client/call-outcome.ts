@@ -9,6 +9,7 @@ import {
   type BrokerResponse,
 } from '../protocol/broker-api.ts';
 import { SERVES_NOBODY } from '../protocol/requests/security.ts';
+import { elsewhereOf } from '../protocol/stored-elsewhere.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt } from './rounds.ts';
 
 /** The refusal of a node that is starting, with what it is doing. */
@@ -36,6 +37,9 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
       if (reply.tasks !== undefined)
         return { kind: 'trouble', trouble: new NodeStarting(reply.message, reply.tasks) };
       if (reply.message.startsWith(SERVES_NOBODY)) return troubled('busy', reply.message);
+      // No other node of this group would store it. The caller follows the refusal.
+      if (elsewhereOf(reply.code, reply.message) !== null)
+        throw new BrokerError(reply.code, reply.message);
       if (reply.code !== 'timeout' && reply.code !== 'busy' && reply.code !== 'quotaExceeded') {
         throw new BrokerError(reply.code, reply.message);
       }
