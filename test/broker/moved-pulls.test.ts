@@ -168,3 +168,15 @@ test('the span of a retired group is never asked, and a pull in it is sent on', 
   await put(5);
   deepEqual([await get(), groups.calls], [5, []]);
 });
+
+test('a consumer group that was stopped during a move keeps its offset when the earlier owner retires', async (t) => {
+  const { groups, a, b, get, pull, put, store } = await openQueue(t);
+  await store(a, 'A0');
+  await pull(0);
+  await put(1);
+  await groups.move(0, b);
+  await store(b, 'B1');
+  const row = { brokerGroup: a.groupId, number: 1, isLeaving: true, heir: b.groupId };
+  await b.commit({ kind: 'brokerGroupPut', ...row });
+  equal(await get(b), 1);
+});

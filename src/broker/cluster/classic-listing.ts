@@ -6,8 +6,6 @@
  */
 import type { ClassicPort } from '../../protocol/nodes/name-server.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { heirsOf } from '../../store/state/features/placement/broker-groups.ts';
-import { closedGroups, placements } from '../../store/state/features/placement/placements.ts';
 
 type State = Replica['state'];
 type Topic = ReturnType<State['topics']>[number];
@@ -17,27 +15,22 @@ const WRITE_BIT = 2;
 const UNLISTED = { queueCount: 0, permission: 0 } as const;
 
 export function classicListing(state: State, groupId: string, topics: readonly Topic[]): Listing {
-  const placed = new Map([...state.rows(placements).rows()].map((row) => [row.topicNumber, row]));
   const answersTo = new Map<string, boolean>();
   const homes = new Map<string, number[]>();
   const shapes = topics.map((config, at): Pick<Topic, 'queueCount' | 'permission'> => {
-    const row = placed.size === 0 ? undefined : placed.get(state.topicNumber(config.topic));
-    if (row === undefined) return config;
-    const { fixedCount, home, topicNumber } = row;
-    if (fixedCount === 0) {
-      const closed = state.rows(closedGroups).get({ topicNumber, brokerGroup: groupId });
-      if (closed === null) return config;
+    const { home, isClosed } = state.placeAt(config.topic, groupId);
+    if (home === null) {
+      if (!isClosed) return config;
       const { queueCount, permission } = config;
       return isUsed(state, config) ? { queueCount, permission: permission & ~WRITE_BIT } : UNLISTED;
     }
     // A retired group goes on listing, so that the topic has a route until its heir has registered.
-    if (!answersTo.has(home))
-      answersTo.set(home, [home, ...heirsOf(state.tables, home)].includes(groupId));
+    if (!answersTo.has(home)) answersTo.set(home, [home, ...state.heirsOf(home)].includes(groupId));
     if (answersTo.get(home) === false) return UNLISTED;
     const positions = homes.get(home) ?? [];
     homes.set(home, positions);
     positions.push(at);
-    return { queueCount: fixedCount, permission: config.permission };
+    return config;
   });
   return {
     queueCounts: shapes.map(({ queueCount }) => queueCount),

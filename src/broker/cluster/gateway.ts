@@ -20,10 +20,6 @@ import { elsewhereOf } from '../../protocol/stored-elsewhere.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
-  type ListedGroup,
-  listedGroup,
-} from '../../store/state/features/placement/broker-groups.ts';
-import {
   type AckRequest,
   type BrokerCall,
   BrokerError,
@@ -84,7 +80,7 @@ export interface Gateway extends BrokerGateway {
   /** The first broker group of the cluster; null: there is no catalogue yet. */
   founder(): string | null;
   /** The catalogue's row for the broker group with this name or number. */
-  readonly listed: (key: string | number) => ListedGroup | null;
+  readonly listed: Replica['state']['listedGroup'];
   /** A call that came in over the port for peers and administration. */
   answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   /** Calls that wait for a leader. */
@@ -183,8 +179,7 @@ class GroupGateway implements Gateway {
   }
 
   readonly founder = (): string | null => this.#options.replica.state.founder();
-  readonly listed: Gateway['listed'] = (key) =>
-    listedGroup(this.#options.replica.state.tables, key);
+  readonly listed: Gateway['listed'] = (key) => this.#options.replica.state.listedGroup(key);
 
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
     await this.call({ kind: 'topicPut', topic, queueCount, isAutomatic: true }, context);

@@ -87,7 +87,12 @@ export const subscribe = defineRequest('subscribe', 83, {
     ...topics.map((topic) => onTopic(topic, 'sub')),
   ],
   since: 3,
-  fields: { group: field(1, text), topics: field(2, listOf(text)) },
+  fields: {
+    group: field(1, text),
+    topics: field(2, listOf(text)),
+    /** Fixed queues that are about to move here, and that the group's members pull. */
+    pulledQueueIds: field(3, optional(u32List)),
+  },
   answer: answer('subscribed', 83, {}),
   routeBy: 'askedGroup',
 });

@@ -31,7 +31,7 @@ const pulling = {
   hasMessage: field(8, flag),
   firstStoredMs: field(9, u64),
   lastStoredMs: field(10, u64),
-  /** Of the messages before and at `consumerOffset`. */
+  /** The store times of the messages before and at `consumerOffset`. */
   consumedStoredMs: field(11, u64),
   waitingStoredMs: field(12, u64),
 };

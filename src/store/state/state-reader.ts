@@ -1,11 +1,18 @@
 /** What services read of derived state, by the names of topics and consumer groups. */
+
 import type { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
-import { brokerGroups } from './features/placement/broker-groups.ts';
+import {
+  brokerGroups,
+  heirsOf,
+  type ListedGroup,
+  listedGroup,
+} from './features/placement/broker-groups.ts';
 import { Layouts } from './features/placement/layouts.ts';
+import { closedGroups, placements } from './features/placement/placements.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
 import type { LogStart } from './meta-row.ts';
@@ -91,6 +98,24 @@ export abstract class StateReader {
   founder(): string | null {
     const all = [...this.tables.of(brokerGroups).rows()];
     return all.find(({ number }) => number === 1)?.brokerGroup ?? null;
+  }
+
+  listedGroup(nameOrNumber: string | number): ListedGroup | null {
+    return listedGroup(this.tables, nameOrNumber);
+  }
+
+  heirsOf(brokerGroup: string): readonly string[] {
+    return heirsOf(this.tables, brokerGroup);
+  }
+
+  /** Reads no spans, so it suits a pass over all topics. `home` is null for a spread topic. */
+  placeAt(topic: string, brokerGroup: string): { home: string | null; isClosed: boolean } {
+    const topicNumber = this.topicNumber(topic);
+    const row = this.rows(placements).get({ topicNumber });
+    if (row !== null && row.fixedCount > 0) return { home: row.home, isClosed: false };
+    const isClosed =
+      row !== null && this.rows(closedGroups).get({ topicNumber, brokerGroup }) !== null;
+    return { home: null, isClosed };
   }
 
   topics(): readonly TopicConfig[] {

@@ -50,7 +50,12 @@ async function seal(context: Context, request: QueueSealRequest): Promise<readon
   const before = checkedLayout(context, request, queues, to);
   const spans = queues.map((queue) => spanOf(before, queue));
   if (spans.some(({ localEnd }) => localEnd === OPEN)) {
-    await shareSubscriptions(context, topic, to);
+    await shareSubscriptions(
+      context,
+      topic,
+      to,
+      queues.map(({ queueId }) => queueId),
+    );
     const now = checkedLayout(context, request, queues, to);
     for (const queue of queues) spanOf(now, queue);
   }

@@ -5,7 +5,7 @@
  * Invariant: until those can no longer be in use, the heir gives a member a new lock only if the retired group does too.
  */
 import { isFixed } from '../../../protocol/topic-layout.ts';
-import { brokerGroups, heirsOf } from '../../../store/state/features/placement/broker-groups.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { inheritedNames } from '../../../store/state/features/placement/inherited-names.ts';
 import { BrokerError, type QueueLockRequest } from '../../common/broker-api.ts';
 import { QUEUE_LOCKS as LIMITS } from '../../common/limits.ts';
@@ -40,7 +40,7 @@ export async function unclaimedQueues(
   const layout = state.layout(topic);
   if (!isFixed(layout)) return queueIds;
   const { home } = layout.placement;
-  const keepers = [home, ...heirsOf(state.tables, home)];
+  const keepers = [home, ...state.heirsOf(home)];
   if (isForHeir === true ? !keepers.includes(groupId) : keepers.at(-1) !== groupId) {
     throw new BrokerError(
       'timeout',

@@ -19,7 +19,7 @@ import { lockQueues } from './queue-locks.ts';
 import { QueueReader } from './queue-reader.ts';
 import { RetryHandOver } from './retry-hand-over.ts';
 import { SendBack } from './send-back.ts';
-import { putAtSpans } from './span-offsets.ts';
+import { expectMembers, putAtSpans } from './span-offsets.ts';
 import { pullAtSpan } from './span-pulls.ts';
 
 type Kind =
@@ -86,8 +86,11 @@ export class Pulling {
           pullAtSpan<never>(this.#context, request, (local) => this.#pulls.pull(local, call)),
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
-      subscribe: decided(async ({ group, topics }) => {
+      subscribe: decided(async ({ group, topics, pulledQueueIds = [] }) => {
         await subscribers.announce(group, topics);
+        const [topic = ''] = topics;
+        for (const queueId of new Set(pulledQueueIds))
+          await expectMembers(this.#context, this.turns, { group, topic, queueId });
         return { kind: 'subscribed' };
       }),
       offsetGet: read((request) => {

@@ -2,14 +2,16 @@
  * One broker group's part of a consumer offset in a fixed queue. Every group of the chain gets the cluster offset, and
  * keeps the nearest local one: the end of an earlier span, or the start of a later one. So lag and retention are true in each.
  */
+
 import { QueueOffset } from '../../../base/units.ts';
 import type { QueueLayout } from '../../../protocol/topic-layout.ts';
 import { localOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 import type { AnswerTo, OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import type { GroupQueue } from '../messages/queues.ts';
 import type { GroupOffsets } from './group-offsets.ts';
-import { resetOf } from './pull-scan.ts';
+import { hasOffset, resetOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
 
 interface Services {
@@ -43,11 +45,29 @@ export async function putAtSpans(
     const reset = state.pulling.reset(request);
     if (reset !== null) await turns.arrived(request, reset);
     // Pop consumers may be ahead in a span that no pull has reached.
-    if (before === undefined && !state.pulling.isPulled(request)) return kept;
+    if (before === undefined && !state.pulling.isPulled(request)) {
+      await expectMembers(context, turns, request);
+      return kept;
+    }
     turns.note(request);
     await turns.begin(request, queueOffset);
   }
   await offsets.put(local);
   await subscribers.savesOffset(request);
   return kept;
+}
+
+/**
+ * Gives a consumer group that pulls an earlier span an offset here. Once that span has expired or its broker group has
+ * retired, members that were stopped would otherwise find no offset, and skip to the end.
+ */
+export async function expectMembers(
+  { state }: GroupContext,
+  turns: PullTurns,
+  queue: GroupQueue,
+): Promise<void> {
+  const { group, topic, queueId } = queue;
+  const isKnown = state.group(group) !== null && state.layout(topic)?.queues[queueId] !== undefined;
+  if (!isKnown || hasOffset(state, queue)) return;
+  await turns.begin(queue, state.queueRange(topic, queueId).min);
 }

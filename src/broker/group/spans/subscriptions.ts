@@ -12,11 +12,18 @@ export async function shareSubscriptions(
   { brokerGroups, state }: Pick<GroupContext, 'brokerGroups' | 'state'>,
   topic: string,
   to: string,
+  queueIds: readonly number[],
 ): Promise<void> {
   const groups = groupsConsuming(state, topic);
   for (let at = 0; at < groups.length; at += LIMITS.subscriptionsAtOnce) {
     const asked = groups.slice(at, at + LIMITS.subscriptionsAtOnce).map((group) => {
-      return brokerGroups().ask(to, { kind: 'subscribe', group, topics: [topic] }, LIMITS.callMs);
+      const pulled = state.pulling.queues(group, topic);
+      const pulledQueueIds = queueIds.filter((queueId) => pulled.has(queueId));
+      return brokerGroups().ask(
+        to,
+        { kind: 'subscribe', group, topics: [topic], pulledQueueIds },
+        LIMITS.callMs,
+      );
     });
     await Promise.all(asked);
   }
