@@ -1,6 +1,7 @@
 /** ReceiveMessage and AckMessage without the official client's overhead, which would be most of what is measured. */
-import { Client, credentials, Metadata } from '@grpc/grpc-js';
+import type { Client, Metadata } from '@grpc/grpc-js';
 import { serviceDefinition } from '../src/protocol/schema.ts';
+import { openGrpcChannel, type SenderOptions } from '../test/interop/helpers/secured-sender.ts';
 import { BENCH_TOPIC } from './raw-sender.ts';
 
 const CODE_OK = 20_000;
@@ -9,6 +10,7 @@ const CALL_MS = 10_000;
 const WAIT_SECONDS = 5;
 /** Longer than a measurement: no message comes twice. */
 const INVISIBLE_SECONDS = 300;
+const OPEN: Omit<SenderOptions, 'topic'> = { tls: null, credentials: null };
 
 interface WireStatus {
   readonly code: number;
@@ -28,12 +30,13 @@ interface PollElement {
 export class RawConsumer {
   readonly #client: Client;
   readonly #methods = serviceDefinition('apache.rocketmq.v2.MessagingService');
-  readonly #metadata = new Metadata();
+  readonly #metadata: Metadata;
   readonly #names: object;
 
-  constructor(address: string, group: string, topic = BENCH_TOPIC) {
-    this.#client = new Client(address, credentials.createInsecure());
-    this.#metadata.set('x-mq-client-id', `bench-${group}`);
+  constructor(address: string, group: string, topic = BENCH_TOPIC, security = OPEN) {
+    const { client, metadata } = openGrpcChannel(address, `bench-${group}`, security);
+    this.#client = client;
+    this.#metadata = metadata;
     this.#names = { group: { name: group }, topic: { name: topic } };
   }
 

@@ -1,4 +1,4 @@
-/** Three brokers with a chosen amount of security, and a user who may send to one topic. */
+/** Three brokers with a chosen amount of security, and a user who may send to one topic and consume it. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setNodeSigner } from '../src/io/node-channel.ts';
@@ -17,6 +17,7 @@ import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { THIS_BUILD } from '../test/upgrade/released-program.ts';
 
 const TOPIC = 'bench';
+export const BENCH_GROUP = 'bench';
 const SEGMENT_SIZE_BYTES = 64 * 2 ** 20;
 /** Every send is counted against it, and none is refused. */
 const QUOTA_MESSAGES_PER_SECOND = 10_000_000;
@@ -25,6 +26,8 @@ export interface Security {
   /** Access control is enforced, and the user has a quota. */
   readonly isEnforced: boolean;
   readonly hasTls: boolean;
+  /** Omitted: none. */
+  readonly frontCount?: number;
   /** The programs of another build. */
   readonly binFolder?: string;
 }
@@ -36,7 +39,7 @@ export interface SecuredCluster {
 
 export async function startSecuredCluster(
   owner: Owner,
-  { isEnforced, hasTls, binFolder = THIS_BUILD }: Security,
+  { isEnforced, hasTls, frontCount = 0, binFolder = THIS_BUILD }: Security,
 ): Promise<SecuredCluster> {
   const directory = aWorkingDirectory(owner);
   const { ca, flags } = writeCertificates(directory);
@@ -46,7 +49,7 @@ export async function startSecuredCluster(
   const tlsArgs = hasTls ? [...flags, '--tls-client-auth', 'nodes'] : [];
   const accessArgs = isEnforced ? ['--access-mode', 'enforce', '--access-key-file', keyPath] : [];
   const cluster = await TestCluster.plan({
-    brokerArgs: [...accessArgs, ...tlsArgs],
+    brokerArgs: [...accessArgs, ...tlsArgs, ...(frontCount > 0 ? [`--fronts=${frontCount}`] : [])],
     httpHeaders: OPERATOR_HEADERS,
     segmentSizeBytes: SEGMENT_SIZE_BYTES,
     binFolderOf: () => binFolder,
@@ -73,11 +76,12 @@ async function addUser(cluster: TestCluster): Promise<void> {
     const rule = {
       resource: 'topic',
       pattern: TOPIC,
-      actions: ['pub'],
+      actions: ['pub', 'sub'],
       isDenied: false,
       sources: [],
     } as const;
-    await client.accessPut({ user: APP.user, rules: [rule], isReplaced: false });
+    const ofGroup = { ...rule, resource: 'group', pattern: BENCH_GROUP, actions: ['sub'] } as const;
+    await client.accessPut({ user: APP.user, rules: [rule, ofGroup], isReplaced: false });
     const quota = {
       scope: 'user',
       name: APP.user,

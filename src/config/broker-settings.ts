@@ -20,6 +20,7 @@ import {
 import { delaySettings } from './delay-settings.ts';
 import { diskSettings } from './disk-settings.ts';
 import { followerSettings } from './follower-settings.ts';
+import { machineSettings } from './machine-settings.ts';
 import { messageSettings } from './message-settings.ts';
 import { type Problem, problem } from './problem.ts';
 import { REMOTING_PORT, remotingSettings } from './remoting-settings.ts';
@@ -256,6 +257,7 @@ const table = {
   }),
   ...remotingSettings,
   ...followerSettings,
+  ...machineSettings,
   ...messageSettings,
   ...capacitySettings,
   ...delaySettings,

@@ -209,6 +209,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'importOffsets':
       case 'groupLags':
       case 'nodeConsumers':
+      case 'frontRelays':
       case 'groupDetails':
       case 'activity':
       case 'diagnostics':

@@ -29,6 +29,11 @@ export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
   } satisfies Partial<Gateway>;
 }
 
+/** For a front process that starts later than the node. */
+export function wholeCopyOf(state: State, gateway: Gateway): StateUpdate {
+  return updateOf(state, gateway.local, null);
+}
+
 function updateOf(state: State, local: LocalView, changes: Changes): StateUpdate {
   const rows = <T>(kind: Named, all: () => readonly string[], read: (name: string) => T) => {
     const names = changes?.flatMap((each) => (each.kind === kind ? [each.name] : []));

@@ -10,6 +10,7 @@ export type FrontKind =
   | 'transactionCheck'
   | 'nodeConsumers'
   | 'liteLost'
+  | 'frontRelays'
   | 'reply'
   | 'receiptHeard'
   | 'auditSearch'
@@ -27,4 +28,18 @@ export interface OtherNodes {
   others(): readonly NodeId[];
   /** null: the node did not answer. */
   ask<R extends BrokerRequest>(nodeId: NodeId, request: R): Promise<AnswerTo<R> | null>;
+}
+
+/** The feature level from which a poll names the front process that relays it, and not only the node. */
+export const FRONT_RELAY_LEVEL = 3;
+
+/** @param run counts the starts of the node's fronts */
+export function frontRelay(bootId: string, run: number): string {
+  return `${bootId}/${run}`;
+}
+
+/** The boot id of the node; null if the relay is no front process. */
+export function nodeOfFrontRelay(relay: string): string | null {
+  const at = relay.indexOf('/');
+  return at < 0 ? null : relay.slice(0, at);
 }

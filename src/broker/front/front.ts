@@ -26,6 +26,8 @@ export interface FrontOptions {
   readonly copy: StateCopy;
   readonly nodes: OtherNodes;
   readonly clock: Clock;
+  /** The name of this front in deliveries, if it is a process of its own. */
+  readonly relay?: string;
   /** Omitted: the default. */
   readonly bodySizeBytesMax?: number | undefined;
 }
@@ -52,7 +54,7 @@ export class Front {
     this.#answer(request) as Promise<AnswerTo<R>>;
 
   async #answer(request: FrontRequest): Promise<BrokerResponse> {
-    const { access } = this.#options;
+    const { access, relay } = this.#options;
     const { consumers, liteLosses, producers, told } = this.sessions;
     switch (request.kind) {
       case 'transactionProducers':
@@ -71,6 +73,8 @@ export class Front {
         };
       case 'liteLost':
         return { kind: 'liteLossTold', isTold: liteLosses.notify(request) };
+      case 'frontRelays':
+        return { kind: 'frontRelays', relays: relay === undefined ? [] : [relay] };
       case 'reply':
         return { kind: 'replied', isTaken: await this.#deliverReply(request) };
       case 'receiptHeard':

@@ -3,15 +3,27 @@
  * A connection takes a slot with its first send or poll for a user, topic or group, and keeps it until it closes.
  */
 import type { Clock } from '../../io/clock.ts';
-import type { BrokerError, BrokerGateway, BrokerRequest } from '../common/broker-api.ts';
-import { type Meters, QUOTA_LIMITS, quotaExceeded, type Subjects } from '../common/quota-meters.ts';
+import { BrokerError, type BrokerGateway, type BrokerRequest } from '../common/broker-api.ts';
+import {
+  type Meter,
+  type Meters,
+  QUOTA_LIMITS,
+  quotaExceeded,
+  type Subjects,
+} from '../common/quota-meters.ts';
 import type { Asker } from './access/access-gate.ts';
+
+/** Takes slots at the node, which counts the connections of all its front processes. @throws BrokerError */
+export type SlotLender = (subjects: Subjects, connection: AbortSignal) => Promise<void>;
 
 export class QuotaGate {
   readonly #meters: Meters;
   readonly #clock: Clock;
+  readonly #lender: SlotLender | undefined;
 
-  constructor(meters: Meters, clock: Clock) {
+  /** @param lender omitted: this process is the node. Otherwise the meters only remember the slots that were lent. */
+  constructor(meters: Meters, clock: Clock, lender?: SlotLender) {
+    this.#lender = lender;
     this.#meters = meters;
     this.#clock = clock;
   }
@@ -29,10 +41,13 @@ export class QuotaGate {
     return {
       call: (request, context) => {
         const subjects = subjectsOf(request, user);
-        const refusal = subjects === null ? null : this.takeSlots(subjects, connection);
-        if (refusal !== null)
-          return this.#refuse(refusal, 'waitMs' in request ? request.waitMs : 0);
-        return gateway.call(asker === null ? request : chargedTo(asker, request), context);
+        const call = () =>
+          gateway.call(asker === null ? request : chargedTo(asker, request), context);
+        const refuse = (refusal: unknown) =>
+          this.#refuse(refusal, 'waitMs' in request ? request.waitMs : 0);
+        const taking = subjects === null ? null : this.#take(subjects, connection);
+        if (taking === null) return call();
+        return taking instanceof BrokerError ? refuse(taking) : taking.then(call, refuse);
       },
       local: gateway.local,
       makeTopic: (...asked) => gateway.makeTopic(...asked),
@@ -42,26 +57,44 @@ export class QuotaGate {
 
   /** Takes all slots or none. @returns the refusal if a meter has no slot left */
   takeSlots(subjects: Subjects, connection: AbortSignal): BrokerError | null {
-    const wanted = this.#meters
-      .of(subjects, ['connections'])
-      .filter(({ connections }) => !connections.has(connection));
+    const wanted = this.#lacking(subjects, connection);
     const full = wanted.find(({ connections, limit }) => connections.size >= limit);
     if (full !== undefined) {
       full.throttledCount++;
       return quotaExceeded(full);
     }
-    for (const { connections } of connection.aborted ? [] : wanted) {
-      connections.add(connection);
-      connection.addEventListener('abort', () => connections.delete(connection), { once: true });
-    }
+    hold(wanted, connection);
     return null;
   }
 
-  async #refuse(refusal: BrokerError, waitMs: number): Promise<never> {
+  #take(subjects: Subjects, connection: AbortSignal): BrokerError | Promise<void> | null {
+    if (this.#lender === undefined) return this.takeSlots(subjects, connection);
+    if (this.#lacking(subjects, connection).length === 0) return null;
+    // Nothing would free its slots at the node.
+    if (connection.aborted) return new BrokerError('timeout', 'The connection has closed.');
+    return this.#lender(subjects, connection).then(() =>
+      hold(this.#lacking(subjects, connection), connection),
+    );
+  }
+
+  #lacking(subjects: Subjects, connection: AbortSignal): readonly Meter[] {
+    return this.#meters
+      .of(subjects, ['connections'])
+      .filter(({ connections }) => !connections.has(connection));
+  }
+
+  async #refuse(refusal: unknown, waitMs: number): Promise<never> {
     const pauseMs = Math.min(waitMs, QUOTA_LIMITS.refusalPauseMs);
     if (pauseMs > 0)
       await new Promise<void>((resolve) => void this.#clock.setTimer(pauseMs, resolve));
     throw refusal;
+  }
+}
+
+function hold(meters: readonly Meter[], connection: AbortSignal): void {
+  for (const { connections } of connection.aborted ? [] : meters) {
+    connections.add(connection);
+    connection.addEventListener('abort', () => connections.delete(connection), { once: true });
   }
 }
 

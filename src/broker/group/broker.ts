@@ -374,6 +374,7 @@ function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
     transactionCheck: decided((request) => askFront(request)),
     nodeConsumers: decided((request) => askFront(request)),
     liteLost: decided((request) => askFront(request)),
+    frontRelays: decided((request) => askFront(request)),
     reply: decided((request) => askFront(request)),
     receiptHeard: decided((request) => askFront(request)),
     auditSearch: decided((request) => askFront(request)),

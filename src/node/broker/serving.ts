@@ -1,7 +1,7 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
 
 import { FatalError } from '../../base/errors.ts';
-import { linkFront } from '../../broker/cluster/front-link.ts';
+import { linkFront, wholeCopyOf } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
@@ -82,8 +82,12 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     departure: () => ({ state: 'serving', userCount: 0 }),
   };
   const services = await startServices(options, tools, late);
-  const { admin, broker, front, gateway, integrity, diskRoom, report } = services;
-  const linked = { ...linkFront(replica.state, gateway, copy.take), local: copy };
+  const { admin, broker, front, fronts, gateway, integrity, diskRoom, report } = services;
+  const link = linkFront(replica.state, gateway, (update) => {
+    copy.take(update);
+    fronts.update(update);
+  });
+  const linked = { ...link, local: copy };
   const { bodies, capacity, counters, lags } = broker;
   const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
   const doors = { clock, logger, door: tls.door, access, security };
@@ -92,7 +96,9 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   const parts = { ...doors, addresses: options.advertised, admin, broker, front, gateway, replica };
   await tools.stage.end();
   const raftServer = await listenForPeers(options.raft, transport, gateway, peers, parts);
-  const { messaging, remoting } = await openEndpoints(options, { ...parts, gateway: linked });
+  const wholeCopy = () => wholeCopyOf(replica.state, gateway);
+  const endpointParts = { ...parts, fronts, tls, wholeCopy, gateway: linked };
+  const { messaging, remoting } = await openEndpoints(options, endpointParts);
   late.departure = () => messaging.departure();
   let isStopping = false;
   lags.record();
@@ -154,7 +160,11 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     tasks: tools.stage.tasks.reports(),
   });
   const forwards = createGrpcForwardTransport();
-  const { front, nodes } = openFront(options, new GroupNodes(replica, forwards), tools);
+  const { askFront, nodes, ...fronts } = openFront(
+    options,
+    new GroupNodes(replica, forwards),
+    tools,
+  );
   let brokerGroups = NO_BROKER_GROUPS;
   const broker = createBroker({
     ...brokerSettings(options, await storeHostOf(options)),
@@ -164,7 +174,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     diskRoom,
     integrity: report,
     transport: forwards,
-    askFront: front.answer,
+    askFront,
     brokerGroups: () => brokerGroups,
     joinsCatalogue: true,
     keys: access.keys,
@@ -200,7 +210,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     await broker.close();
     forwards.close();
   };
-  return { admin, broker, front, gateway, clusterAccess, integrity, diskRoom, report, close };
+  return { admin, broker, ...fronts, gateway, clusterAccess, integrity, diskRoom, report, close };
 }
 
 function registerAt(

@@ -4,6 +4,7 @@ import type { EndpointCounts } from '../../broker/front/grpc/counters.ts';
 import { transactionCounts } from '../../broker/group/admin/view/node-report.ts';
 import { DEPARTURE_STATES, type Departure } from '../../protocol/admin/admin-report.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
+import { type FrontMetrics, writeFronts } from './front-metrics.ts';
 import type { NodeView } from './health.ts';
 import type { MetricsText, Sample } from './metrics-text.ts';
 
@@ -11,6 +12,8 @@ export interface MessagingMetrics {
   readonly counts: EndpointCounts;
   clients(): { readonly clientCount: number; readonly streamCount: number };
   departure(): Departure;
+  /** Omitted: the node has no front processes. */
+  fronts?(): FrontMetrics;
 }
 
 export function writeMessages(
@@ -108,6 +111,7 @@ export function writeCalls(
     'Unexpected errors in gRPC calls.',
     unexpectedErrors,
   );
+  if (messaging.fronts !== undefined) writeFronts(text, messaging.fronts());
 }
 
 export function writeTransactions(

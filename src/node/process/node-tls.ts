@@ -20,8 +20,13 @@ import {
 } from '../../io/node/tls/certificate-keeper.ts';
 import { CertificateProblem } from '../../io/node/tls/certificate-pair.ts';
 import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
-import { createTlsDoor } from '../../io/node/tls/tls-door.ts';
+import {
+  type AuthoritySource,
+  type CertificateSource,
+  createTlsDoor,
+} from '../../io/node/tls/tls-door.ts';
 import { setNodeCredentials } from '../../io/node-channel.ts';
+import type { CertificatePair } from '../../io/x509.ts';
 import type { CertificateReport } from '../../protocol/broker-api.ts';
 import type { Security, SecurityReport } from '../../protocol/requests/security.ts';
 import type { Logger } from './logger.ts';
@@ -61,12 +66,23 @@ export interface NodeTls {
   /** Call it once the data directory exists, to save a self-signed certificate there. */
   keep(): void;
   means(): Pick<SecurityReport, 'hasCertificate' | 'isNodeCertificate' | 'plainTo'>;
+  /** For the front processes; null if TLS is off. */
+  material(): TlsMaterial | null;
+  onMaterial(listener: () => void): void;
   /** Overrides the settings for new connections. */
   require(modes: TlsModes): void;
   /** Ends the connections in plain text that would no longer be admitted. */
   endPlainText(): void;
   close(): void;
 }
+
+export interface TlsMaterial {
+  readonly pair: CertificatePair;
+  /** null: clients are not asked for a certificate. */
+  readonly authorities: readonly string[] | null;
+}
+
+export type ClientDoor = ConnectionDoor & Pick<NodeTls, 'endPlainText'>;
 
 type TlsModes = Pick<Security, 'tlsMode' | 'tlsClientAuth'>;
 
@@ -82,6 +98,8 @@ const NO_TLS: NodeTls = {
   certificate: () => null,
   keep: () => {},
   means: () => ({ hasCertificate: false, isNodeCertificate: false, plainTo: [] }),
+  material: () => null,
+  onMaterial: () => {},
   require: () => {},
   endPlainText: () => {},
   close: () => {},
@@ -95,7 +113,6 @@ export function openNodeTls(options: NodeTlsOptions): NodeTls {
     modes: { tlsMode: tls.mode, tlsClientAuth: tls.clientAuth },
     plainTo: new Map(),
   };
-  const plainConnections = new Set<Socket>();
   try {
     const certificate = new CertificateKeeper({
       origin: originOf(options),
@@ -105,20 +122,17 @@ export function openNodeTls(options: NodeTlsOptions): NodeTls {
     if (tls.clientAuth === 'nodes' && options.directory !== null) requireNodeIdentity(certificate);
     const authorities = openAuthorities(options);
     if (tls.files !== null) speakTls(options, certificate, authorities, live);
+    const clientAuthorities = tls.clientAuth === 'off' ? null : authorities;
+    const door = openClientDoor(certificate, clientAuthorities, () => live.modes, logger);
     return {
-      door: createTlsDoor({
-        certificate,
-        clientAuthorities: tls.clientAuth === 'off' ? null : authorities,
-        get takesPlainText() {
-          return live.modes.tlsMode !== 'required';
-        },
-        onPlainText: (connection) => {
-          plainConnections.add(connection);
-          connection.once('close', () => plainConnections.delete(connection));
-        },
-        onRefusedHandshake: (from, why) =>
-          logger.debug({ event: 'tls.handshake_failed', from, why }, 'A TLS handshake failed'),
-      }),
+      door,
+      material: () => {
+        const { cert, key } = certificate.current;
+        return { pair: { cert, key }, authorities: clientAuthorities?.current ?? null };
+      },
+      onMaterial: (listener) => {
+        for (const source of [certificate, clientAuthorities]) source?.onChange(listener);
+      },
       certificate: () => {
         const { expiresAtMs } = certificate.current;
         return { expiresAtMs, isEnding: expiresAtMs - clock.wallMs() < EXPIRY_WARNING_MS };
@@ -132,10 +146,7 @@ export function openNodeTls(options: NodeTlsOptions): NodeTls {
       require: (modes) => {
         live.modes = modes;
       },
-      endPlainText: () => {
-        if (live.modes.tlsMode !== 'required') return;
-        for (const connection of plainConnections) connection.destroy();
-      },
+      endPlainText: door.endPlainText,
       close: () => {
         certificate.close();
         authorities?.close();
@@ -147,6 +158,34 @@ export function openNodeTls(options: NodeTlsOptions): NodeTls {
       cause: error,
     });
   }
+}
+
+/** @param modes those in force, read for each connection */
+export function openClientDoor(
+  certificate: CertificateSource,
+  clientAuthorities: AuthoritySource | null,
+  modes: () => TlsModes,
+  logger: Logger,
+): ClientDoor {
+  const plainConnections = new Set<Socket>();
+  const door = createTlsDoor({
+    certificate,
+    clientAuthorities,
+    get takesPlainText() {
+      return modes().tlsMode !== 'required';
+    },
+    onPlainText: (connection) => {
+      plainConnections.add(connection);
+      connection.once('close', () => plainConnections.delete(connection));
+    },
+    onRefusedHandshake: (from, why) =>
+      logger.debug({ event: 'tls.handshake_failed', from, why }, 'A TLS handshake failed'),
+  });
+  const endPlainText = (): void => {
+    if (modes().tlsMode !== 'required') return;
+    for (const connection of plainConnections) connection.destroy();
+  };
+  return { ...door, endPlainText };
 }
 
 function originOf({ tls, directory, addresses }: NodeTlsOptions): CertificateOrigin {

@@ -42,6 +42,7 @@ import {
 } from './define-request.ts';
 import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
 import { pullPermit, readPosition } from './follower-reads.ts';
+import { frontRelays } from './fronts.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
 import { groupLags, lagHistory } from './lag.ts';
 import { liteLost, liteSync } from './lite.ts';
@@ -197,6 +198,7 @@ const REQUESTS = [
   groupLags,
   lagHistory,
   nodeConsumers,
+  frontRelays,
   groupDetails,
   activity,
   diagnostics,

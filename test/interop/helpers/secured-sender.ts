@@ -53,23 +53,34 @@ export function writeCertificates(directory: string) {
   return { flags: ['--tls-cert', pem, '--tls-key', pem, '--tls-ca', ca], ca: authority.cert };
 }
 
-function grpcSender(
+/** A connection of its own, and the headers of its calls. */
+export function openGrpcChannel(
   address: string,
-  { topic, tls, credentials }: SenderOptions,
-  newId: () => string,
-): Sender {
+  clientId: string,
+  { tls, credentials }: Omit<SenderOptions, 'topic'>,
+) {
   const channel =
     tls === null
       ? channels.createInsecure()
       : tlsChannelCredentials({ context: () => createSecureContext(tls), onPlainText: null });
-  const client = new Client(address, channel, { 'grpc.use_local_subchannel_pool': 1 });
+  return {
+    client: new Client(address, channel, { 'grpc.use_local_subchannel_pool': 1 }),
+    metadata: Metadata.fromHttp2Headers({
+      'x-mq-client-id': clientId,
+      ...(credentials !== null && signedHeaders(credentials, Date.now())),
+    }),
+  };
+}
+
+function grpcSender(
+  address: string,
+  { topic, ...security }: SenderOptions,
+  newId: () => string,
+): Sender {
+  const { client, metadata } = openGrpcChannel(address, newId(), security);
   const { path, requestSerialize, responseDeserialize } = serviceDefinition(
     'apache.rocketmq.v2.MessagingService',
   )['sendMessage']!;
-  const metadata = Metadata.fromHttp2Headers({
-    'x-mq-client-id': newId(),
-    ...(credentials !== null && signedHeaders(credentials, Date.now())),
-  });
   const common = {
     messageType: 1,
     bodyEncoding: 1,

@@ -221,6 +221,11 @@ export class AccessGate {
     await this.#options.onEvent(eventOf(asker, 'operated', request, outcome));
   }
 
+  /** Records an event of one of this node's front processes. Resolves when the audit record is durable. */
+  async tell(event: AccessEvent): Promise<void> {
+    await this.#options.onEvent(event);
+  }
+
   /** A gateway that checks this caller's permissions before each request. */
   behind(asker: Asker, gateway: BrokerGateway): BrokerGateway {
     if (asker.kind === 'node') return gateway;

@@ -26,7 +26,12 @@ import type { Sessions } from '../sessions/sessions.ts';
 import { parseHostPort } from './addresses.ts';
 import { BackgroundCalls } from './clients/background-calls.ts';
 import { ClientDrain } from './clients/client-drain.ts';
-import { ClientRegistry } from './clients/client-registry.ts';
+import {
+  type ClientNotice,
+  type ClientPresence,
+  ClientRegistry,
+  type Siblings,
+} from './clients/client-registry.ts';
 import { grpcConsumers } from './clients/consumer-sessions.ts';
 import { Closing, InFlightCalls } from './closing.ts';
 import {
@@ -84,6 +89,8 @@ export interface MessagingEndpointOptions extends Partial<Sessions> {
   readonly quotas?: QuotaGate;
   /** Omitted: bodies are decompressed on this thread. */
   readonly bodies?: ReadableBodies;
+  /** Omitted: no other process serves this node's port. */
+  readonly siblings?: Siblings;
 }
 
 export interface MessagingEndpoint {
@@ -92,6 +99,8 @@ export interface MessagingEndpoint {
   readonly counts: EndpointCounts;
   /** Clients that this node knows, and their open telemetry streams. */
   clients(): { readonly clientCount: number; readonly streamCount: number };
+  /** Answers another process that serves the same port. */
+  presenceOf(notice: ClientNotice): ClientPresence;
   /** Whether clients still need this node, once it is drained or stopping. */
   departure(): Departure;
   /** Answers the calls in progress, and cuts those that outlast a grace period. Idempotent. */
@@ -128,6 +137,7 @@ export async function startMessagingEndpoint(
     address,
     counts: counters,
     departure: () => clientDrain.departure(),
+    presenceOf: (notice) => clients.presenceOf(notice),
     clients: () => ({ clientCount: clients.clientCount, streamCount: clients.streamCount }),
     close: () => {
       inherited?.close();
@@ -145,7 +155,7 @@ export function environmentOf(
 ): Environment {
   const counters = new EndpointCounters();
   const background = new BackgroundCalls(options.gateway, options.clock, counters);
-  const clients = new ClientRegistry(options.clock, background);
+  const clients = new ClientRegistry(options.clock, background, options.siblings);
   options.consumers?.add(grpcConsumers(clients));
   options.producers?.add(new TransactionProducers(clients));
   options.liteLosses?.add(({ clientId, liteTopic }) => clients.lostLiteTopic(clientId, liteTopic));
@@ -255,18 +265,17 @@ function takeOver(server: Server, inherited: InheritedSocket): Promise<string> {
 function bind(server: Server, listenAddress: string): Promise<number> {
   return new Promise((resolve, reject) => {
     server.bindAsync(listenAddress, ServerCredentials.createInsecure(), (error, port) => {
-      if (error === null) {
-        resolve(port);
-        return;
-      }
-      const isTaken = error.message.includes('EADDRINUSE');
-      const message = isTaken
-        ? `Cannot serve RocketMQ 5 clients on ${listenAddress}: the port is taken by another process`
-        : `Cannot serve RocketMQ 5 clients on ${listenAddress}: ${error.message}`;
-      const reason = isTaken ? 'addressInUse' : 'badConfiguration';
-      reject(new FatalError(reason, message, { cause: error }));
+      if (error === null) resolve(port);
+      else reject(cannotListen(listenAddress, error));
     });
   });
+}
+
+export function cannotListen(listenAddress: string, error: Error): FatalError {
+  const isTaken = error.message.includes('EADDRINUSE');
+  const why = isTaken ? 'the port is taken by another process' : error.message;
+  const message = `Cannot serve RocketMQ 5 clients on ${listenAddress}: ${why}`;
+  return new FatalError(isTaken ? 'addressInUse' : 'badConfiguration', message, { cause: error });
 }
 
 /**

@@ -46,8 +46,7 @@ export function telemetry(environment: Environment): (call: TelemetryCall) => vo
     try {
       const caller = callerOf(call);
       const stream = new TelemetryStream(environment, call, caller, askerIn(environment, call));
-      environment.clients.streamOpened(caller.clientId, stream);
-      stream.start();
+      stream.start(environment.clients.streamOpened(caller.clientId, stream));
     } catch (error) {
       const refusal = statusOf(error);
       if (refusal === null) throw error;
@@ -101,10 +100,12 @@ class TelemetryStream implements ClientStream {
     this.#asker = asker;
   }
 
-  start(): void {
+  /** @param opening commands wait for it */
+  start(opening: Promise<void> | undefined): void {
     this.#call.on('data', (command: TelemetryCommand) => {
       this.#call.pause();
-      this.#environment.inFlight.track(this.#handle(command).then(() => this.#resume()));
+      const handled = opening?.then(() => this.#handle(command)) ?? this.#handle(command);
+      this.#environment.inFlight.track(handled.then(() => this.#resume()));
     });
     this.#call.on('end', () => this.end());
     this.#call.on('cancelled', () => this.#release());

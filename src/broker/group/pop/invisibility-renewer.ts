@@ -23,6 +23,7 @@ import { runInBackground } from '../leader/background.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { isExhausted } from './delivery-plan.ts';
+import { LiveFronts } from './live-fronts.ts';
 
 interface InFlightMessage {
   readonly group: GroupConfig;
@@ -34,6 +35,7 @@ interface InFlightMessage {
 export class InvisibilityRenewer implements LeaderTask {
   readonly #context: GroupContext;
   readonly #deadLetterMover: DeadLetterMover;
+  readonly #fronts: LiveFronts;
   #timer: Timer | null = null;
   #renewing = false;
   #knownBoots: ReadonlySet<string> = new Set();
@@ -45,6 +47,7 @@ export class InvisibilityRenewer implements LeaderTask {
   constructor(context: GroupContext, deadLetterMover: DeadLetterMover) {
     this.#context = context;
     this.#deadLetterMover = deadLetterMover;
+    this.#fronts = new LiveFronts(context);
     context.time.onSetBack((byMs) => this.#bringForward(byMs));
   }
 
@@ -71,7 +74,9 @@ export class InvisibilityRenewer implements LeaderTask {
     const renewals: ChangeInvisibleCommand[] = [];
     const triedIds = new Set<string>();
     let deadLetters = 0;
-    for (const message of this.#messagesDue(nowMs, nowMs + AUTO_RENEW.renewBelowMs)) {
+    // One scan ahead, so that the fronts of a delivery are known when it falls due.
+    const untilMs = nowMs + AUTO_RENEW.renewBelowMs + AUTO_RENEW.scanPeriodMs;
+    for (const message of this.#messagesDue(nowMs, untilMs)) {
       const { group, topic, inFlight } = message;
       if (inFlight.invisibleUntilMs > nowMs) {
         if (this.#needsRenewal(inFlight, nowMs, boots) && !this.#isLocked(message)) {
@@ -96,6 +101,7 @@ export class InvisibilityRenewer implements LeaderTask {
     }
     this.#triedIds = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedIds;
     this.#renew(renewals);
+    this.#fronts.endScan();
   }
 
   /** Only shortens the client's deliveries. The handles stay valid, so late acknowledgements still succeed. */
@@ -142,13 +148,13 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   /**
-   * A client that got no answer asks the same node again (`AUTO_RENEW.renewBelowMs`). If that node has died, the client
-   * may never learn of the message, so the delivery is left to expire.
+   * A client that got no answer asks the same node again (`AUTO_RENEW.renewBelowMs`). If that node or its front has died, the
+   * client may never learn of the message, so the delivery is left to expire.
    */
   #needsRenewal(inFlight: InFlight, nowMs: number, liveBoots: ReadonlySet<string>): boolean {
     const { relay } = inFlight;
     return (
-      (relay === '' || liveBoots.has(relay)) &&
+      (relay === '' || liveBoots.has(relay) || this.#fronts.has(relay)) &&
       !this.#doubtfulIds.has(inFlight.deliveryId) &&
       inFlight.autoRenew &&
       inFlight.invisibleUntilMs - nowMs < AUTO_RENEW.renewBelowMs &&

@@ -2,7 +2,11 @@
 import { networkInterfaces } from 'node:os';
 import { FatalError } from '../../../base/errors.ts';
 import { BrokerError } from '../../../broker/common/broker-api.ts';
-import { type AccessEvent, AccessGate } from '../../../broker/front/access/access-gate.ts';
+import {
+  type AccessEvent,
+  AccessGate,
+  type AccessGateOptions,
+} from '../../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../../broker/front/access/node-security.ts';
 import type { StateCopy } from '../../../broker/front/state-copy.ts';
 import { BROKERS } from '../../../config/access-settings.ts';
@@ -50,27 +54,47 @@ export function openNodeAccess(
   };
   return {
     gate: (state) =>
-      new AccessGate({
-        get mode() {
-          return security.inForce.accessMode;
-        },
-        get refusal() {
-          return security.refusal;
-        },
-        state,
-        keys,
+      gateOf(state, {
         clock,
+        logger,
+        security,
+        keys,
         onEvent,
-        adminFrom: options.access.adminFrom.flatMap((text) => parseAddressRange(text) ?? []),
-        isAdminFromBrokers: options.access.adminFrom.includes(BROKERS),
-        ownAddresses: ownAddresses(logger),
-        get requiresNodeCertificate() {
-          return security.inForce.tlsClientAuth === 'nodes';
-        },
+        adminFrom: options.access.adminFrom,
         searchAudit: (query) => searchAuditTrail(disk, directory, query).catch(reportUnreadable),
       }),
     close: () => trail.close(),
   };
+}
+
+interface GateTools
+  extends AccessTools,
+    Pick<AccessGateOptions, 'keys' | 'onEvent' | 'searchAudit'> {
+  /** The setting `admin-from`. */
+  readonly adminFrom: readonly string[];
+}
+
+/** The gate of a node, or of one of its front processes. */
+export function gateOf(
+  state: StateCopy,
+  { adminFrom, logger, security, ...tools }: GateTools,
+): AccessGate {
+  return new AccessGate({
+    ...tools,
+    get mode() {
+      return security.inForce.accessMode;
+    },
+    get refusal() {
+      return security.refusal;
+    },
+    state,
+    adminFrom: adminFrom.flatMap((text) => parseAddressRange(text) ?? []),
+    isAdminFromBrokers: adminFrom.includes(BROKERS),
+    ownAddresses: ownAddresses(logger),
+    get requiresNodeCertificate() {
+      return security.inForce.tlsClientAuth === 'nodes';
+    },
+  });
 }
 
 function ownAddresses(logger: Logger): readonly string[] {
