@@ -18,4 +18,13 @@ export const machineSettings = {
     more: 'They share the gRPC port. Each needs a core to be of use.',
     example: '3',
   }),
+  'leader-spreading': setting({
+    form: 'text',
+    value: 'on|off',
+    schema: z.enum(['on', 'off'], 'must be on or off'),
+    standard: 'on',
+    help: 'hand over leadership when this machine leads at least two broker groups more than another',
+    more: 'Use the same value on all nodes of a broker group. It has no effect with one group.',
+    example: 'off',
+  }),
 };

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { NodeId } from '../../src/base/units.ts';
+import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
 import { NodeSecurity } from '../../src/broker/front/access/node-security.ts';
 import { Admin } from '../../src/broker/group/admin/admin.ts';
 import type {
@@ -86,6 +87,7 @@ export class AdminGroup {
   mixedSubscriptions: readonly MixedSubscription[] = [];
   /** Of each wall clock; a change is a jump. */
   readonly clockAheadMs = new Map<NodeId, number>();
+  brokerGroups: BrokerGroups | null = null;
   /** Raft goes on meanwhile. */
   areCallsLost = false;
   /** For a test that puts a broker on each node. */
@@ -131,6 +133,7 @@ export class AdminGroup {
       facts: () => ({ ...FACTS, departure: departureOf(replica), ...this.facts.get(nodeId) }),
       diskRoom: room,
       tasks: TASKS,
+      ...(this.brokerGroups !== null && { brokerGroups: this.brokerGroups }),
       capacityUsage: () => this.capacityUsage,
       mixedSubscriptions: () => this.mixedSubscriptions,
       randomBytes: (count) => new Uint8Array(count).fill(++drawn),

@@ -13,6 +13,7 @@ import type {
   SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
+import type { AskFront } from '../../src/broker/common/front-requests.ts';
 import type { Meters } from '../../src/broker/common/quota-meters.ts';
 import type { Expander } from '../../src/broker/common/readable-bodies.ts';
 import { stateUpdate } from '../../src/broker/common/views.ts';
@@ -51,6 +52,8 @@ export interface Fixture {
   readonly broker: Broker;
   readonly sessions: Sessions;
   readonly connectionMeters: Meters;
+  /** The front processes that this node says it has. */
+  readonly frontRelays: string[];
   /** Every update reaches it encoded and decoded. */
   readonly copy: StateCopy;
   readonly link: ReturnType<typeof linkFront>;
@@ -120,10 +123,13 @@ export async function openBroker(
   // The clock stands still, so a delayed refusal would never be answered.
   access.pacer.close();
   const front = loneFront(clock, access, options.bodySizeBytesMax, copy);
+  const frontRelays: string[] = [];
+  const relays = async () => ({ kind: 'frontRelays', relays: frontRelays });
   const broker = createBroker({
     autoCreateTopics: true,
     ...options,
-    askFront: front.answer,
+    askFront: ((asked) =>
+      asked.kind === 'frontRelays' ? relays() : front.answer(asked)) as AskFront,
     keys: access.keys,
     replica,
     clock,
@@ -148,6 +154,7 @@ export async function openBroker(
     broker,
     sessions: front.sessions,
     connectionMeters: front.meters,
+    frontRelays,
     copy,
     link,
     ownGateway: gateway,

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
+import { FRONT_RELAY_LEVEL } from '../../src/broker/common/front-requests.ts';
 import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
 import { LEAVE_LIMITS } from '../../src/broker/front/grpc/limits.ts';
 import { RELAY_LEVEL } from '../../src/store/state/tables/consumers/formats.ts';
@@ -108,3 +109,17 @@ test('messages are renewed before a node that is left by its clients may stop', 
   const renewedAfterMs = AUTO_RENEW.invisibleMs - AUTO_RENEW.renewBelowMs + AUTO_RENEW.scanPeriodMs;
   ok(renewedAfterMs < LEAVE_LIMITS.heldMs);
 });
+
+for (const [what, relays, again] of [
+  ['a front process that has ended comes again', ['boot-n1/2'], ['a']],
+  ['a front process that serves stays with its client', ['boot-n1/1'], []],
+] as const) {
+  test(`a delivery by ${what}`, async () => {
+    const fixture = await onItsWay({ featureLevel: FRONT_RELAY_LEVEL, relay: 'boot-n1/1' });
+    fixture.frontRelays.push(...relays);
+    await pass(fixture, 59_000);
+    deepEqual(await forOthers(fixture), []);
+    await pass(fixture, 1_000);
+    deepEqual(await forOthers(fixture), again);
+  });
+}

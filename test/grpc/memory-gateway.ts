@@ -210,6 +210,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupLags':
       case 'nodeConsumers':
       case 'frontRelays':
+      case 'leaderStanding':
       case 'groupDetails':
       case 'activity':
       case 'diagnostics':

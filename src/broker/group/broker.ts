@@ -32,6 +32,7 @@ import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
 import { Meters } from '../common/quota-meters.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
+import { spreadHandlers } from './admin/spread/leader-standing.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { Catalogue } from './catalogue/catalogue.ts';
 import { Changes } from './catalogue/changes.ts';
@@ -109,6 +110,8 @@ export interface BrokerOptions {
   readonly brokerGroups?: () => BrokerGroups;
   /** Its leader looks for the cluster's catalogue and copies it. Default: it does not. */
   readonly joinsCatalogue?: boolean;
+  /** Default: the leader tells the other broker groups that it stays where it is. */
+  readonly spreadsLeaders?: boolean;
   /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
   readonly keys?: ClusterKeys | null;
   /** Default: the disk is never full. */
@@ -234,6 +237,7 @@ export class Broker {
       ...handOverHandlers(context),
       ...catalogue.handlers(),
       ...moves.handlers(),
+      ...spreadHandlers(context, options.spreadsLeaders === true),
     });
     this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
     this.#changes = new Changes(context, catalogue, this.#handlers);

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { KIB } from '../../base/sizes.ts';
+import type { BrokerGroups } from '../../broker/common/broker-groups.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
 import { Admin } from '../../broker/group/admin/admin.ts';
 import {
@@ -42,6 +43,7 @@ export interface NodeAdminOptions {
     Broker,
     'capacity' | 'catalogue' | 'mixedSubscriptions' | 'rejoin' | 'time'
   >;
+  readonly brokerGroups: BrokerGroups;
   readonly logger: Logger;
   readonly security: NodeSecurity;
 }
@@ -76,6 +78,7 @@ export function startAdmin(
     facts,
     randomBytes,
     featureLevelMax,
+    brokerGroups: told.brokerGroups,
     transport: createGrpcAdminTransport(),
     time: broker.time,
     onClockOff: (aheadMs) => logClock(logger, aheadMs),

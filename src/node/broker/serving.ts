@@ -142,14 +142,8 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
   const { replica, clock, logger, care, tls, security, access } = tools;
   const guard = await care.watchRoom(options);
   const diskRoom = () => guard.room;
-  const integrity = startIntegrity({
-    options,
-    replica,
-    clock,
-    logger,
-    disk: new NodeDisk(),
-    reserveBytes: () => guard.room.reserveBytes,
-  });
+  const [disk, reserveBytes] = [new NodeDisk(), () => guard.room.reserveBytes];
+  const integrity = startIntegrity({ options, replica, clock, logger, disk, reserveBytes });
   const nameConflict = () => late.registration?.nameConflict();
   const report = () => ({
     ...integrity.report(),
@@ -160,11 +154,8 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     tasks: tools.stage.tasks.reports(),
   });
   const forwards = createGrpcForwardTransport();
-  const { askFront, nodes, ...fronts } = openFront(
-    options,
-    new GroupNodes(replica, forwards),
-    tools,
-  );
+  const nodes = new GroupNodes(replica, forwards);
+  const { askFront, ...fronts } = openFront(options, nodes, tools);
   let brokerGroups = NO_BROKER_GROUPS;
   const broker = createBroker({
     ...brokerSettings(options, await storeHostOf(options)),
@@ -199,6 +190,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     diskRoom,
     integrity,
     broker,
+    brokerGroups,
     logger,
     security,
     nameConflict,
@@ -257,5 +249,6 @@ function brokerSettings(options: BrokerOptions, storeHost: string) {
     delays,
     transactions,
     followerReads,
+    spreadsLeaders: options.settings['leader-spreading'] === 'on',
   };
 }

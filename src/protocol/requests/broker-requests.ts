@@ -42,10 +42,10 @@ import {
 } from './define-request.ts';
 import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
 import { pullPermit, readPosition } from './follower-reads.ts';
-import { frontRelays } from './fronts.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
 import { groupLags, lagHistory } from './lag.ts';
 import { liteLost, liteSync } from './lite.ts';
+import { frontRelays, leaderStanding } from './machines.ts';
 import { messageTrace } from './message-trace.ts';
 import { messageBrowse, messageFind } from './message-views.ts';
 import {
@@ -199,6 +199,7 @@ const REQUESTS = [
   lagHistory,
   nodeConsumers,
   frontRelays,
+  leaderStanding,
   groupDetails,
   activity,
   diagnostics,

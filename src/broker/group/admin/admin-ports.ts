@@ -10,6 +10,7 @@ import type { RoomReport } from '../../../protocol/broker-api.ts';
 import type { SecurityReport } from '../../../protocol/requests/security.ts';
 import type { NameConflict } from '../../../protocol/requests/status.ts';
 import type { Replica } from '../../../replica/replica.ts';
+import type { BrokerGroups } from '../../common/broker-groups.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { CapacityUsage } from '../metadata/capacity.ts';
@@ -71,6 +72,8 @@ export interface AdminOptions {
   readonly capacityUsage: () => readonly CapacityUsage[];
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;
+  /** Default: leadership is not spread among the machines of several broker groups. */
+  readonly brokerGroups?: BrokerGroups;
   /** For join tokens. */
   readonly randomBytes: (count: number) => Uint8Array;
 }

@@ -34,7 +34,8 @@ import { DrainKeeper } from './keepers/drain-keeper.ts';
 import { FeatureKeeper } from './keepers/feature-keeper.ts';
 import type { LeaderTimer } from './keepers/leader-timer.ts';
 import { keepRequirement } from './keepers/requirement-keeper.ts';
-import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS } from './limits.ts';
+import { keepLeadersSpread } from './keepers/spread-keeper.ts';
+import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS, OWN_ACTOR } from './limits.ts';
 import { bestSuccessor } from './plan/plan.ts';
 import { type QuestionHandler, type QuestionHandlers, questionHandlers } from './questions.ts';
 import { CatchupMeter } from './view/catchup-meter.ts';
@@ -49,8 +50,7 @@ type TryResult =
 
 const INTERRUPTED: TryResult = { kind: 'interrupted' };
 
-/** The actor in the audit trail for changes that the leader makes on its own. */
-const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: 'mq-raft' };
+const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: OWN_ACTOR };
 
 export class Admin {
   readonly #options: AdminOptions;
@@ -62,6 +62,7 @@ export class Admin {
   readonly #drain: DrainKeeper;
   readonly #features: FeatureKeeper;
   readonly #requirement: LeaderTimer;
+  readonly #spread: LeaderTimer | undefined;
   readonly #clocks: ClockKeeper | null;
   #openCount = 0;
   #isClosed = false;
@@ -100,6 +101,13 @@ export class Admin {
     const joins = new JoinHandler({ replica, founders, observer, log, security: options.security });
     this.#questions = questionHandlers(options, { observer, meter, joins, time });
     this.#drain = new DrainKeeper(replica, clock, observer);
+    const { brokerGroups } = options;
+    const transfer = async (to: NodeId): Promise<void> => {
+      const { kind } = await this.#runner.run({ kind: 'transfer', to }, BY_ITSELF);
+      const words = { actor: OWN_ACTOR, action: `transfer ${to}`, phase: kind };
+      if (kind === 'refused') await log.write({ kind: 'note' }, words);
+    };
+    this.#spread = brokerGroups && keepLeadersSpread({ replica, clock, brokerGroups, transfer });
     this.#features = new FeatureKeeper({
       replica,
       clock,
@@ -138,6 +146,7 @@ export class Admin {
     this.#drain.close();
     this.#features.close();
     this.#requirement.close();
+    this.#spread?.close();
     this.#clocks?.close();
     this.#options.transport.close();
   }

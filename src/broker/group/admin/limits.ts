@@ -62,3 +62,22 @@ export const FEATURE_SETTLED_MS = 10 * 60 * 1_000;
 
 /** How soon a leader tries again to write a requirement that is not in the log yet. */
 export const REQUIREMENT_LOOK_MS = 500;
+
+/** The actor in the audit trail for changes that the leader makes on its own. */
+export const OWN_ACTOR = 'mq-raft';
+
+/** Spreading the leaders of several broker groups over their machines. */
+export const SPREADING = {
+  /** How often a leader that could move asks the other groups. */
+  lookPeriodMs: 30_000,
+  askMs: 2_000,
+  asksAtOnceCount: 8,
+  /** No group moves for this long after any has begun a transfer. Well above the time that a transfer may take. */
+  settleMs: 20_000,
+  /** A group stays after it has tried to move, and after any change by an operator, such as a step of a rolling restart. */
+  heldMs: 10 * 60 * 1_000,
+  /** The same after an operator has chosen its leader. */
+  heldAfterTransferMs: 60 * 60 * 1_000,
+  /** The newest lines of the audit trail that are searched for those. */
+  eventsReadCount: 100,
+} as const;

@@ -21,7 +21,7 @@ export function openFront(
   const front = new Front({ access, copy, nodes, clock, bodySizeBytesMax });
   const fronts = new Fronts();
   const merged = new MergedAnswers(front.answer, () => fronts.askers());
-  return { nodes, front, fronts, askFront: frontCount === 0 ? front.answer : merged.answer };
+  return { front, fronts, askFront: frontCount === 0 ? front.answer : merged.answer };
 }
 
 interface EndpointTools
