@@ -82,5 +82,6 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
   for (const nodeCount of [3, 5] as const) {
     add('mix-classic', ['kill', 'partition', 'client-cut'], ['classic'], nodeCount);
   }
+  add('mix-moves', ['kill', 'partition', 'pause'], ['moves'], 3);
   return cells;
 }

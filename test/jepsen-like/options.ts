@@ -66,7 +66,10 @@ function parseRows(text: string): readonly string[] {
 }
 
 function parseWorkloads(text: string): readonly WorkloadName[] {
-  if (text === 'all') return WORKLOADS;
+  if (text === 'all') return WORKLOADS.filter((name) => name !== 'moves');
+  if (text !== 'moves' && text.split(',').includes('moves')) {
+    throw new InvalidArgumentError('moves runs alone: the others know one broker group');
+  }
   return text.split(',').map((name) => {
     const found = WORKLOADS.find((each) => each === name);
     if (found === undefined) throw new InvalidArgumentError(`there are ${WORKLOADS.join(', ')}`);

@@ -16,6 +16,7 @@ export const WORKLOADS = [
   'reminders',
   'transactions',
   'classic',
+  'moves',
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
@@ -38,5 +39,7 @@ export interface RunPlan extends RunOptions {
   readonly nodes: readonly string[];
   /** Who may take the place of a member that is dead for ever. */
   readonly spares: readonly string[];
+  /** The nodes of a second broker group, which the workload `moves` starts. Access control is then enforced. */
+  readonly laterNodes?: readonly string[];
   readonly schedule: readonly ScheduledStep[];
 }

@@ -37,7 +37,8 @@ export function planOf(options: RunOptions): RunPlan {
   const deaths = schedule.filter(({ step }) => step.kind === 'replaceMember').length;
   const spareCount = Math.min(deaths, SPARES_MAX);
   const spares = Array.from({ length: spareCount }, (_, i) => `m${i + 1}`);
-  return { ...options, nodes, spares, schedule };
+  const later = options.workloads.includes('moves') && { laterNodes: ['b1', 'b2', 'b3'] };
+  return { ...options, nodes, spares, ...later, schedule };
 }
 
 /** Leaves everything in the folder. Rejects only when the suite itself is at fault. */
@@ -75,6 +76,7 @@ async function inCluster(
   const stopping = new AbortController();
   setMaxListeners(STOP_LISTENERS_MAX, stopping.signal);
   const context: WorkloadContext = {
+    cluster,
     recorder,
     endpoints: endpointsOf(cluster, plan),
     classicEndpoints: {
@@ -165,7 +167,7 @@ function endpointsOf(cluster: Cluster, { nodes, spares }: RunPlan): WorkloadCont
 /** Each by a program of its own, which knows nothing of what clients were told. */
 async function readReplicas(cluster: Cluster, recorder: Recorder): Promise<readonly ReplicaLog[]> {
   const logs: ReplicaLog[] = [];
-  for (const { nodeId, directory } of cluster.nodes) {
+  for (const { nodeId, directory } of [...cluster.nodes, ...cluster.laterNodes]) {
     const child = spawn(process.execPath, [READER, nodeId, directory], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });

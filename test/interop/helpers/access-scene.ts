@@ -32,6 +32,15 @@ export const WRONG: readonly (readonly [string, Credentials | null])[] = [
   ['no credentials', null],
 ];
 
+/** From then on, this process signs its own calls with the key too. @returns the path of the file */
+export function writeClusterKey(directory: string): string {
+  const keyPath = join(directory, 'access.key');
+  writeFileSync(keyPath, `${CLUSTER_KEY}\n`);
+  const { node } = clusterKeysOf(CLUSTER_KEY);
+  setNodeSigner(() => signedHeaders(node, Date.now()));
+  return keyPath;
+}
+
 export class AccessScene {
   readonly directory: string;
   readonly cluster: TestCluster;
@@ -48,11 +57,7 @@ export class AccessScene {
     moreArgs: (directory: string) => readonly string[] = () => [],
   ): Promise<AccessScene> {
     const directory = mkdtempSync(join(tmpdir(), 'mq-raft-access-'));
-    const keyPath = join(directory, 'access.key');
-    writeFileSync(keyPath, `${CLUSTER_KEY}\n`);
-    // The test asks as an operator too.
-    const { node } = clusterKeysOf(CLUSTER_KEY);
-    setNodeSigner(() => signedHeaders(node, Date.now()));
+    const keyPath = writeClusterKey(directory);
     const brokerArgs = [
       '--access-mode',
       'enforce',

@@ -12,7 +12,8 @@
  *
  * `tour` sends a greeting and a message that is consumed at the second attempt only, and ends by itself. `load`
  * sends and consumes until it is told to stop, and consumes until its input ends. `order` does so with
- * message groups: each body is a group and a number, and what ends in 17 fails at the first attempt.
+ * message groups: each body is a group and a number, and what ends in 17 fails at the first attempt. Java's lanes then
+ * pause for SEND_PAUSE_MS after each message; its classic client selects the queue by the group, and fails nothing.
  * `transactions` does what lines of its input say, such as `half COMMIT body`, `commit body` and `rollback body`, and
  * writes `ready`, `done COMMAND BODY` and `checked BODY`. When it is asked how a transaction ended, it answers what its
  * message has as tag.
@@ -70,6 +71,8 @@ export class ForeignClient {
   hasClosed = false;
   readonly #name: string;
   readonly #child: ChildProcess;
+  readonly #lines: (readonly string[])[] = [];
+  #listener: (fields: readonly string[]) => void = () => undefined;
   #unfinishedLine = '';
   #stderr = '';
   #exit: number | NodeJS.Signals | null = null;
@@ -111,6 +114,12 @@ export class ForeignClient {
     }
   }
 
+  /** Gets the fields of every line, from the first one on. */
+  listen(listener: (fields: readonly string[]) => void): void {
+    for (const fields of this.#lines) listener(fields);
+    this.#listener = listener;
+  }
+
   tell(line: string): void {
     this.#child.stdin?.write(`${line}\n`);
   }
@@ -134,7 +143,11 @@ export class ForeignClient {
   #read(text: string): void {
     const lines = `${this.#unfinishedLine}${text}`.split('\n');
     this.#unfinishedLine = lines.pop()!;
-    for (const line of lines) this.#readLine(line.split('\t'));
+    for (const fields of lines.map((line) => line.split('\t'))) {
+      this.#lines.push(fields);
+      this.#readLine(fields);
+      this.#listener(fields);
+    }
   }
 
   #readLine([kind, ...fields]: string[]): void {

@@ -5,6 +5,7 @@ import { EVIDENCE_FILES, type Evidence, readEvidence } from '../history/evidence
 import { checkDisks } from './disks.ts';
 import { checkMessageGroups } from './message-groups.ts';
 import { checkMessages } from './messages.ts';
+import { checkMoves } from './moves.ts';
 import { checkNodes } from './nodes.ts';
 import { checkRegisters } from './registers.ts';
 import { checkSequence } from './sequence.ts';
@@ -24,7 +25,28 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
 };
 
 export function verdictsOn(evidence: Evidence): readonly Verdict[] {
-  return Object.values(CHECKERS).map((check) => check(evidence));
+  const { laterNodes } = evidence.plan;
+  if (laterNodes === undefined) return Object.values(CHECKERS).map((check) => check(evidence));
+  const first = partOf(evidence, (node) => !laterNodes.includes(node));
+  const later = { ...partOf(evidence, (node) => laterNodes.includes(node)), faults: [] };
+  const ofLater = [checkDisks(later), checkNodes(later)].map((verdict) => {
+    return { ...verdict, checker: `${verdict.checker} of the second group` };
+  });
+  return [checkMoves(evidence), checkDisks(first), checkNodes(first), ...ofLater];
+}
+
+/** Terms, entries and local offsets can be compared only within one broker group. */
+function partOf(evidence: Evidence, isMember: (node: string) => boolean): Evidence {
+  const own = <T extends { readonly node: string }>(lines: readonly T[]) =>
+    lines.filter(({ node }) => isMember(node));
+  const { nodes, statuses, replicas, places } = evidence;
+  return {
+    ...evidence,
+    nodes: own(nodes),
+    statuses: own(statuses),
+    replicas: own(replicas),
+    places: own(places),
+  };
 }
 
 /** Reads the folder of a run and leaves the verdicts in it. */

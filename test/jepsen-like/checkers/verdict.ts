@@ -21,6 +21,7 @@ export type AnomalyKind =
   | 'nonmonotonic-send'
   | 'order'
   | 'out-of-turn'
+  | 'key-moved'
   | 'early'
   | 'late'
   | 'recalled-read'

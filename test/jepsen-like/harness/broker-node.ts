@@ -24,10 +24,14 @@ const LAST_WORDS_LENGTH = 600;
 
 export const CLUSTER_ID = 'jepsen';
 export const GROUP_ID = 'broker-a';
+export const LATER_GROUP_ID = 'broker-b';
 
 export interface BrokerNodeOptions {
   readonly nodeId: string;
+  readonly groupId: string;
   readonly members: readonly string[];
+  /** null: access control is off. */
+  readonly keyPath: string | null;
   readonly nameServers: readonly string[];
   readonly network: Network;
   readonly slot: Slot;
@@ -95,11 +99,11 @@ export class BrokerNode {
   }
 
   argumentsFor(overrides: { readonly directory?: string; readonly clusterId?: string } = {}) {
-    const { nodeId, members, network, nameServers, storage } = this.#options;
+    const { nodeId, groupId, members, keyPath, network, nameServers, storage } = this.#options;
     const { grpc, raft, http, remoting } = network.addressesOf(nodeId);
     const peers = members.map((each) => `${each}=${network.peerAddress(nodeId, each)}`);
     const { clusterId = CLUSTER_ID } = overrides;
-    const founding = ['--cluster-id', clusterId, '--group-id', GROUP_ID];
+    const founding = ['--cluster-id', clusterId, '--group-id', groupId];
     return [
       ...['--node-id', nodeId],
       ...(this.ticket === null
@@ -112,6 +116,7 @@ export class BrokerNode {
       ...['--retention-bytes', String(storage.retentionBytes)],
       ...['--member-grace-seconds', String(storage.memberGraceSeconds)],
       ...(storage.cachesAllWrites ? ['--cache-all-writes'] : []),
+      ...(keyPath === null ? [] : ['--access-mode', 'enforce', '--access-key-file', keyPath]),
       ...['--disk-reserve-bytes', String(DISK_RESERVE_BYTES)],
       ...['--retention-hours', '0', '--auto-create-topics', '--supervised'],
     ];

@@ -3,11 +3,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { writeClusterKey } from '../../interop/helpers/access-scene.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { HEAL_TIMEOUT_MS, POLL_INTERVAL_MS, VOLUME_SIZE_BYTES } from '../limits.ts';
 import type { StepKind } from '../nemesis/step.ts';
 import type { RunPlan } from '../plan.ts';
-import { BrokerNode, exitInTime } from './broker-node.ts';
+import { BrokerNode, exitInTime, GROUP_ID, LATER_GROUP_ID } from './broker-node.ts';
 import { fakeClockLibrary, type Machine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
 import type { Network } from './network.ts';
@@ -38,6 +39,9 @@ export class Cluster {
   readonly recorder: Recorder;
   readonly nameServers: readonly string[];
   readonly watch: StatusWatch;
+  /** A second broker group, which no step of the schedule touches. */
+  readonly laterNodes: readonly BrokerNode[];
+  readonly laterWatch: StatusWatch;
   readonly operator: OperatorCli;
   /** What this build, or the planted bug, is started as. */
   readonly program: Program;
@@ -63,12 +67,17 @@ export class Cluster {
     this.program = programOf(plan.canary);
     this.older = plan.upgradeFrom === null ? null : olderProgram(plan.upgradeFrom);
     this.hasRetention = storageOf(plan).retentionBytes > 0;
+    const { laterNodes = [] } = plan;
     const names = [...plan.nodes, ...plan.spares];
-    this.#everybody = names.map(
+    const keyPath = laterNodes.length > 0 ? writeClusterKey(slot.folder) : null;
+    this.#everybody = [...names, ...laterNodes].map(
       (nodeId, i) =>
         new BrokerNode({
           nodeId,
-          members: plan.nodes,
+          ...(laterNodes.includes(nodeId)
+            ? { groupId: LATER_GROUP_ID, members: laterNodes }
+            : { groupId: GROUP_ID, members: plan.nodes }),
+          keyPath,
           nameServers: this.nameServers,
           network,
           slot,
@@ -82,9 +91,11 @@ export class Cluster {
         }),
     );
     this.#nodes = this.#everybody.slice(0, plan.nodes.length);
-    this.#spares = this.#everybody.slice(plan.nodes.length);
-    this.operator = new OperatorCli(network, names);
-    this.watch = new StatusWatch(this.#everybody, network, recorder);
+    this.#spares = this.#everybody.slice(plan.nodes.length, names.length);
+    this.laterNodes = this.#everybody.slice(names.length);
+    this.operator = new OperatorCli(network, names, this.nameServers, keyPath);
+    this.watch = new StatusWatch(this.#everybody.slice(0, names.length), network, recorder);
+    this.laterWatch = new StatusWatch(this.laterNodes, network, recorder);
   }
 
   /** Who is a member now. */
@@ -107,7 +118,7 @@ export class Cluster {
     const { plan, machine, slot } = options;
     const wanted =
       plan.network === 'auto' ? (machine.namespaces ? 'proxies' : 'namespaces') : plan.network;
-    const names = [...plan.nodes, ...plan.spares];
+    const names = [...plan.nodes, ...plan.spares, ...(plan.laterNodes ?? [])];
     const network =
       wanted === 'namespaces'
         ? await NamespaceNetwork.create(slot, names)
@@ -125,6 +136,7 @@ export class Cluster {
     for (let i = 0; i < NAME_SERVER_COUNT; i++) await this.#startNameServer(i);
     await Promise.all(this.nodes.map((node) => node.start()));
     this.watch.start();
+    this.laterWatch.start();
     await this.untilLeader(HEAL_TIMEOUT_MS);
   }
 
@@ -166,12 +178,13 @@ export class Cluster {
   }
 
   /** All run and have applied the same entries. */
-  async untilEqual(timeoutMs: number): Promise<void> {
+  async untilEqual(timeoutMs: number, nodes = this.nodes): Promise<void> {
+    const watch = nodes === this.laterNodes ? this.laterWatch : this.watch;
     await until('all nodes at the same applied entry', timeoutMs, async () => {
-      for (const node of this.nodes) {
+      for (const node of nodes) {
         if (node.isGivenUp) throw new Error(`${node.nodeId} ends whenever it is started`);
       }
-      const now = await this.watch.ask(this.nodes);
+      const now = await watch.ask(nodes);
       if (now.some((status) => status === null)) return null;
       const applied = now.map((status) => status?.appliedIndex);
       const commit = now.map((status) => status?.commitIndex);
@@ -181,6 +194,7 @@ export class Cluster {
 
   async stop(): Promise<void> {
     this.watch.stop();
+    this.laterWatch.stop();
     for (const node of this.#everybody) node.retire();
     await Promise.all(this.#everybody.map((node) => node.kill('the run is over', 'SIGTERM')));
     for (const child of this.#nameServerProcesses) {

@@ -21,9 +21,18 @@ export interface CommandEnd {
 
 export class OperatorCli {
   readonly #endpoints: readonly string[];
+  readonly #nameServers: readonly string[];
+  readonly #credentials: readonly string[];
   #asked = 0;
 
-  constructor(network: Network, nodes: readonly string[]) {
+  constructor(
+    network: Network,
+    nodes: readonly string[],
+    nameServers: readonly string[],
+    keyPath: string | null,
+  ) {
+    this.#nameServers = nameServers;
+    this.#credentials = keyPath === null ? [] : ['--credentials', keyPath];
     this.#endpoints = nodes.map((node) => network.forClients(node).raft);
   }
 
@@ -47,7 +56,12 @@ export class OperatorCli {
 
   /** What is refused or fails is an end like another: `code` says it. */
   async command(...words: readonly string[]): Promise<CommandEnd> {
-    return runProgram([...words, '--endpoints', this.#endpoints.join(',')]);
+    return runProgram([...words, '--endpoints', this.#endpoints.join(','), ...this.#credentials]);
+  }
+
+  /** A command for all broker groups. */
+  async inCluster(...words: readonly string[]): Promise<CommandEnd> {
+    return runProgram([...words, '--namesrv', this.#nameServers.join(','), ...this.#credentials]);
   }
 
   /** Whether this build knows the words at all. */

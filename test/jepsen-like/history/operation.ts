@@ -34,6 +34,8 @@ export interface Delivery {
   readonly bodyCrc: number;
   /** The body is what the sender of this id wrote. */
   readonly intact: boolean;
+  /** What the body says, in the workload `moves`. */
+  readonly keyed?: { readonly key: string; readonly sequence: number };
 }
 
 export interface Place {

@@ -3,6 +3,7 @@ import type { WorkloadName } from '../plan.ts';
 import { adminWorkload } from './admin.ts';
 import { largeWorkload } from './large.ts';
 import { messageGroupsWorkload } from './message-groups.ts';
+import { movesWorkload } from './moves.ts';
 import { officialWorkload } from './official.ts';
 import { offsetsWorkload } from './offsets.ts';
 import {
@@ -21,6 +22,7 @@ const ALL: readonly Workload[] = [
   ...[queueWorkload, orderedWorkload, idempotentWorkload, offsetsWorkload],
   ...[largeWorkload, adminWorkload, officialWorkload, laggardWorkload, namesakesWorkload],
   ...[messageGroupsWorkload, remindersWorkload, transactionsWorkload, classicWorkload],
+  movesWorkload,
 ];
 
 export function workloadNamed(name: WorkloadName): Workload {

@@ -1,10 +1,13 @@
 /** What a workload is: clients that work until they are told to stop, on topics that are read to the end. */
 import { Prng } from '../../prng.ts';
+import type { Cluster } from '../harness/cluster.ts';
 import type { Recorder } from '../history/recorder.ts';
 import type { WorkloadName } from '../plan.ts';
 import { Bookkeeper, type Endpoints } from './client.ts';
 
 export interface WorkloadContext {
+  /** For a workload with an operator. */
+  readonly cluster: Cluster;
   readonly recorder: Recorder;
   readonly endpoints: Endpoints;
   /** The ports for clients of RocketMQ 4. */

@@ -5,16 +5,21 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
@@ -28,6 +33,7 @@ public final class ClassicClient {
   private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
   private static final int LANES = 8;
   private static final long RETRY_PAUSE_MS = 200;
+  private static final long SEND_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(Long.parseLong(System.getenv().getOrDefault("SEND_PAUSE_MS", "0")));
   /** There from the start, where topics are made by their first message. */
   private static final String TEMPLATE_TOPIC = "TBW102";
 
@@ -44,6 +50,7 @@ public final class ClassicClient {
   public static void main(String[] args) throws Exception {
     ClassicClient client = new ClassicClient(args[1], args[2].equals("tls"), args[3]);
     if (args[0].equals("tour")) client.tour();
+    else if (args[0].equals("order")) client.order();
     else client.load();
     say("closed");
     // Threads of the client live on.
@@ -85,16 +92,58 @@ public final class ClassicClient {
           }
         }
       });
-      lanes[i].start();
     }
+    runUntilTold(lanes, stopped);
+    consumer.shutdown();
+    producer.shutdown();
+  }
+
+  /** Each lane sends the messages of one key to the queue that the key's hash selects. An orderly consumer takes them. */
+  private void order() throws Exception {
+    DefaultMQProducer producer = startProducer();
+    DefaultMQPushConsumer consumer = newConsumer();
+    consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
+      sayReceived("push", messages);
+      return ConsumeOrderlyStatus.SUCCESS;
+    });
+    consumer.start();
+    CountDownLatch stopped = new CountDownLatch(1);
+    Thread[] lanes = new Thread[LANES];
+    for (int i = 0; i < LANES; i++) {
+      String key = "key-" + i;
+      lanes[i] = new Thread(() -> {
+        for (int number = 0; stopped.getCount() > 0; number++) {
+          Message message = new Message(topic, "load", (key + " " + number).getBytes(UTF_8));
+          while (!isSentInOrder(producer, message, key) && stopped.getCount() > 0) pause();
+          LockSupport.parkNanos(SEND_PAUSE_NANOS);
+        }
+      });
+    }
+    runUntilTold(lanes, stopped);
+    consumer.shutdown();
+    producer.shutdown();
+  }
+
+  /** The client does not retry a send with a selector. A message that the application sends again keeps its id. */
+  private static boolean isSentInOrder(DefaultMQProducer producer, Message message, String key) {
+    try {
+      saySent(producer.send(message, new SelectMessageQueueByHash(), key), message);
+      return true;
+    } catch (Exception e) {
+      say("failed", textOf(message), String.valueOf(e).replace('\n', ' '));
+      return false;
+    }
+  }
+
+  /** The first line of the input stops the lanes, and the second ends this call. */
+  private static void runUntilTold(Thread[] lanes, CountDownLatch stopped) throws Exception {
+    for (Thread lane : lanes) lane.start();
     BufferedReader commands = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     commands.readLine();
     stopped.countDown();
     for (Thread lane : lanes) lane.join();
     say("stopped");
     commands.readLine();
-    consumer.shutdown();
-    producer.shutdown();
   }
 
   /** null: the client does not say who it is. Version 4 has these classes in a jar of its own, which is not here. */
@@ -127,11 +176,16 @@ public final class ClassicClient {
     }
   }
 
-  private DefaultMQPushConsumer startConsumer() throws Exception {
+  private DefaultMQPushConsumer newConsumer() throws Exception {
     DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(topic + "-push", signing(), new AllocateMessageQueueAveragely());
     consumer.setNamesrvAddr(nameServers);
     consumer.setUseTLS(usesTls);
     consumer.subscribe(topic, "greeting || load");
+    return consumer;
+  }
+
+  private DefaultMQPushConsumer startConsumer() throws Exception {
+    DefaultMQPushConsumer consumer = newConsumer();
     consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
       sayReceived("push", messages);
       // One message at a time, by default.
@@ -161,7 +215,10 @@ public final class ClassicClient {
   }
 
   private static void send(DefaultMQProducer producer, Message message) throws Exception {
-    SendResult result = producer.send(message);
+    saySent(producer.send(message), message);
+  }
+
+  private static void saySent(SendResult result, Message message) {
     if (result.getSendStatus() != SendStatus.SEND_OK) throw new IllegalStateException(result.getSendStatus().name());
     say("sent", result.getMsgId(), textOf(message));
   }

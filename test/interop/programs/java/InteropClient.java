@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientConfigurationBuilder;
 import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
@@ -40,6 +41,7 @@ public final class InteropClient {
   private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
   private static final int LANES = 8;
   private static final long RETRY_PAUSE_MS = 200;
+  private static final long SEND_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(Long.parseLong(System.getenv().getOrDefault("SEND_PAUSE_MS", "0")));
   private static final long TOUR_SECONDS_MAX = 60;
   private static final FilterExpression GREETINGS =
       new FilterExpression("TAGS = 'greeting' AND KEYS STARTSWITH 'order'", FilterExpressionType.SQL92);
@@ -148,6 +150,7 @@ public final class InteropClient {
           try {
             send(producer, PROVIDER.newMessageBuilder().setTopic(topic).setMessageGroup(group), body);
             number++;
+            LockSupport.parkNanos(SEND_PAUSE_NANOS);
           } catch (ClientException e) {
             say("failed", body, String.valueOf(e));
             pause();

@@ -1,0 +1,123 @@
+/** A cluster grows, moves and shrinks while the official clients of both protocols work under access control. */
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { AccessScene, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
+import {
+  hasReceivedAll,
+  KEYED_NAMES,
+  KEYED_TOPICS,
+  type KeyedClient,
+  keyedPrograms,
+  startKeyedClients,
+} from '../helpers/keyed-clients.ts';
+import { OrderBook } from '../helpers/order-book.ts';
+import { LONG_BODY_TIMEOUT_MS, owning } from '../helpers/owner.ts';
+import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
+
+const TOPICS = Object.values(KEYED_TOPICS);
+const MESSAGES_PER_STAGE = 100;
+/** A killed node's deliveries come back after their invisible time, and a classic client asks for routes every 30 s. */
+const CATCH_UP_MS = 120_000;
+
+const programs = await keyedPrograms();
+
+test(
+  'a group is added, ordered topics move there and back, and it retires',
+  {
+    skip: typeof programs === 'string' && programs,
+  },
+  () =>
+    owning(async (owner) => {
+      ok(typeof programs !== 'string');
+      const scene = await AccessScene.start(3, [KEYED_NAMES]);
+      owner.after(() => scene.close());
+      const a = scene.cluster;
+      for (const topic of TOPICS) {
+        await scene.mqRaft('topic', 'create', topic, '--fixed', '--queues', '8');
+      }
+      const addresses = { grpc: a.nodes.map(({ grpc }) => grpc), classic: [a.nameServer] };
+      const clients = await startKeyedClients(owner, programs, addresses);
+      const move = (to: string) =>
+        Promise.all(
+          TOPICS.map((topic) => scene.mqRaft('topic', 'move', topic, '--to', to, '--yes')),
+        );
+      const failureCounts = () => clients.map(({ client }) => client.failures.length);
+      const atStart = failureCounts();
+
+      const b = await TestCluster.start({
+        groupId: 'broker-b',
+        nameServer: a.nameServer,
+        brokerArgs: a.brokerArgs,
+        httpHeaders: OPERATOR_HEADERS,
+      });
+      owner.after(() => b.close());
+      await waitFor('the new group in the catalogue', () =>
+        scene
+          .mqRaft('topic', 'move', TOPICS[0]!, '--to', 'broker-b', '--dry-run')
+          .catch(() => null),
+      );
+      await move('broker-b');
+      await untilMoreConsumed(clients);
+      deepEqual(failureCounts(), atStart, 'a move fails no send');
+      for (const topic of TOPICS)
+        ok((await storedIn(b, topic)) > 0, `broker-b has stored ${topic}`);
+
+      // The first group's leader also drives the moves.
+      const leader = await a.leader();
+      const back = TOPICS.map((topic) => ['topic', 'move', topic, '--to', 'broker-a', '--yes']);
+      await Promise.all(back.map((words) => scene.mqRaft(...words, '--no-wait')));
+      await a.kill(leader);
+      await a.leader();
+      await a.startNode(leader);
+      await move('broker-a');
+      await untilMoreConsumed(clients);
+
+      await move('broker-b');
+      await untilMoreConsumed(clients);
+      await scene.mqRaft('cluster', 'retire', 'broker-b', '--allow-duplicates', '--yes');
+      await b.close();
+      await untilMoreConsumed(clients);
+
+      for (const { topic, client } of clients) {
+        await client.stopSending();
+        await client.until('every message', () => hasReceivedAll(client), CATCH_UP_MS);
+        checkOrder(client);
+        // A send that the gRPC client gave up may have been stored; its repetition has another id.
+        const ids = new Set(client.received.map(({ messageId }) => messageId));
+        ok(ids.size <= client.sent.size + client.failures.length);
+        const { queues } = JSON.parse(await scene.mqRaft('topic', 'describe', topic, '-o', 'json'));
+        const offsetSum = queues.reduce(
+          (sum: number, queue: { nextOffset: number }) => sum + queue.nextOffset,
+          0,
+        );
+        equal(offsetSum, ids.size, `each message of ${topic} has one offset`);
+      }
+    }, LONG_BODY_TIMEOUT_MS),
+);
+
+/** Until messages that were sent after this call have been consumed. */
+async function untilMoreConsumed(clients: readonly KeyedClient[]): Promise<void> {
+  const marks = clients.map(({ client }) => client.sent.size + MESSAGES_PER_STAGE);
+  for (const [at, { client }] of clients.entries()) {
+    const isThere = () => {
+      const id = [...client.sent.keys()][marks[at]!];
+      return client.received.some(({ messageId }) => messageId === id);
+    };
+    await client.until('later messages', isThere, CATCH_UP_MS);
+  }
+}
+
+async function storedIn(group: TestCluster, topic: string): Promise<number> {
+  const metrics = await group.metrics(await group.leader());
+  return metrics?.get(`mqraft_topic_messages_stored_total{topic="${topic}"}`) ?? 0;
+}
+
+function checkOrder({ received }: KeyedClient['client']): void {
+  for (const way of new Set(received.map((line) => line.way))) {
+    const book = new OrderBook();
+    for (const { body, attempt } of received.filter((line) => line.way === way)) {
+      book.saw(body, !(body.startsWith('group') && body.endsWith('17') && attempt === 1));
+    }
+    book.isInOrder();
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * The official Java clients of both protocols, each with an ordered topic of its own. They sign as the user of
+ * access-scene.ts, send numbered messages under eight keys, and consume them in order.
+ */
+import { APP } from './access-scene.ts';
+import { ForeignClient } from './foreign-client.ts';
+import { classicJavaProgram, type ForeignProgram, javaProgram } from './foreign-programs.ts';
+import type { Owner } from './owner.ts';
+
+export const KEYED_TOPICS = { grpc: 'keyed-grpc', classic: 'keyed-classic' } as const;
+/** Of the topics and of their consumer groups. */
+export const KEYED_NAMES = 'keyed-*';
+/** A consumer takes one message of a key at a time, which is slower than sending it. */
+const SEND_PAUSE_MS = 100;
+
+export type KeyedPrograms = Readonly<Record<keyof typeof KEYED_TOPICS, ForeignProgram>>;
+
+export interface KeyedClient {
+  readonly topic: string;
+  readonly client: ForeignClient;
+}
+
+/** A text is the reason why there are none. */
+export async function keyedPrograms(): Promise<KeyedPrograms | string> {
+  const [grpc, classic] = [await javaProgram('5.2.2'), await classicJavaProgram('5.5.0')];
+  if (typeof grpc === 'string') return grpc;
+  return typeof classic === 'string' ? classic : { grpc, classic };
+}
+
+/** Resolves when each has consumed a message. */
+export async function startKeyedClients(
+  owner: Owner,
+  programs: KeyedPrograms,
+  addresses: Readonly<Record<keyof KeyedPrograms, readonly string[]>>,
+): Promise<readonly KeyedClient[]> {
+  const settings = { ACCESS_KEY: APP.user, SECRET_KEY: APP.secret, SEND_PAUSE_MS };
+  const variables = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+  const started: KeyedClient[] = [];
+  for (const protocol of ['grpc', 'classic'] as const) {
+    const [program, topic] = [programs[protocol], KEYED_TOPICS[protocol]];
+    const client = new ForeignClient(
+      owner,
+      { ...program, command: ['env', ...variables, ...program.command] },
+      { mode: 'order', endpoints: addresses[protocol].join(';'), security: 'plaintext', topic },
+    );
+    await client.until('the first message', () => client.received.length > 0);
+    started.push({ topic, client });
+  }
+  return started;
+}
+
+/** Each of its consumer groups has been given every acknowledged message. */
+export function hasReceivedAll({ sent, received }: ForeignClient): boolean {
+  const ways = new Set(received.map(({ way }) => way));
+  const given = new Set(received.map(({ way, messageId }) => `${way} ${messageId}`));
+  return [...ways].every((way) => [...sent.keys()].every((id) => given.has(`${way} ${id}`)));
+}

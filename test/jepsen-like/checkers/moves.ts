@@ -1,0 +1,89 @@
+/**
+ * Topics that move between broker groups: each acknowledged message is on a majority of one group, in one place, and
+ * reaches every consumer group. A key keeps its queue, and its messages are first given in the order of their numbers.
+ */
+import type { Evidence, StoredPlace } from '../history/evidence.ts';
+import { isVerb, type OperationOf } from '../history/operation.ts';
+import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
+
+/** @param evidence of all broker groups */
+export function checkMoves(evidence: Evidence): Verdict {
+  const operations = evidence.operations.filter(({ workload }) => workload === 'moves');
+  const sends = operations.filter(isVerb('send')).filter(({ outcome }) => outcome === 'ok');
+  const receives = operations.filter(isVerb('receive'));
+  const anomalies = [
+    ...misplaced(sends, evidence),
+    ...unseen(sends, receives),
+    ...outOfOrder(receives),
+  ];
+  const { places, plan, faults } = evidence;
+  const counts = {
+    acknowledged: sends.length,
+    deliveries: receives.length,
+    moves: faults.filter(({ kind, skipped }) => kind === 'move' && skipped === null).length,
+    copiesInLaterGroup: places.filter(({ node }) => plan.laterNodes?.includes(node)).length,
+  };
+  return verdictOf('moves', anomalies, counts);
+}
+
+function misplaced(sends: readonly OperationOf<'send'>[], { places, plan }: Evidence): Anomaly[] {
+  const copiesOf = new Map<string, StoredPlace[]>();
+  for (const place of places) {
+    const name = `${place.topic} ${place.id}`;
+    copiesOf.set(name, [...(copiesOf.get(name) ?? []), place]);
+  }
+  const isLater = ({ node }: StoredPlace) => plan.laterNodes?.includes(node) === true;
+  const queueOf = new Map<string, number>();
+  return sends.flatMap(({ action: { topic, producer, messages } }): Anomaly[] => {
+    const name = `${topic} ${messages[0]?.id}`;
+    const copies = copiesOf.get(name) ?? [];
+    const [first] = copies;
+    if (first === undefined) return [{ kind: 'too-few-copies', what: `${name} is on no disk` }];
+    const at = new Set(copies.map((each) => `${isLater(each)} ${each.physicalOffset}`));
+    if (at.size > 1) return [{ kind: 'duplicate', what: `${name} is in ${at.size} places` }];
+    const nodeCount = (isLater(first) ? plan.laterNodes! : plan.nodes).length;
+    if (copies.length <= nodeCount / 2) {
+      return [{ kind: 'too-few-copies', what: `${name} is on ${copies.length} disks` }];
+    }
+    const key = `${topic} ${producer}`;
+    const queueId = queueOf.get(key) ?? first.queueId;
+    queueOf.set(key, first.queueId);
+    if (queueId === first.queueId) return [];
+    return [{ kind: 'key-moved', what: `${key} went from queue ${queueId} to ${first.queueId}` }];
+  });
+}
+
+function unseen(
+  sends: readonly OperationOf<'send'>[],
+  receives: readonly OperationOf<'receive'>[],
+): Anomaly[] {
+  const given = new Map<string, Map<string, Set<string>>>();
+  for (const { topic, group, deliveries } of receives.map(({ action }) => action)) {
+    const groups = given.get(topic) ?? new Map<string, Set<string>>();
+    const ids = groups.get(group) ?? new Set<string>();
+    for (const { id } of deliveries) ids.add(id);
+    given.set(topic, groups.set(group, ids));
+  }
+  return sends.flatMap(({ action: { topic, messages } }) => {
+    const id = messages[0]?.id ?? '';
+    const groups = [...(given.get(topic) ?? [['anybody', new Set()] as const])];
+    return groups
+      .filter(([, ids]) => !ids.has(id))
+      .map(([group]): Anomaly => ({ kind: 'unseen', what: `${group} was never given ${id}` }));
+  });
+}
+
+/** A classic consumer that lost its offset gets messages again, so only a jump forward is wrong. */
+function outOfOrder(receives: readonly OperationOf<'receive'>[]): Anomaly[] {
+  const highest = new Map<string, number>();
+  return receives.flatMap(({ action: { topic, group, deliveries } }) =>
+    deliveries.flatMap(({ keyed }): Anomaly[] => {
+      if (keyed === undefined) return [];
+      const name = `${group} ${topic} ${keyed.key}`;
+      const before = highest.get(name) ?? -1;
+      highest.set(name, Math.max(before, keyed.sequence));
+      if (keyed.sequence <= before + 1) return [];
+      return [{ kind: 'out-of-turn', what: `${name}: ${keyed.sequence} came after ${before}` }];
+    }),
+  );
+}
