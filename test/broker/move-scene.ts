@@ -1,12 +1,19 @@
 /** Three broker groups with a catalogue in `broker-a`, and an operator who asks through `broker-b`. */
 import type { TestContext } from 'node:test';
-import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import type { BrokerRequest, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import type { Wish } from '../../src/protocol/requests/moves.ts';
 import { GROUP, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
 import { finished } from './moved-scene.ts';
 
-const NO_WISH = { topic: '', queueIds: [], to: [], makesFixed: false, brokerGroup: '', allowsDuplicates: false };
+const NO_WISH = {
+  topic: '',
+  queueIds: [],
+  to: [],
+  makesFixed: false,
+  brokerGroup: '',
+  allowsDuplicates: false,
+};
 export const REBALANCE: Wish = { ...NO_WISH, action: 'rebalance' };
 
 export function moveTo(to: string, more: Partial<Wish> = {}): Wish {
@@ -47,15 +54,24 @@ export async function aCluster(t: TestContext, settings: Parameters<typeof openG
       return isDone ? null : waits.map(({ what, remedy }) => `${what}: ${remedy}`).join('\n');
     },
     create: async (queueCount: number, isFixed = true, topic = TOPIC) => {
-      const change = { topic, mayCreate: true, queueCount, messageTypes: [], ...(isFixed && { isFixed }) };
+      const change = {
+        topic,
+        mayCreate: true,
+        queueCount,
+        messageTypes: [],
+        ...(isFixed && { isFixed }),
+      };
       await ask({ kind: 'topicChange', ...change });
       await run(500);
     },
-    send: (at: BrokerGroup, message: Parameters<BrokerGroup['produce']>[0] = {}) => finished(groups, at.produce(message)),
+    send: (at: BrokerGroup, message: Partial<OutgoingMessage> = {}) =>
+      finished(groups, at.produce(message)),
     /** By queue: the last letters of the broker groups whose own log has an open span. */
     owners: (topic = TOPIC) =>
       (a.replica.state.layout(topic)?.queues ?? [])
-        .map((_, id) => groups.all.filter(({ replica }) => replica.state.layout(topic)?.queues[id]?.open))
+        .map((_, id) =>
+          groups.all.filter(({ replica }) => replica.state.layout(topic)?.queues[id]?.open),
+        )
         .map((open) => open.map(({ groupId }) => groupId.at(-1)).join('+') || '-')
         .join(''),
     placement: (topic = TOPIC) => a.replica.state.layout(topic)?.placement,
@@ -63,7 +79,8 @@ export async function aCluster(t: TestContext, settings: Parameters<typeof openG
     consume: async (at: BrokerGroup, group = GROUP) => {
       const { messages } = await finished(groups, at.serve(receiveRequest({ group }), 'received'));
       const handles = messages.map(({ handle }) => handle);
-      if (handles.length > 0) await at.serve({ kind: 'ack', group, topic: TOPIC, handles }, 'acked');
+      if (handles.length > 0)
+        await at.serve({ kind: 'ack', group, topic: TOPIC, handles }, 'acked');
       return messages.length;
     },
   };

@@ -42,8 +42,11 @@ test('chosen queues move there and back, with dense offsets and a line in the au
   await send(c, { messageGroup, messageId: 'three' });
   deepEqual(await wholeQueue(groups), ['one', 'two', 'three']);
   equal((await plan(moveTo('broker-a'))).state, 'alreadySo');
-  const lines = a.replica.state.admin.events(0, 100).filter(({ actor }) => actor === 'ann');
-  deepEqual(lines.map(({ phase }) => phase), ['begin', 'done', 'begin', 'done']);
+  const lines = a.replica.state.admin.eventsAfter(0, 100).filter(({ actor }) => actor === 'ann');
+  deepEqual(
+    lines.map(({ phase }) => phase),
+    ['begin', 'done', 'begin', 'done'],
+  );
 });
 
 for (const kind of ['queueSeal', 'queueAdopt'] as const) {
@@ -126,13 +129,27 @@ test('a catalogue that is behind the groups catches up from their spans', async 
   const { a, b, c, create, owners, placement, run } = await aCluster(t);
   await create(1);
   const named = { topic: TOPIC, topicId: placement()?.topicId ?? '' };
-  for (const [epoch, from, to] of [[0, a, b], [1, b, c]] as const) {
-    const seal = { kind: 'queueSeal', ...named, queues: [{ queueId: 0, epoch }], to: to.groupId } as const;
+  for (const [epoch, from, to] of [
+    [0, a, b],
+    [1, b, c],
+  ] as const) {
+    const seal = {
+      kind: 'queueSeal',
+      ...named,
+      queues: [{ queueId: 0, epoch }],
+      to: to.groupId,
+    } as const;
     const { handOvers } = await from.serve(seal, 'queuesSealed');
-    await to.serve({ kind: 'queueAdopt', ...named, handOvers, from: from.groupId }, 'queuesAdopted');
+    await to.serve(
+      { kind: 'queueAdopt', ...named, handOvers, from: from.groupId },
+      'queuesAdopted',
+    );
   }
   await run(12_000);
-  deepEqual(placement()?.spans.map(({ brokerGroup }) => brokerGroup), ['broker-a', 'broker-b', 'broker-c']);
+  deepEqual(
+    placement()?.spans.map(({ brokerGroup }) => brokerGroup),
+    ['broker-a', 'broker-b', 'broker-c'],
+  );
   equal(owners(), 'c');
 });
 
@@ -146,7 +163,10 @@ test('a span leaves the placement when it has no message and retries are over', 
   equal(placement()?.spans.length, 2);
   const [plan] = (await ask({ kind: 'topicPurgePlan', topic: TOPIC }, a)).plans;
   ok(plan);
-  await ask({ kind: 'topicPurge', topic: TOPIC, beforeOffset: plan.beforeOffset, withDelayed: true }, a);
+  await ask(
+    { kind: 'topicPurge', topic: TOPIC, beforeOffset: plan.beforeOffset, withDelayed: true },
+    a,
+  );
   await run(12_000);
   deepEqual(placement()?.spans, [{ queueId: 0, epoch: 1, brokerGroup: 'broker-b', first: 1 }]);
 });
@@ -161,7 +181,10 @@ test('a spread topic moves by closing groups, and its target learns the consumer
   deepEqual([placement()?.fixedCount, placement()?.closed], [0, ['broker-a', 'broker-b']]);
   deepEqual(c.replica.state.groupsOf(TOPIC), [GROUP]);
   await send(a);
-  deepEqual(groups.all.map(({ broker }) => broker.counters.sent), [1, 1, 1]);
+  deepEqual(
+    groups.all.map(({ broker }) => broker.counters.sent),
+    [1, 1, 1],
+  );
   equal(await carryOut(moveTo('broker-a,broker-b')), null);
   deepEqual(placement()?.closed, ['broker-c']);
 });
@@ -174,7 +197,10 @@ test('an ordered topic becomes fixed once the other groups are consumed, and a k
   await create(3, false);
   await send(b);
   await consume(a);
-  match((await carryOut(moveTo('broker-c'))) ?? '', /billing to finish 1 message of payments in broker-b/);
+  match(
+    (await carryOut(moveTo('broker-c'))) ?? '',
+    /billing to finish 1 message of payments in broker-b/,
+  );
   equal(await consume(b), 1);
   await run();
   deepEqual([owners(), placement()?.home, placement()?.orderedCount], ['ccc', 'broker-a', 2]);
@@ -212,7 +238,8 @@ test('a rebalance follows the measured load, gives a new group its share, and th
   equal(await carryOut(REBALANCE), null);
   equal([...owners()].sort().join(''), 'aaabbbcccddd');
   const busy = [...owners()].flatMap((owner, queueId) => (owner === 'a' ? [queueId] : []));
-  for (const id of busy) for (let n = 0; n < 10; n++) await send(a, { messageGroup: keyOfQueue(id, 12) });
+  for (const id of busy)
+    for (let n = 0; n < 10; n++) await send(a, { messageGroup: keyOfQueue(id, 12) });
   equal(await carryOut(REBALANCE), null);
   equal(new Set(busy.map((queueId) => owners()[queueId])).size, 3);
   equal((await plan(REBALANCE)).state, 'alreadySo');

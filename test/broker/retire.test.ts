@@ -11,7 +11,8 @@ const B = retire('broker-b');
 const IN_B = { messageGroup: keyOfQueue(1, 3) };
 
 test('it moves fixed, spread and automatic topics, waits for consumers, and sets the heir', async (t) => {
-  const { groups, a, b, carryOut, consume, create, owners, placement, plan, progress, run, send } = await aCluster(t);
+  const { groups, a, b, carryOut, consume, create, owners, placement, plan, progress, run, send } =
+    await aCluster(t);
   await create(3);
   await create(2, false, 'clicks');
   await finished(groups, b.send({ topic: 'made' }));
@@ -19,7 +20,10 @@ test('it moves fixed, spread and automatic topics, waits for consumers, and sets
   await consume(a);
   const waits = (await carryOut(B)) ?? '';
   match(waits, /billing to finish 1 message of payments in broker-b/);
-  match(waits, /1 message of made in broker-b that no consumer group reads.*topic purge made --group broker-b/);
+  match(
+    waits,
+    /1 message of made in broker-b that no consumer group reads.*topic purge made --group broker-b/,
+  );
   match(owners(), /^a[ac]c$/);
   for (const topic of ['clicks', 'made']) ok(placement(topic)?.closed.includes('broker-b'));
   await rejects(plan(moveTo('broker-b')), /broker-b is leaving/);
@@ -36,16 +40,21 @@ test('it waits for a delayed message, and for the de-duplication window unless t
   await create(3);
   await send(a, { ...IN_B, messageId: 'now' });
   const patient = retire('broker-b', false);
-  for (let n = 0; groups.named('broker-b').replica.state.holds.total(1) === 0; n++) {
+  for (let n = 0; groups.named('broker-b').replica.state.holds.total(1) === 0 && n < 50; n++) {
     await send(a, { messageId: `late${n}`, delayMs: 60_000 });
   }
   const waits = (await carryOut(patient)) ?? '';
   match(waits, /1 delayed message of payments/);
   match(waits, /de-duplication window.*--allow-duplicates/);
-  await groups.named('broker-b').ack(...(await groups.named('broker-b').receive()).map(({ handle }) => handle));
+  await groups
+    .named('broker-b')
+    .ack(...(await groups.named('broker-b').receive()).map(({ handle }) => handle));
   await clock.advanceSettling(60_000);
   await run(5_000);
-  deepEqual((await progress(patient)).waits.map(({ what }) => what.slice(0, 25)), ['the de-duplication window']);
+  deepEqual(
+    (await progress(patient)).waits.map(({ what }) => what.slice(0, 25)),
+    ['the de-duplication window'],
+  );
   await clock.advanceSettling(DEDUP_WINDOW_MS);
   await run(5_000);
   equal((await progress(patient)).heir, 'broker-a');
@@ -57,14 +66,23 @@ test('it waits for a message in flight, a dead letter, a transaction and the min
   await ask({ kind: 'topicSet', topic: TOPIC, minRetentionMs: 3_600_000 });
   for (const _ of [1, 2]) await send(a, { messageGroup: keyOfQueue(1, 3) });
   const [dying] = await b.receive({ batchSize: 1 });
-  await b.call({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle: dying?.handle ?? '' });
+  await b.call({
+    kind: 'deadLetter',
+    group: GROUP,
+    topic: TOPIC,
+    handle: dying?.handle ?? '',
+    messageId: dying?.messageId ?? '',
+  });
   equal((await b.receive()).length, 1);
-  for (let n = 0; b.replica.state.holds.total(2) === 0; n++) {
-    await send(a, { messageId: `half${n}`, transaction: { producerGroup: 'shop', checkAfterMs: 0 } });
+  for (let n = 0; b.replica.state.holds.total(2) === 0 && n < 50; n++) {
+    await send(a, { messageId: `half${n}`, isTransactional: true });
   }
   const waits = (await carryOut(B)) ?? '';
   match(waits, /billing to finish 1 message/);
-  match(waits, /1 dead letter of billing in broker-b: mq-raft dlq replay billing --all --group broker-b/);
+  match(
+    waits,
+    /1 dead letter of billing in broker-b: mq-raft dlq replay billing --all --group broker-b/,
+  );
   match(waits, /1 open transaction of payments/);
   match(waits, /minimum retention of payments, 60 minutes more/);
 });
@@ -78,7 +96,8 @@ test('an ordered topic of the leaving group becomes fixed, and one with lite top
 });
 
 test('it can be cancelled, waits for a silent group, and is refused for the catalogue', async (t) => {
-  const { a, c, cancel, carryOut, create, consume, b, plan, progress, run, send } = await aCluster(t);
+  const { a, c, cancel, carryOut, create, consume, b, plan, progress, run, send } =
+    await aCluster(t);
   await rejects(plan(retire('broker-a')), /has the catalogue/);
   await create(3);
   await send(a, IN_B);
