@@ -464,6 +464,15 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 };
 /** It goes to no cluster: it makes one (test/interop/cli/dev-cycle.test.ts). */
 const MAKES_ONE = ['dev'];
+/** They need several broker groups, and run against real ones. */
+const WITH_GROUPS: Readonly<Record<string, string>> = {
+  'catalogue rejoin': 'interop/broker-groups/moving-commands',
+  'catalogue settle': 'upgrade/two-groups-catalogue',
+  'catalogue show': 'upgrade/two-groups-catalogue',
+  'cluster rebalance': 'interop/broker-groups/moving-commands',
+  'cluster retire': 'interop/broker-groups/moving-commands',
+  'topic move': 'interop/broker-groups/moving-commands',
+};
 
 test('every command that is typed has its row', async () => {
   const terminal = new MemoryTerminal((_, address) => reportOf(address));
@@ -475,7 +484,15 @@ test('every command that is typed has its row', async () => {
   const isShort = ([word, ...more]: readonly string[]) =>
     more.length === 0 && (verbs.has(word) || word === 'members');
   const typed = long.filter((path) => !isShort(path)).map((path) => path.join(' '));
-  const known = [...Object.keys(ROWS), ...Object.keys(ELSEWHERE), ...MAKES_ONE];
+  const known = [
+    ...Object.keys(ROWS),
+    ...Object.keys(ELSEWHERE),
+    ...MAKES_ONE,
+    ...Object.keys(WITH_GROUPS),
+  ];
+  for (const [command, file] of Object.entries(WITH_GROUPS)) {
+    match(readFileSync(`test/${file}.long.test.ts`, 'utf8'), new RegExp(command), file);
+  }
   deepEqual(typed.sort(), known.sort());
   for (const file of Object.values(ELSEWHERE)) {
     match(readFileSync(`src/cli/${file}.test.ts`, 'utf8'), /'-o',\s+'json'/, file);

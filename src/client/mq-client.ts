@@ -159,8 +159,7 @@ export class MqClient {
     { brokerGroup, ...request }: Located<Omit<ResetOffsetRequest, 'kind'>>,
     options: CallOptions = {},
   ): Promise<readonly Located<QueueReset>[]> {
-    const asked = { kind: 'resetOffset', ...request } as const;
-    return (await this.#ask(asked, options, brokerGroup)).queues;
+    return (await this.#ask({ kind: 'resetOffset', ...request }, options, brokerGroup)).queues;
   }
 
   async topicDelete(topic: string, options: CallOptions = {}): Promise<boolean> {

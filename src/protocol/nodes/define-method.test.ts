@@ -223,8 +223,14 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
   ],
   '/mqraft.NameServer/Register': [
     [
-      [{ ...registration, classic, standing: 'served' }],
-      [registration, { ...registration, classic: undefined, standing: undefined }],
+      [
+        { ...registration, classic, standing: 'served' },
+        { ...registration, classic, standing: 'served', roster: undefined },
+      ],
+      [
+        registration,
+        { ...registration, classic: undefined, standing: undefined, roster: undefined },
+      ],
     ],
     [
       [{}, { kind: 'recorded' }],

@@ -11,6 +11,7 @@ import {
   http,
   membership,
   monitoring,
+  moves,
   namesrv,
   quota,
   raft,
@@ -232,6 +233,17 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'HTTP request',
         `a header of ${size(monitoring.HEADER_SIZE_BYTES_MAX)}, a body of ${size(API.bodySizeBytesMax)}, ${time(monitoring.REQUEST_MS_MAX)} to arrive`,
         'refused',
+      ],
+    ],
+  },
+  {
+    title: 'Moves',
+    rows: [
+      ['Moves in one plan or rebalance', count(moves.MOVES.movesMax), 'the plan has no more'],
+      [
+        'Unexpired spans of a fixed topic',
+        count(moves.MOVES.spansPerTopicMax),
+        'a move is refused',
       ],
     ],
   },

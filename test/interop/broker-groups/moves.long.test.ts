@@ -59,8 +59,10 @@ test(
       await move('broker-b');
       await untilMoreConsumed(clients);
       deepEqual(failureCounts(), atStart, 'a move fails no send');
-      for (const topic of TOPICS)
-        ok((await storedIn(b, topic)) > 0, `broker-b has stored ${topic}`);
+      for (const topic of TOPICS) {
+        const { queues } = JSON.parse(await scene.mqRaft('topic', 'describe', topic, '-o', 'json'));
+        for (const { brokerGroup } of queues) equal(brokerGroup, 'broker-b');
+      }
 
       // The first group's leader also drives the moves.
       const leader = await a.leader();
@@ -105,11 +107,6 @@ async function untilMoreConsumed(clients: readonly KeyedClient[]): Promise<void>
     };
     await client.until('later messages', isThere, CATCH_UP_MS);
   }
-}
-
-async function storedIn(group: TestCluster, topic: string): Promise<number> {
-  const metrics = await group.metrics(await group.leader());
-  return metrics?.get(`mqraft_topic_messages_stored_total{topic="${topic}"}`) ?? 0;
 }
 
 function checkOrder({ received }: KeyedClient['client']): void {

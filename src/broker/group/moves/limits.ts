@@ -1,3 +1,4 @@
+/** Bounds and times of moves, rebalances and retirements. */
 export const MOVES = {
   /** One call to another broker group. It spans an election. */
   callMs: 3_000,
