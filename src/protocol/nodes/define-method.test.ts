@@ -97,7 +97,7 @@ const nodes = [{ nodeId: 'n1', storeUuid: 'u', term: 3, addresses, silentMs: 40 
 const route = { cluster: 'c', group: 'g', claimTerm: 2, topicsVersion: 9, nodes };
 const [led, ledValue] = [
   { ...route, masterNodeId: 'n1' },
-  { ...route, master: 'n1' },
+  { ...route, master: 'n1', isRetired: undefined },
 ];
 
 const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]> = {
@@ -258,7 +258,12 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
   ],
   '/mqraft.NameServer/Groups': [
     nothing,
-    [[{ groups: [led, { ...route, masterNodeId: '' }] }, [ledValue, { ...route, master: null }]]],
+    [
+      [
+        { groups: [led, { ...route, masterNodeId: '' }] },
+        [ledValue, { ...ledValue, master: null }],
+      ],
+    ],
   ],
 };
 

@@ -60,7 +60,7 @@ test(
       await untilMoreConsumed(clients);
       deepEqual(failureCounts(), atStart, 'a move fails no send');
       for (const topic of TOPICS) {
-        const { queues } = JSON.parse(await scene.mqRaft('topic', 'describe', topic, '-o', 'json'));
+        const queues = await queuesOf(topic);
         for (const { brokerGroup } of queues) equal(brokerGroup, 'broker-b');
       }
 
@@ -87,7 +87,7 @@ test(
         // A send that the gRPC client gave up may have been stored; its repetition has another id.
         const ids = new Set(client.received.map(({ messageId }) => messageId));
         ok(ids.size <= client.sent.size + client.failures.length);
-        const { queues } = JSON.parse(await scene.mqRaft('topic', 'describe', topic, '-o', 'json'));
+        const queues = await queuesOf(topic);
         const offsetSum = queues.reduce(
           (sum: number, queue: { nextOffset: number }) => sum + queue.nextOffset,
           0,

@@ -17,7 +17,7 @@ test('a fixed topic is moved and rebalanced, and a group retires', () =>
     const json = async (line: string) =>
       JSON.parse((await run(`${line} -o json`)).trim().split('\n').at(-1)!);
     const owners = async () => {
-      const { queues } = await json('topic describe payments');
+      const { queues } = (await json('topic describe payments')).topic;
       return queues.map(({ brokerGroup }: { brokerGroup: string }) => brokerGroup).sort();
     };
     await waitFor('the copy', async () => /follows/.test(await run('catalogue show')) || null);
