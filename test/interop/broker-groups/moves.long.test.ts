@@ -41,6 +41,8 @@ test(
         Promise.all(
           TOPICS.map((topic) => scene.mqRaft('topic', 'move', topic, '--to', to, '--yes')),
         );
+      const queuesOf = async (topic: string) =>
+        JSON.parse(await scene.mqRaft('topic', 'describe', topic, '-o', 'json')).topic.queues;
       const failureCounts = () => clients.map(({ client }) => client.failures.length);
       const atStart = failureCounts();
 

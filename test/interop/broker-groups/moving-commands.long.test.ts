@@ -38,7 +38,8 @@ test('a fixed topic is moved and rebalanced, and a group retires', () =>
     const { state, heir } = await json('cluster retire broker-b --allow-duplicates --yes');
     deepEqual([state, heir], ['done', 'broker-a']);
     await b.close();
-    deepEqual(await owners(), ['broker-a', 'broker-a']);
+    // As in any cluster of one group, queues are shown without it.
+    deepEqual(await owners(), [undefined, undefined]);
     await run('send payments third');
     match(await run('consume payments --group billing --max 1'), /third/);
   }));
