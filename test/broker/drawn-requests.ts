@@ -76,6 +76,9 @@ export class RequestDrawer {
     if (kind === 'sendDrafts' && this.#one([true, false])) values.push(['sends', []]);
     // The groups of the scene are in use, so only this one is not refused.
     if (kind === 'groupPrune' && this.#one([true, false])) values.push(['group', ABSENT_GROUP]);
+    // Their `to` is a list of broker groups, and the scene has one group, in which only a rebalance can be planned.
+    if ('makesFixed' in fields)
+      values.push(['to', []], ['action', this.#one(['move', 'rebalance'])]);
     return { ...Object.fromEntries(values), kind };
   }
 
