@@ -2,6 +2,7 @@
  * A broker that enforces, with two tenants. Each has a message in every state, with a body that says whose it is, and the
  * scene knows every offset, handle and id by which a request could name one.
  */
+
 import { PhysicalOffset } from '../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type {
@@ -9,7 +10,9 @@ import type {
   CallContext,
   OutgoingMessage,
 } from '../../src/broker/common/broker-api.ts';
+import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
 import type { Asker } from '../../src/broker/front/access/access-gate.ts';
+import { checkedAnswer } from '../../src/protocol/requests/broker-requests.ts';
 import type { Action, ResourceKind } from '../../src/protocol/security/access.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
 
@@ -56,7 +59,15 @@ export async function openTenants(
   rights: readonly Right[],
   options: Parameters<typeof openBroker>[0] = {},
 ): Promise<TenantScene> {
-  const fixture = await openBroker({ accessMode: 'enforce', ...options });
+  // A plan of moves asks every broker group, also its own.
+  const brokerGroups = (): BrokerGroups => ({
+    groups: [replica.status().groupId],
+    ask: async (_, request, remainingMs) => {
+      const call = { remainingMs, signal: new AbortController().signal, isRetry: false };
+      return checkedAnswer(request, await broker.serve(request, call));
+    },
+  });
+  const fixture = await openBroker({ accessMode: 'enforce', brokerGroups, ...options });
   const { broker, clock, replica } = fixture;
   await grant(fixture, rights);
   const names: Names = { offsets: [PhysicalOffset(0)], handles: [], ids: [] };
