@@ -59,6 +59,9 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     await runOld('topic create orders --queues 4', b);
     await runOld('send orders kept', b);
     binFolder = THIS_BUILD;
+    // A name server of 0.2.0 forgets a group that has stopped.
+    await a.kill('namesrv', 'SIGTERM');
+    await a.startNameServer();
     for (const group of [a, b]) {
       await group.kill('n1', 'SIGTERM');
       await group.startNode('n1');
