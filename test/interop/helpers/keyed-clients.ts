@@ -10,8 +10,8 @@ import type { Owner } from './owner.ts';
 export const KEYED_TOPICS = { grpc: 'keyed-grpc', classic: 'keyed-classic' } as const;
 /** Of the topics and of their consumer groups. */
 export const KEYED_NAMES = 'keyed-*';
-/** A consumer takes one message of a key at a time, which is slower than sending it. */
-const SEND_PAUSE_MS = 100;
+/** One in 100 messages fails for the simple consumer, which stops its key for 10 s. Faster sends would outrun it. */
+const SEND_PAUSE_MS = 250;
 
 export type KeyedPrograms = Readonly<Record<keyof typeof KEYED_TOPICS, ForeignProgram>>;
 
