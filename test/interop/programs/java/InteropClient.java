@@ -31,6 +31,7 @@ import org.apache.rocketmq.client.apis.message.MessageView;
 import org.apache.rocketmq.client.apis.producer.Producer;
 import org.apache.rocketmq.client.apis.producer.Transaction;
 import org.apache.rocketmq.client.apis.producer.TransactionResolution;
+import org.apache.rocketmq.shaded.io.grpc.StatusRuntimeException;
 
 /**
  * The official Java client with its default settings, driven by foreign-client.ts, where the arguments and the
@@ -181,8 +182,8 @@ public final class InteropClient {
             sayReceived("simple", view);
             if (!isToFail(view)) consumer.ack(view);
           }
-        } catch (ClientException e) {
-          // A node was killed: what was received comes again.
+        } catch (ClientException | StatusRuntimeException e) {
+          // A node was killed: what was received comes again. The client does not wrap a broken connection.
           pause();
         }
       }
