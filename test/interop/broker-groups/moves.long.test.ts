@@ -91,7 +91,7 @@ test(
         ok(ids.size <= client.sent.size + client.failures.length);
         const queues = await queuesOf(topic);
         const offsetSum = queues.reduce(
-          (sum: number, queue: { nextOffset: number }) => sum + queue.nextOffset,
+          (sum: number, queue: { nextOffset: string }) => sum + Number(queue.nextOffset),
           0,
         );
         equal(offsetSum, ids.size, `each message of ${topic} has one offset`);
