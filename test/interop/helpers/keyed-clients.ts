@@ -8,7 +8,7 @@ import { classicJavaProgram, type ForeignProgram, javaProgram } from './foreign-
 import type { Owner } from './owner.ts';
 
 export const KEYED_TOPICS = { grpc: 'keyed-grpc', classic: 'keyed-classic' } as const;
-/** Of the topics and of their consumer groups. */
+/** Matches the names of both topics and their consumer groups. */
 export const KEYED_NAMES = 'keyed-*';
 /** One in 100 messages fails for the simple consumer, which stops its key for 10 s. Faster sends would outrun it. */
 const SEND_PAUSE_MS = 250;

@@ -19,7 +19,7 @@ const LAPS_MAX = 5;
 export const SUBSCRIPTION_VERSION = 1;
 
 export interface Received {
-  /** Of the queue that it came from. */
+  /** The broker name of the queue from which the message came. */
   readonly brokerName: string;
   readonly record: ShownRecord;
   readonly message: ClassicMessage;

@@ -35,7 +35,7 @@ export interface Receipt {
   readonly sends: readonly Send[];
   /** null: the application got an exception. */
   readonly answer: Frame | null;
-  /** Of the last try. */
+  /** The broker name to which the last try went. */
   readonly brokerName: string;
 }
 

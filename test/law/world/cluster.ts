@@ -15,7 +15,7 @@ import { GROUP_NAMES, groupOfNode } from './names.ts';
 export type GroupLogs = Pick<BrokerGroupOptions, 'log' | 'copy'>;
 
 export interface ClusterOptions extends Omit<BrokerGroupOptions, 'name' | keyof GroupLogs> {
-  /** Of each broker group that the run may have. */
+  /** One entry for each broker group that the run may start. */
   readonly logs: readonly GroupLogs[];
 }
 
