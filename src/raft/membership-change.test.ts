@@ -144,7 +144,7 @@ for (const { name, steps, want } of [
   },
   {
     name: 'a node is in one step only',
-    steps: [promote(n3), describe(n3)],
+    steps: [remove(n3), describe(n3)],
     want: ['an earlier step of the change is about n3 already'],
   },
   {
@@ -305,9 +305,9 @@ for (const { flaw, broken, want } of [
     want: 'n3 is a learner and a voter',
   },
   {
-    flaw: 'a learner that voted',
-    broken: { outgoing: [n1, n3] },
-    want: 'n3 is a learner and a voter',
+    flaw: 'a two-site rule without two sites',
+    broken: { policy: { commitsInTwo: 'zone' } },
+    want: 'entries must commit in two zones, which takes voters in two zones before and after a change',
   },
   {
     flaw: 'a member without a role',

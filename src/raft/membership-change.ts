@@ -20,6 +20,14 @@ import {
   type MembershipStep,
   NODE_IDS_REMOVED_MAX,
 } from './membership.ts';
+import {
+  problemOfLocation,
+  problemOfPolicy,
+  problemOfRule,
+  problemOfSites,
+  saysSameOfSites,
+  withPolicy,
+} from './sites.ts';
 
 /** Bounds a node id, an address and a store id each: what is in every config entry stays small. */
 export const MEMBER_TEXT_LENGTH_MAX = 256;
@@ -43,24 +51,25 @@ export function applySteps(current: Membership, steps: readonly MembershipStep[]
   };
 
   const sound: MembershipStep[] = [];
-  const named = new Set<NodeId>();
-  for (const step of steps) {
-    const id = nodeIdOf(step);
+  for (const [place, step] of steps.entries()) {
     const reasons = reasonsAgainst(current, step);
-    if (named.has(id)) reasons.push(`an earlier step of the change is about ${id} already`);
-    named.add(id);
+    if (steps.slice(0, place).some((earlier) => collide(earlier, step))) {
+      reasons.push(`an earlier step of the change is about ${subjectOf(step)} already`);
+    }
     refuse(step, reasons);
     if (reasons.length === 0) sound.push(step);
   }
 
   const membership = changed(current, sound);
   for (const step of sound) refuse(step, reasonsTogether(current, sound, step, membership));
+  const ofRule = problems.length === 0 ? problemOfRule(membership) : null;
+  if (ofRule !== null) for (const step of sound) refuse(step, [ofRule]);
   if (problems.length > 0) return { kind: 'invalid', problems };
   assertSound(membership);
   return { kind: 'ok', membership };
 }
 
-/** The membership after a joint one: the new set decides alone, and voters that were only in the old set are removed. */
+/** The membership after a joint one: the new set decides alone, and voters of the old set are removed or demoted. */
 export function leaveJoint(membership: Membership): Membership {
   assert(isJoint(membership), 'only a joint phase can be left');
   const leaving = leavingOf(membership);
@@ -82,7 +91,8 @@ export function problemOf(membership: Membership): string | null {
   return (
     problemOfMembers(membership.members) ??
     problemOfSets(membership) ??
-    problemOfRemoved(membership)
+    problemOfRemoved(membership) ??
+    problemOfSites(membership)
   );
 }
 
@@ -92,7 +102,8 @@ export function describesSame(a: Membership, b: Membership): boolean {
     isSameList(a.voters, b.voters, Object.is) &&
     isSameList(a.outgoing, b.outgoing, Object.is) &&
     isSameList(a.learners, b.learners, Object.is) &&
-    isSameList(a.removed, b.removed, Object.is)
+    isSameList(a.removed, b.removed, Object.is) &&
+    saysSameOfSites(a, b)
   );
 }
 
@@ -115,6 +126,10 @@ function reasonsAgainst(current: Membership, step: MembershipStep): string[] {
           ? `${step.nodeId} is a voter already`
           : `${step.nodeId} is not a member`,
       ];
+    case 'demote':
+      return current.voters.includes(step.nodeId) ? [] : [`${step.nodeId} is not a voter`];
+    case 'setPolicy':
+      return [problemOfPolicy(step.policy)].filter((problem) => problem !== null);
     case 'remove':
       return isMember(current, step.nodeId) ? [] : [`${step.nodeId} is not a member`];
     case 'describe':
@@ -173,12 +188,24 @@ function reasonsTogether(
       return reasons;
     }
     case 'describe':
-      return reasonsAgainstStore(next, step.member);
+      return [
+        ...reasonsAgainstStore(next, step.member),
+        ...votingStandby(next, step.member.nodeId),
+      ];
     case 'promote':
+      return votingStandby(next, step.nodeId);
+    case 'demote':
+      return next.voters.length === 0 ? ['no voter would be left'] : [];
+    case 'setPolicy':
       return [];
     default:
       return unreachable(step);
   }
+}
+
+function votingStandby({ members, voters }: Membership, id: NodeId): string[] {
+  const isStandby = members.some((member) => member.nodeId === id && member.isStandby);
+  return isStandby && voters.includes(id) ? [`${id} would be a standby and a voter`] : [];
 }
 
 function reasonsAgainstStore(next: Membership, { nodeId, storeUuid }: Member): string[] {
@@ -194,6 +221,7 @@ function changed(current: Membership, steps: readonly MembershipStep[]): Members
   const voters = new Set(current.voters);
   const learners = new Set(current.learners);
   const dropped: NodeId[] = [];
+  let base = current;
   for (const step of steps) {
     switch (step.kind) {
       case 'addLearner':
@@ -203,6 +231,13 @@ function changed(current: Membership, steps: readonly MembershipStep[]): Members
       case 'promote':
         learners.delete(step.nodeId);
         voters.add(step.nodeId);
+        break;
+      case 'demote':
+        voters.delete(step.nodeId);
+        learners.add(step.nodeId);
+        break;
+      case 'setPolicy':
+        base = withPolicy(current, step.policy);
         break;
       case 'remove':
         if (voters.delete(step.nodeId)) break;
@@ -220,6 +255,7 @@ function changed(current: Membership, steps: readonly MembershipStep[]): Members
   const keepsVoters =
     voters.size === current.voters.length && current.voters.every((id) => voters.has(id));
   return {
+    ...base,
     members: ascending(members.keys()).map((id) => members.get(id)!), // its own keys
     voters: ascending(voters),
     outgoing: keepsVoters ? [] : current.voters,
@@ -260,7 +296,7 @@ function problemOfSets({ members, voters, outgoing, learners }: Membership): str
     if (stranger !== undefined) return `${stranger} of the ${name} is not described`;
   }
   const deciding = new Set([...voters, ...outgoing]);
-  const both = learners.find((id) => deciding.has(id));
+  const both = learners.find((id) => voters.includes(id));
   if (both !== undefined) return `${both} is a learner and a voter`;
   const idle = members.find(({ nodeId }) => !deciding.has(nodeId) && !learners.includes(nodeId));
   return idle === undefined ? null : `${idle.nodeId} is neither voter nor learner`;
@@ -280,12 +316,14 @@ function problemOfRemoved(membership: Membership): string | null {
   return back === undefined ? null : `${back} was removed once, and is a member again`;
 }
 
-function problemsOfMember({ nodeId, raftAddress, storeUuid, priority }: Member): string[] {
+function problemsOfMember(member: Member): string[] {
+  const { nodeId, raftAddress, storeUuid, priority } = member;
   const problems = [
     problemOfText('node id', nodeId),
     problemOfText('address', raftAddress),
     storeUuid === null ? null : problemOfText('store id', storeUuid),
     Number.isSafeInteger(priority) ? null : `priority ${priority} is not a safe integer`,
+    problemOfLocation(member),
   ];
   return problems.filter((problem) => problem !== null);
 }
@@ -297,12 +335,20 @@ function problemOfText(name: string, text: string): string | null {
 }
 
 /** Voters that the change under way removes, in ascending order. */
-function leavingOf({ voters, outgoing }: Membership): readonly NodeId[] {
-  return ascending(outgoing.filter((id) => !voters.includes(id)));
+function leavingOf({ voters, outgoing, learners }: Membership): readonly NodeId[] {
+  return ascending(outgoing.filter((id) => !voters.includes(id) && !learners.includes(id)));
 }
 
-function nodeIdOf(step: MembershipStep): NodeId {
-  return step.kind === 'promote' || step.kind === 'remove' ? step.nodeId : step.member.nodeId;
+function subjectOf(step: MembershipStep): string {
+  if (step.kind === 'setPolicy') return 'the policy';
+  return 'member' in step ? step.member.nodeId : step.nodeId;
+}
+
+/** One step for each subject, except that a node whose role changes may be described too. */
+function collide(a: MembershipStep, b: MembershipStep): boolean {
+  const kinds = [a.kind, b.kind];
+  const changesRole = kinds.includes('promote') || kinds.includes('demote');
+  return subjectOf(a) === subjectOf(b) && !(changesRole && kinds.includes('describe'));
 }
 
 function ascending(ids: Iterable<NodeId>): NodeId[] {
@@ -323,7 +369,10 @@ function isSameMember(a: Member, b: Member): boolean {
     a.nodeId === b.nodeId &&
     a.storeUuid === b.storeUuid &&
     a.raftAddress === b.raftAddress &&
-    a.priority === b.priority
+    a.priority === b.priority &&
+    a.region === b.region &&
+    a.zone === b.zone &&
+    a.isStandby === b.isStandby
   );
 }
 

@@ -33,14 +33,14 @@ function settled(current: Membership, ...steps: readonly MembershipStep[]): Memb
 
 /** A step before it is known whom it suits. Most pick a node that fits, the wild ones any node. */
 interface ChangeRequest {
-  readonly kind: MembershipStep['kind'];
+  readonly kind: Exclude<MembershipStep['kind'], 'setPolicy'>;
   readonly isWild: boolean;
   readonly pick: number;
   readonly details: Partial<Member>;
 }
 
 const request: fc.Arbitrary<ChangeRequest> = fc.record({
-  kind: fc.constantFrom('addLearner', 'promote', 'remove', 'describe'),
+  kind: fc.constantFrom('addLearner', 'promote', 'promote', 'demote', 'remove', 'describe'),
   isWild: fc.constantFrom(false, false, false, false, false, false, true),
   pick: fc.nat(1000),
   details: fc.constantFrom<Partial<Member>>(
@@ -58,6 +58,7 @@ const request: fc.Arbitrary<ChangeRequest> = fc.record({
 function fitting(membership: Membership, kind: ChangeRequest['kind']): readonly NodeId[] {
   const known = membership.members.map(({ nodeId }) => nodeId);
   if (kind === 'promote') return membership.learners;
+  if (kind === 'demote') return membership.voters;
   if (kind !== 'addLearner') return known;
   return NODES.filter((id) => !known.includes(id) && !membership.removed.includes(id));
 }
@@ -69,7 +70,7 @@ function stepOf(
   const fit = fitting(membership, kind);
   const candidates = isWild || fit.length === 0 ? NODES : fit;
   const nodeId = candidates[pick % candidates.length]!; // not empty
-  if (kind === 'promote' || kind === 'remove') return { kind, nodeId };
+  if (kind === 'promote' || kind === 'demote' || kind === 'remove') return { kind, nodeId };
   const pinned = membership.members.find((one) => one.nodeId === nodeId)?.storeUuid ?? null;
   const kept = isWild ? {} : { storeUuid: pinned ?? details.storeUuid ?? null };
   return { kind, member: member(nodeId, { ...details, ...kept }) };
@@ -111,10 +112,12 @@ function isAllowed(before: Membership, steps: readonly MembershipStep[]): boolea
   for (const id of before.learners) roles.set(id, 'learner');
   for (const id of before.removed) roles.set(id, 'gone');
   const stores = new Map(before.members.map(({ nodeId, storeUuid }) => [nodeId, storeUuid]));
-  const touched: NodeId[] = [];
+  const touched: string[] = [];
   for (const step of steps) {
+    if (step.kind === 'setPolicy') continue;
     const id = 'member' in step ? step.member.nodeId : step.nodeId;
-    touched.push(id);
+    if (step.kind !== 'describe') touched.push(`role of ${id}`);
+    if (step.kind !== 'promote' && step.kind !== 'demote') touched.push(`record of ${id}`);
     const role = roles.get(id);
     if ('member' in step) {
       if (step.member.raftAddress === '') return false;
@@ -130,6 +133,9 @@ function isAllowed(before: Membership, steps: readonly MembershipStep[]): boolea
     } else if (step.kind === 'promote') {
       if (role !== 'learner') return false;
       roles.set(id, 'voter');
+    } else if (step.kind === 'demote') {
+      if (role !== 'voter') return false;
+      roles.set(id, 'learner');
     } else {
       if (role !== 'voter' && role !== 'learner') return false;
       roles.set(id, role === 'voter' ? 'leaving' : 'gone');
@@ -213,6 +219,7 @@ test('after a change exactly the removed are gone, and they stay gone for ever',
 /** Learners out, then in and described, then promoted, voters out last: possible one by one. */
 function rank(before: Membership, step: MembershipStep): number {
   if (step.kind === 'promote') return 2;
+  if (step.kind === 'demote') return 3;
   if (step.kind !== 'remove') return 1;
   return before.learners.includes(step.nodeId) ? 0 : 3;
 }

@@ -3,7 +3,8 @@
  * the entry is appended, not when it is committed (Raft 6; thesis 4.1, 4.3).
  *
  * Invariants (G2, G3, checked by `problemOf` wherever a membership enters):
- * - Voters and learners are disjoint; there is at least one voter; each is a described member.
+ * - Voters and learners are disjoint (a learner among `outgoing` is being demoted); there is
+ *   at least one voter; each is a described member.
  * - `outgoing` is empty, or the change is joint and both sets decide, each by its own majority.
  * - A node id is used once, for ever: `removed` ids never come back (hazard H22).
  *
@@ -19,6 +20,33 @@ export interface Member {
   readonly raftAddress: string;
   /** Higher is preferred as leader, by transfer only, never in a vote. */
   readonly priority: number;
+  readonly region?: string;
+  readonly zone?: string;
+  /** A learner that is kept for the loss of a site. */
+  readonly isStandby?: true;
+}
+
+export type SiteKind = 'zone' | 'region';
+
+/** What the group has declared about its sites. The core acts on `commitsInTwo` only. */
+export interface SitePolicy {
+  readonly survives?: 'node' | SiteKind;
+  /** An entry commits when a majority has it, and voters in two such sites do. */
+  readonly commitsInTwo?: SiteKind;
+  /** Where the leader should be, best first. */
+  readonly leaderZones?: readonly string[];
+  readonly standbyLagMaxMessages?: number;
+  /** Who lifted `commitsInTwo`. It is recorded here because no other entry can commit before the lifting. */
+  readonly lifted?: { readonly rule: SiteKind; readonly actor: string; readonly atMs: number };
+}
+
+/** The newest forced fail-over of the group (incarnation.ts). */
+export interface Incarnation {
+  readonly number: number;
+  /** Random: tells apart two fail-overs that took the same number. */
+  readonly id: string;
+  /** The last entry that was kept of the history before. */
+  readonly forkIndex: LogIndex;
 }
 
 export interface Membership {
@@ -30,6 +58,8 @@ export interface Membership {
   readonly learners: readonly NodeId[];
   /** Ids that were members once, oldest first. */
   readonly removed: readonly NodeId[];
+  readonly policy?: SitePolicy;
+  readonly incarnation?: Incarnation;
 }
 
 /** A membership and the config entry that brought it; index 0: the one the group was founded with. */
@@ -42,9 +72,13 @@ export interface LoggedMembership {
 export type MembershipStep =
   | { readonly kind: 'addLearner'; readonly member: Member }
   | { readonly kind: 'promote'; readonly nodeId: NodeId }
+  /** A voter becomes a learner. */
+  | { readonly kind: 'demote'; readonly nodeId: NodeId }
   | { readonly kind: 'remove'; readonly nodeId: NodeId }
-  /** Same node, same role: another address, another priority, or a store pinned for the first time. */
-  | { readonly kind: 'describe'; readonly member: Member };
+  /** Replaces all that is said about a member; a pinned store stays. It may accompany `promote` or `demote`. */
+  | { readonly kind: 'describe'; readonly member: Member }
+  /** Replaces the whole policy; an empty one removes it. */
+  | { readonly kind: 'setPolicy'; readonly policy: SitePolicy };
 
 /** Why a change is refused. All that apply are reported, with the numbers seen. */
 export type ChangeProblem =
@@ -60,6 +94,8 @@ export type ChangeProblem =
   | { readonly kind: 'learnerBehind'; readonly nodeId: NodeId; readonly lagBytes: number }
   /** Too few of the voters after the change answer now. */
   | { readonly kind: 'noQuorumAfter'; readonly active: number; readonly needed: number }
+  /** The voters that answer now are in one site, and the change could commit only in two. */
+  | { readonly kind: 'noSecondSite' }
   | { readonly kind: 'noRoom' };
 
 export const NODE_IDS_REMOVED_MAX = 256;

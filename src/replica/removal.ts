@@ -69,7 +69,9 @@ export class Removal {
    */
   #isMost(membership: Membership, said: readonly PeerRefusalStatus[]): boolean {
     const { self } = this.#options;
-    const isLeaving = membership.outgoing.includes(self) && !membership.voters.includes(self);
+    const isLeaving =
+      membership.outgoing.includes(self) &&
+      ![...membership.voters, ...membership.learners].includes(self);
     const deciders = isLeaving ? membership.voters : decidersOf(membership);
     const others = deciders.filter((nodeId) => nodeId !== self);
     const count = said.filter(({ nodeId }) => others.includes(nodeId)).length;

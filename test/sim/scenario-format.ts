@@ -140,6 +140,7 @@ function formatProblem(problem: ChangeProblem): string {
     case 'notLeader':
     case 'noSteps':
     case 'ownTermNotCommitted':
+    case 'noSecondSite':
     case 'noRoom':
       return problem.kind;
     default:

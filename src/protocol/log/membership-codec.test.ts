@@ -100,6 +100,54 @@ test('the bytes of format version 1 never change', () => {
   );
 });
 
+const sited: Membership = {
+  members: [
+    { nodeId: n(1), storeUuid: null, raftAddress: 'a:1', priority: 0, region: 'r', zone: 'a' },
+    { nodeId: n(2), storeUuid: null, raftAddress: 'b:1', priority: 0, zone: 'b' },
+    { nodeId: n(3), storeUuid: null, raftAddress: 'c:1', priority: 0, isStandby: true },
+  ],
+  voters: [n(1), n(2)],
+  outgoing: [],
+  learners: [n(3)],
+  removed: [],
+  policy: {
+    survives: 'node',
+    commitsInTwo: 'zone',
+    leaderZones: ['b', 'a'],
+    standbyLagMaxMessages: 9,
+  },
+  incarnation: { number: 2, id: 'x', forkIndex: LogIndex(2 ** 40) },
+};
+
+test('whatever concerns sites is kept, in format 2', () => {
+  const cases: readonly Membership[] = [
+    sited,
+    { ...founded, policy: { lifted: { rule: 'region', actor: 'ann', atMs: 2 ** 41 } } },
+    { ...founded, policy: { lifted: { rule: 'zone', actor: '', atMs: 0 } } },
+    { ...founded, incarnation: { number: 1, id: 'x', forkIndex: LogIndex(0) } },
+    { ...founded, voters: [n(1)], outgoing: [n(1), n(2)], learners: [n(2)] },
+  ];
+  for (const membership of cases) {
+    const bytes = encodeMembership(membership);
+    assert.deepEqual([...bytes.subarray(0, 2)], [8, 2]);
+    assert.deepEqual(decodeMembership(bytes), { kind: 'membership', membership });
+  }
+});
+
+test('the bytes of format version 2 never change, and damage to them is seen', () => {
+  const bytes = encodeMembership(sited);
+  assert.equal(
+    Buffer.from(bytes).toString('hex'),
+    '0802120f0a026e311a03613a312a0172320161120c0a026e321a03623a31320162120b0a026e331a03633a3138011a026e311a026e322a026e333a140a046e6f646512047a6f6e651a01621a01612009420c080212017818808080808020',
+  );
+  for (let bit = 0; bit < bytes.length * 8; bit++) {
+    const damaged = bytes.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
+    const decoded = decodeMembership(Uint8Array.from(damaged));
+    if (decoded.kind === 'problem') continue;
+    assert.equal(Buffer.compare(encodeMembership(decoded.membership), damaged), 0);
+  }
+});
+
 test('no damage to a byte turns one membership into another unseen', () => {
   const bytes = encodeMembership(joint);
   for (let at = 0; at < bytes.length; at++) {
@@ -138,7 +186,12 @@ const wire = (changed: object) =>
   });
 
 const wrongs: readonly (readonly [string, Uint8Array, RegExp])[] = [
-  ['another format version', wire({ formatVersion: 2 }), /format version is 2/],
+  ['another format version', wire({ formatVersion: 3 }), /format version is 3/],
+  ['format 2 without need', wire({ formatVersion: 2 }), /not canonical/],
+  ['a policy in format 1', wire({ policy: { survives: 'node' } }), /not canonical/],
+  ['an empty policy', wire({ formatVersion: 2, policy: {} }), /empty part/],
+  ['an unknown rule', wire({ formatVersion: 2, policy: { commitsInTwo: 'rack' } }), /other than/],
+  ['incarnation 0', wire({ formatVersion: 2, incarnation: { id: 'x' } }), /incarnation 0/],
   ['no format version', wire({ formatVersion: undefined }), /format version is 0/],
   ['no voter', wire({ voters: [], learners: ['n1'] }), /no voter/],
   ['a voter nobody described', wire({ voters: ['n1', 'n2'] }), /n2 of the voters/],
@@ -179,7 +232,10 @@ test('the largest membership fits', () => {
       storeUuid: `${i}`.padStart(256, '\uffff'),
       raftAddress: '\uffff'.repeat(256),
       priority: Number.MAX_SAFE_INTEGER,
+      region: nodeId,
+      zone: nodeId,
     })),
+    policy: { commitsInTwo: 'zone', leaderZones: nodeIds },
     voters: nodeIds,
     outgoing: nodeIds,
     learners: [],

@@ -11,7 +11,7 @@
 import { assert } from '../../base/assert.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { KIB } from '../../base/sizes.ts';
-import { NODE_ID, NodeId } from '../../base/units.ts';
+import { LogIndex, NODE_ID, NodeId } from '../../base/units.ts';
 import type { MembershipPayload } from '../../raft/core-types.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../raft/entry.ts';
 import {
@@ -20,11 +20,16 @@ import {
   type Member,
   type Membership,
   NODE_IDS_REMOVED_MAX,
+  type SitePolicy,
 } from '../../raft/membership.ts';
 import { problemOf } from '../../raft/membership-change.ts';
+import { usesSites } from '../../raft/sites.ts';
 import { CodecError, messageCodec } from '../schema.ts';
 
-export const MEMBERSHIP_FORMAT_VERSION = 1;
+const PLAIN_FORMAT = 1;
+/** Written only for a membership that needs it: programs below feature level 3 refuse it. */
+const SITES_FORMAT = 2;
+const SITE_KINDS = ['zone', 'region'] as const;
 /** Above the largest membership that makes sense; what is larger is not even parsed. */
 export const MEMBERSHIP_SIZE_BYTES_MAX = 128 * KIB;
 
@@ -49,6 +54,21 @@ interface WireMember {
   readonly storeUuid?: string;
   readonly raftAddress: string;
   readonly priority?: number;
+  readonly region?: string;
+  readonly zone?: string;
+  readonly isStandby?: boolean;
+}
+
+interface WirePolicy {
+  readonly survives?: string;
+  readonly commitsInTwo?: string;
+  readonly leaderZones?: readonly string[];
+  readonly standbyLagMaxMessages?: number;
+  readonly lifted?: {
+    readonly rule: string;
+    readonly actor?: string;
+    readonly atMs?: number;
+  } | null;
 }
 
 interface WireMembership {
@@ -58,6 +78,12 @@ interface WireMembership {
   readonly outgoing: readonly string[];
   readonly learners: readonly string[];
   readonly removed: readonly string[];
+  readonly policy?: WirePolicy | null;
+  readonly incarnation?: {
+    readonly number: number;
+    readonly id: string;
+    readonly forkIndex?: number;
+  } | null;
 }
 
 const codec = messageCodec<WireMembership>('mqraft.MembershipRecord');
@@ -74,8 +100,10 @@ export function decodeMembership(bytes: Uint8Array): DecodedMembership {
   }
   try {
     const wire = codec.decode(bytes);
-    if (wire.formatVersion !== MEMBERSHIP_FORMAT_VERSION) {
-      return wrong(`its format version is ${wire.formatVersion}, not ${MEMBERSHIP_FORMAT_VERSION}`);
+    if (wire.formatVersion !== PLAIN_FORMAT && wire.formatVersion !== SITES_FORMAT) {
+      return wrong(
+        `its format version is ${wire.formatVersion}, not ${PLAIN_FORMAT} or ${SITES_FORMAT}`,
+      );
     }
     const membership = membershipOf(wire);
     const problem = problemOf(membership);
@@ -110,24 +138,29 @@ export function membershipsIn(entries: readonly EntryBytes[]): DecodedMembership
   return { kind: 'memberships', memberships };
 }
 
-function encode({ members, voters, outgoing, learners, removed }: Membership): Uint8Array {
+function encode(membership: Membership): Uint8Array {
+  const { members, voters, outgoing, learners, removed, policy, incarnation } = membership;
   return codec.encode({
-    formatVersion: MEMBERSHIP_FORMAT_VERSION,
+    formatVersion: usesSites(membership) ? SITES_FORMAT : PLAIN_FORMAT,
     members: members.map(wireMember),
     voters,
     outgoing,
     learners,
     removed,
+    policy: policy
+      ? { ...policy, lifted: policy.lifted ? withoutDefaults(policy.lifted) : null }
+      : null,
+    incarnation: incarnation ? withoutDefaults(incarnation) : null,
   });
 }
 
-function wireMember({ nodeId, storeUuid, raftAddress, priority }: Member): WireMember {
-  return {
-    nodeId,
-    ...(storeUuid === null ? {} : { storeUuid }),
-    raftAddress,
-    ...(priority === 0 ? {} : { priority }),
-  };
+function wireMember({ storeUuid, ...member }: Member): WireMember {
+  return withoutDefaults({ ...member, storeUuid: storeUuid ?? '' });
+}
+
+/** Only members that the wire type has as optional can hold a default: `problemOf` refuses it in the others. */
+function withoutDefaults<T extends object>(value: T): T {
+  return Object.fromEntries(Object.entries(value).filter(([, member]) => Boolean(member))) as T;
 }
 
 /** Counts are checked here, because what follows compares everything with everything. */
@@ -137,6 +170,8 @@ function membershipOf({
   outgoing,
   learners,
   removed,
+  policy,
+  incarnation,
 }: WireMembership): Membership {
   for (const list of [members, voters, outgoing, learners]) {
     if (list.length > MEMBER_COUNT_MAX) {
@@ -149,17 +184,62 @@ function membershipOf({
   const nodeIds = (list: readonly string[], name: string) =>
     list.map((id) => checkedNodeId(id, name));
   return {
-    members: members.map(({ nodeId, storeUuid, raftAddress, priority = 0 }) => ({
-      nodeId: checkedNodeId(nodeId, 'a member'),
-      storeUuid: storeUuid === undefined || storeUuid === '' ? null : storeUuid,
-      raftAddress,
-      priority,
-    })),
+    members: members.map(
+      ({ nodeId, storeUuid, raftAddress, priority = 0, region, zone, isStandby }) => ({
+        nodeId: checkedNodeId(nodeId, 'a member'),
+        storeUuid: storeUuid === undefined || storeUuid === '' ? null : storeUuid,
+        raftAddress,
+        priority,
+        ...(region ? { region } : {}),
+        ...(zone ? { zone } : {}),
+        ...(isStandby ? { isStandby } : {}),
+      }),
+    ),
     voters: nodeIds(voters, 'a voter'),
     outgoing: nodeIds(outgoing, 'an outgoing voter'),
     learners: nodeIds(learners, 'a learner'),
     removed: nodeIds(removed, 'a removed node'),
+    ...(policy ? { policy: policyOf(policy) } : {}),
+    ...(incarnation
+      ? {
+          incarnation: {
+            number: incarnation.number,
+            id: incarnation.id,
+            forkIndex: checkedIndex(incarnation.forkIndex ?? 0),
+          },
+        }
+      : {}),
   };
+}
+
+function policyOf(wire: WirePolicy): SitePolicy {
+  const { survives, commitsInTwo, leaderZones = [], standbyLagMaxMessages, lifted } = wire;
+  return {
+    ...(survives ? { survives: checkedWord(survives, ['node', ...SITE_KINDS]) } : {}),
+    ...(commitsInTwo ? { commitsInTwo: checkedWord(commitsInTwo, SITE_KINDS) } : {}),
+    ...(leaderZones.length > 0 ? { leaderZones } : {}),
+    ...(standbyLagMaxMessages ? { standbyLagMaxMessages } : {}),
+    ...(lifted
+      ? {
+          lifted: {
+            rule: checkedWord(lifted.rule, SITE_KINDS),
+            actor: lifted.actor ?? '',
+            atMs: lifted.atMs ?? 0,
+          },
+        }
+      : {}),
+  };
+}
+
+function checkedWord<const W extends string>(value: string, words: readonly W[]): W {
+  const word = words.find((one) => one === value);
+  if (word !== undefined) return word;
+  throw new CodecError(`its policy has a word other than ${words.join(', ')}`);
+}
+
+function checkedIndex(value: number): LogIndex {
+  if (Number.isSafeInteger(value) && value >= 0) return LogIndex(value);
+  throw new CodecError('the index of its fork is out of range');
 }
 
 function checkedNodeId(value: string, field: string): NodeId {

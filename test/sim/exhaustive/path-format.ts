@@ -64,6 +64,7 @@ function describeOperation(operation: Operation): string {
       return `transfer to ${operation.to}`;
     case 'change': {
       const steps = operation.steps.map((step) => {
+        if (step.kind === 'setPolicy') return step.kind;
         return `${step.kind} ${'nodeId' in step ? step.nodeId : step.member.nodeId}`;
       });
       return steps.join(', ');

@@ -47,6 +47,8 @@ export function checkOfProblem(problem: ChangeProblem): Check {
         `${problem.active} voters answer`,
         `${problem.needed} of the voters afterwards`,
       );
+    case 'noSecondSite':
+      return failed('quorumAfter', 'the voters that answer are in one site', 'voters in two sites');
     case 'noRoom':
       return failed('noChangeInFlight', 'the log has too many open entries', 'room for one more');
     default:
