@@ -12,6 +12,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
     member: async () => (await import('./member/member.ts')).addMemberCommand,
     node: async () => (await import('./node/node.ts')).addNodeCommand,
     cluster: async () => (await import('./cluster/cluster.ts')).addClusterCommand,
+    site: async () => (await import('./site/site.ts')).addSiteCommand,
     catalogue: async () => (await import('./catalogue/catalogue.ts')).addCatalogueCommand,
     backup: async () => (await import('./backup/backup.ts')).addBackupCommand,
     verify: async () => (await import('./cluster/verify.ts')).addVerifyCommand,

@@ -74,6 +74,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'node undrain': change(DONE, 'n1'),
   'node snapshot': change(DONE, 'n1'),
   'node scrub': change(DONE, 'n1'),
+  'site show': { args: [], table: /has no locations/, kind: 'sites', leaderless: ANSWERS_ALONE },
   'cluster status': {
     args: [],
     table: /^ {2}n2 +follower /m,

@@ -119,6 +119,16 @@ const table = {
     example: 'c2VjcmV0',
     isSecret: true,
   }),
+  region: setting({
+    form: 'text',
+    value: 'name',
+    schema: word.nullable(),
+    standard: null,
+    standardText: 'none',
+    help: 'city or region of this node; it contains zones',
+    more: 'The group records it once. After that, only `mq-raft site locate` changes it.',
+    example: 'eu',
+  }),
   zone: setting({
     form: 'text',
     value: 'name',
@@ -126,7 +136,7 @@ const table = {
     standard: null,
     standardText: 'none',
     help: 'failure domain of this node, such as a rack or data centre',
-    more: 'Membership changes and `mq-raft check` warn if one zone holds a majority of the voters. It has no other effect.',
+    more: 'Recorded like `region`. Zones in different regions need different names. `mq-raft site show` says what the group survives.',
     example: 'eu-1a',
   }),
   dir: setting({

@@ -5,6 +5,7 @@ import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/clus
 import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
 import { lagOf, leaderOf, type NodeState, shownState, stateOf } from '../../client/node-state.ts';
+import { sitesStatusOf } from '../../client/sites-status.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
 import type {
   CertificateReport,
@@ -18,6 +19,7 @@ import { type Requirement, securityText } from '../../protocol/requests/security
 import { configState, membersHeadline } from '../member/members-output.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled } from '../output/log-words.ts';
+import { sitesJson, sitesLines } from '../output/sites-output.ts';
 import {
   type Cell,
   type Column,
@@ -29,7 +31,7 @@ import {
 } from '../output/text.ts';
 
 export function isHealthy({ groups }: ClusterStatus): boolean {
-  return groups.every(({ leader }) => leader !== null);
+  return groups.every((group) => group.leader !== null && !sitesStatusOf(group)?.stall);
 }
 
 /** If no node answers, the state is unknown rather than unhealthy. */
@@ -98,10 +100,12 @@ function groupLines(
   const table = fittingTable(COLUMNS, rows, { dispensable: DISPENSABLE }, columns, paint);
   const hasMembers = leader !== null && members?.isFromLeader === true;
   const head = hasMembers ? membersHeadline(members, columns, paint) : [`${title}, ${who}`];
+  const sites = sitesStatusOf(group);
   return [
     ...head,
     '',
     ...table,
+    ...(sites === null ? [] : ['', ...sitesLines(sites, columns, paint)]),
     ...scrubLines(group, columns),
     ...requiredLines(group, columns),
     ...(troubles.length > 0 ? ['', ...troubles] : []),
@@ -239,6 +243,7 @@ export function statusJson(
         term: leader === null ? null : String(leader.term),
         config: members === null ? null : configJson(members),
         required: requiredOf(group),
+        sites: sitesJson(sitesStatusOf(group)),
         nodes: group.nodes.map((node) => nodeJson(node, leader)),
       };
     }),

@@ -38,7 +38,10 @@ export type BootstrapSettings = Pick<
   | 'nodeId'
   | 'segmentSizeBytes'
   | 'token'
-> & { readonly advertised: Pick<AskedOptions['advertised'], 'raft'> };
+> &
+  Partial<Pick<AskedOptions, 'location'>> & {
+    readonly advertised: Pick<AskedOptions['advertised'], 'raft'>;
+  };
 
 export type BootstrapResult = Pick<
   BrokerOptions,
@@ -159,6 +162,7 @@ async function join(
       raftAddress: asked.advertised.raft,
       clusterId: asked.clusterId ?? '',
       groupId: asked.groupId ?? '',
+      ...asked.location,
       ...(tools.security !== undefined && { security: tools.security }),
     };
     const grant = await askToJoin(asked, request, tools);

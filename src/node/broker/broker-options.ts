@@ -14,6 +14,7 @@ import {
   STOP_GRACE_SECONDS_DEFAULT,
 } from '../../config/broker-settings.ts';
 import type { Capacities } from '../../protocol/capacity.ts';
+import { type Location, locationOf } from '../../protocol/requests/sites.ts';
 import type { ScrubLimits } from '../../store/log/scrub/scrubber.ts';
 import { type TlsOptions, tlsOptionsOf } from '../process/node-tls.ts';
 
@@ -52,8 +53,7 @@ export interface AskedOptions {
   /** Addresses of members to send the join request to. */
   readonly join: readonly string[];
   readonly token: string | null;
-  /** The failure domain; null if not set. */
-  readonly zone: string | null;
+  readonly location: Location;
   readonly directory: string;
   /** Listen addresses. */
   readonly grpc: string;
@@ -115,7 +115,7 @@ export function brokerOptionsOf(values: BrokerValues): AskedOptions {
     members: values.members.map((member) => ({ ...member, nodeId: NodeId(member.nodeId) })),
     join: values.join,
     token: values.token,
-    zone: values.zone,
+    location: locationOf(values),
     settings: values,
     directory: values.dir,
     grpc: values.grpc,

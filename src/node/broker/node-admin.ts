@@ -53,14 +53,15 @@ export function startAdmin(
   { replica, clock, diskRoom, integrity, departure, broker, logger, ...told }: NodeAdminOptions,
 ): Pick<Admin, 'answer' | 'stepAside' | 'close'> {
   const { nameConflict, security } = told;
-  const { members, zone, featureLevelMax } = options;
+  const { members, location, featureLevelMax } = options;
   const delays = monitorEventLoopDelay();
   delays.enable();
   const reset = setInterval(() => delays.reset(), DELAY_WINDOW_MS);
   reset.unref();
   const facts = (): NodeFacts => ({
     version: VERSION,
-    zone: zone ?? '',
+    zone: location.zone ?? '',
+    region: location.region,
     uptimeMs: process.uptime() * MS_PER_SECOND,
     loopDelayMsP99: delays.count === 0 ? null : delays.percentile(99) / NS_PER_MS,
     swapUsedBytes: swapUsedBytes(),

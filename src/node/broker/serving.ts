@@ -151,6 +151,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     nameConflict: nameConflict(),
     exposure: exposureOf(options, security),
     security: security.report(),
+    location: options.location,
     tasks: tools.stage.tasks.reports(),
   });
   const forwards = createGrpcForwardTransport();

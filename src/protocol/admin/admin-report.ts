@@ -61,8 +61,10 @@ const member = {
   lagBytes: field(10, orNull(u64)),
   /** A learner whose process has not used its token yet. */
   isJoining: field(11, flag),
-  /** As last reported to the answering node. Empty if none is set; null if unknown. */
+  /** As recorded, or else as last reported to the answering node. Empty if none is set; null if unknown. */
   zone: field(12, orNull(text)),
+  /** Likewise; absent if none is set or known. */
+  region: field(13, optional(text)),
 };
 
 /** The membership in force at the node that answers. */
@@ -140,6 +142,8 @@ export const nodeHealth = {
   security: field(35, optional(message(securityReport))),
   /** As in the status of a node. */
   nameConflict: field(40, optional(message(nameConflict))),
+  /** Its configured region; absent if none is set. */
+  region: field(50, optional(text)),
 };
 
 const memberHealth = {

@@ -315,6 +315,9 @@ const join = defineRequest('join', 40, {
     diskFreeBytes: field(7, diskFree),
     /** Absent from older versions. */
     security: field(9, optional(message(securityReport))),
+    /** Its settings, if it has them. */
+    region: field(10, optional(text)),
+    zone: field(11, optional(text)),
   },
   answer: answerWith('granted', 40, 'grant', grant),
   routeBy: 'namedGroup',

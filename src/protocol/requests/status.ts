@@ -1,4 +1,5 @@
 /** How a node sees itself and its group. */
+
 import type { Role } from '../../raft/effects.ts';
 import {
   field,
@@ -14,6 +15,7 @@ import {
 import { decimal, optional, orNull, term, word } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { securityReport } from './security.ts';
+import { sitesReport } from './sites.ts';
 import { taskReports } from './task-report.ts';
 
 const ROLES = ['follower', 'preCandidate', 'candidate', 'leader'] as const satisfies Role[];
@@ -175,6 +177,8 @@ const node = {
   /** What waits for `mq-raft resume`, in words; absent: nothing. */
   paused: field(36, optional(text)),
   tasks: field(40, taskReports),
+  /** Absent if nothing about sites is set, and from older versions. */
+  sites: field(50, optional(message(sitesReport))),
   /** Absent until damage is found, and from older versions. */
   repair: field(81, optional(message(repair))),
 };

@@ -27,6 +27,7 @@ export interface NodeFacts {
   readonly version: string;
   /** The `zone` setting; empty if unset. */
   readonly zone: string;
+  readonly region?: string | undefined;
   readonly uptimeMs: number;
   readonly loopDelayMsP99: number | null;
   readonly swapUsedBytes: number | null;

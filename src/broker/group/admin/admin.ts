@@ -33,6 +33,7 @@ import { ClockKeeper } from './keepers/clock-keeper.ts';
 import { DrainKeeper } from './keepers/drain-keeper.ts';
 import { FeatureKeeper } from './keepers/feature-keeper.ts';
 import type { LeaderTimer } from './keepers/leader-timer.ts';
+import { keepLocations } from './keepers/location-keeper.ts';
 import { keepRequirement } from './keepers/requirement-keeper.ts';
 import { keepLeadersSpread } from './keepers/spread-keeper.ts';
 import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS, OWN_ACTOR } from './limits.ts';
@@ -62,6 +63,7 @@ export class Admin {
   readonly #drain: DrainKeeper;
   readonly #features: FeatureKeeper;
   readonly #requirement: LeaderTimer;
+  readonly #locations: LeaderTimer;
   readonly #spread: LeaderTimer | undefined;
   readonly #clocks: ClockKeeper | null;
   #openCount = 0;
@@ -101,6 +103,7 @@ export class Admin {
     const joins = new JoinHandler({ replica, founders, observer, log, security: options.security });
     this.#questions = questionHandlers(options, { observer, meter, joins, time });
     this.#drain = new DrainKeeper(replica, clock, observer);
+    this.#locations = keepLocations({ replica, clock, observer, log });
     const { brokerGroups } = options;
     const transfer = async (to: NodeId): Promise<void> => {
       const { kind } = await this.#runner.run({ kind: 'transfer', to }, BY_ITSELF);
@@ -146,6 +149,7 @@ export class Admin {
     this.#drain.close();
     this.#features.close();
     this.#requirement.close();
+    this.#locations.close();
     this.#spread?.close();
     this.#clocks?.close();
     this.#options.transport.close();

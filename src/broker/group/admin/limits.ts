@@ -63,6 +63,9 @@ export const FEATURE_SETTLED_MS = 10 * 60 * 1_000;
 /** How soon a leader tries again to write a requirement that is not in the log yet. */
 export const REQUIREMENT_LOOK_MS = 500;
 
+/** How often the leader looks for members whose location is not recorded yet. */
+export const LOCATION_LOOK_MS = 1_000;
+
 /** The actor in the audit trail for changes that the leader makes on its own. */
 export const OWN_ACTOR = 'mq-raft';
 

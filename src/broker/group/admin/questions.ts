@@ -2,6 +2,7 @@
  * Handlers of the read-only admin requests and of joins. A change has no handler of its own: plan/ describes it, and
  * changes/change-runner.ts carries it out.
  */
+
 import type { NodeId } from '../../../base/units.ts';
 import {
   AdminError,
@@ -12,6 +13,7 @@ import {
   type JoinRequest,
 } from '../../../protocol/admin/admin.ts';
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
+import { locationOf } from '../../../protocol/requests/sites.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { AdminOptions } from './admin-ports.ts';
@@ -58,13 +60,13 @@ export function questionHandlers(
     health: { answer: () => ({ kind: 'health', health: localHealth(options) }) },
     members: {
       answer: async () => {
-        const zones = await observer.zones();
-        return fresh(() => ({ kind: 'members', report: membersReport(replica, zones) }));
+        const reported = await observer.locations();
+        return fresh(() => ({ kind: 'members', report: membersReport(replica, reported) }));
       },
       // A stale answer does not survey the other members.
       alone: () => {
-        const zones = new Map<NodeId, string>([[self, facts().zone]]);
-        return { kind: 'members', report: membersReport(replica, zones) };
+        const reported = new Map([[self, locationOf(facts())]]);
+        return { kind: 'members', report: membersReport(replica, reported) };
       },
     },
     events: {

@@ -7,6 +7,14 @@
 import { unreachable } from '../../../../base/assert.ts';
 import { AdminError, type JoinGrant, type JoinRequest } from '../../../../protocol/admin/admin.ts';
 import { securityText, shortfallOf } from '../../../../protocol/requests/security.ts';
+import {
+  contradicts,
+  locationFlags,
+  locationOf,
+  locationText,
+  SITE_NAME,
+  SITES_LEVEL,
+} from '../../../../protocol/requests/sites.ts';
 import type { Member, Membership } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { AdminOutcome } from '../../../../store/state/tables/admin/admin-view.ts';
@@ -84,6 +92,16 @@ export class JoinHandler {
           'that address, or remove the learner and add a new id at the right one.',
       );
     }
+    const location = locationOf(request);
+    if (!Object.values(location).every((name) => SITE_NAME.test(name))) {
+      throw refusal('A region or zone has 1 to 64 of A-Z a-z 0-9 _ -.');
+    }
+    if (contradicts(member, location)) {
+      throw refusal(
+        `${nodeId} was added in ${locationText(member)}, but the process says ${locationText(location)}. ` +
+          `Correct its settings, or run \`mq-raft site locate ${nodeId} ${locationFlags(location)}\`.`,
+      );
+    }
     const neededBytes = Math.ceil(logSizeBytes * DISK_ROOM_FACTOR);
     if (diskFreeBytes !== null && diskFreeBytes < neededBytes) {
       throw refusal(
@@ -107,8 +125,10 @@ export class JoinHandler {
       throw refusal(`${requires}, and ${nodeId} has another cluster key in its access-key-file.`);
   }
 
-  async #pin({ nodeId, storeUuid }: JoinRequest): Promise<void> {
+  async #pin(request: JoinRequest): Promise<void> {
     const { replica, observer } = this.#options;
+    const { nodeId, storeUuid } = request;
+    const location = replica.state.featureLevel < SITES_LEVEL ? {} : locationOf(request);
     for (let tries = 0; tries < PIN_TRIES_MAX; tries++) {
       observer.requireLeadership();
       const { index, membership } = replica.status().membership;
@@ -116,7 +136,7 @@ export class JoinHandler {
       if (member === undefined) throw refusal(`${nodeId} was removed while it joined.`);
       if (member.storeUuid === storeUuid) return observer.untilSettled(index);
       if (member.storeUuid !== null) throw refusal(otherStore(member, storeUuid));
-      const steps = [{ kind: 'describe', member: { ...member, storeUuid } }] as const;
+      const steps = [{ kind: 'describe', member: { ...location, ...member, storeUuid } }] as const;
       const outcome = await replica.changeMembership(steps, index);
       if (outcome.kind === 'accepted') continue;
       const { problems } = outcome;

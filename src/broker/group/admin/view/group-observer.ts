@@ -1,16 +1,18 @@
 /** Gives the leader views of the group for plans and checks, and waits for membership changes to complete. */
+
 import { unreachable } from '../../../../base/assert.ts';
 import type { LogIndex, NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import type { Departure } from '../../../../protocol/admin/admin-report.ts';
+import { type Location, locationOf } from '../../../../protocol/requests/sites.ts';
 import { isJoint } from '../../../../raft/membership.ts';
 import type { Replica, TransferOutcome } from '../../../../replica/replica.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
 import { DRAIN_HEARD_MS_MAX, STEP_MS_MAX, STEP_POLL_MS, UNDER_WAY_MS_MAX } from '../limits.ts';
 import { type GroupView, memberOf } from './group-view.ts';
 import { type Answers, type SurveyOptions, surveyMembers } from './survey.ts';
-import { viewOf, type Zones } from './view-of.ts';
+import { type Locations, viewOf } from './view-of.ts';
 
 /** Assumed for a live node that did not answer in time. */
 const NOT_HEARD: Departure = { state: 'serving', userCount: 0 };
@@ -19,8 +21,7 @@ export class GroupObserver {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #survey: SurveyOptions;
-  /** The zone that each node reported last. */
-  readonly #zones = new Map<NodeId, string>();
+  readonly #reported = new Map<NodeId, Location>();
 
   constructor(survey: SurveyOptions) {
     this.#replica = survey.replica;
@@ -34,27 +35,28 @@ export class GroupObserver {
   }
 
   viewWith(answers: Answers): GroupView {
-    return viewOf(this.#replica, answers, this.#zones);
+    return viewOf(this.#replica, answers, this.#reported);
   }
 
-  async answers(): Promise<Answers> {
-    return this.#heard(await surveyMembers(this.#survey, () => true));
+  async answers(isAsked: (nodeId: NodeId) => boolean = () => true): Promise<Answers> {
+    const answers = await surveyMembers(this.#survey, isAsked);
+    for (const [nodeId, { health }] of answers) {
+      if (health !== null) this.#reported.set(nodeId, locationOf(health));
+    }
+    return answers;
   }
 
-  /** Refreshes the zones. Asks only active members, to avoid waiting for a timeout. */
-  async zones(): Promise<Zones> {
+  get reported(): Locations {
+    return this.#reported;
+  }
+
+  /** Refreshes the locations. Asks only active members, to avoid waiting for a timeout. */
+  async locations(): Promise<Locations> {
     const { nodeId: self, peers } = this.#replica.status();
     const isHeard = (nodeId: NodeId): boolean =>
       nodeId === self || peers.some((peer) => peer.nodeId === nodeId && peer.isActive === true);
-    this.#heard(await surveyMembers(this.#survey, isHeard));
-    return this.#zones;
-  }
-
-  #heard(answers: Answers): Answers {
-    for (const [nodeId, { health }] of answers) {
-      if (health !== null) this.#zones.set(nodeId, health.zone);
-    }
-    return answers;
+    await this.answers(isHeard);
+    return this.#reported;
   }
 
   /**
@@ -81,7 +83,7 @@ export class GroupObserver {
     const untilMs = this.#clock.monotonicMs() + DRAIN_HEARD_MS_MAX;
     for (;;) {
       this.requireLeadership();
-      const member = memberOf(viewOf(this.#replica, await this.answers(), this.#zones), nodeId);
+      const member = memberOf(this.viewWith(await this.answers()), nodeId);
       if (member === null || (member.health === null && !member.isActive)) return null;
       const departure = member.health === null ? NOT_HEARD : member.health.departure;
       if (departure?.state !== 'serving') return departure;

@@ -53,7 +53,7 @@ export interface MemberView {
   /** null: it did not answer, or was not asked. */
   readonly health: NodeHealth | null;
   readonly silence: string;
-  /** The zone that it last reported; empty if unset, null if not reported yet. */
+  /** The recorded zone, or else the one that it last reported; empty if unset, null if not reported yet. */
   readonly zone: string | null;
 }
 

@@ -53,6 +53,7 @@ export function localHealth(options: LocalHealthOptions): NodeHealth {
       .join('; '),
     bootCount: replica.log.recovered.bootCount,
     departure: told.departure,
+    ...(told.region !== undefined && { region: told.region }),
     ...(told.exposure !== undefined && { exposure: told.exposure }),
     ...(options.security !== undefined && { security: options.security() }),
     ...(told.nameConflict !== undefined && { nameConflict: told.nameConflict }),

@@ -3,6 +3,7 @@
 import type { TaskReport } from '../../../../base/task-progress.ts';
 import { pausedText } from '../../../../protocol/admin/pause.ts';
 import type { SecurityReport } from '../../../../protocol/requests/security.ts';
+import type { Location } from '../../../../protocol/requests/sites.ts';
 import type { NameConflict } from '../../../../protocol/requests/status.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { HoldsView } from '../../../../store/state/features/holds/holds-view.ts';
@@ -16,6 +17,7 @@ import type {
   ScrubReport,
 } from '../../../common/broker-api.ts';
 import { pausesOf } from './pauses.ts';
+import { sitesReportOf } from './sites-report.ts';
 
 /** What this node knows of its own integrity. */
 export interface IntegrityReport {
@@ -29,6 +31,7 @@ export interface IntegrityReport {
   readonly exposure?: string | undefined;
   readonly security?: SecurityReport;
   readonly nameConflict?: NameConflict | undefined;
+  readonly location?: Location;
   readonly tasks?: readonly TaskReport[];
 }
 
@@ -51,6 +54,7 @@ export function nodeReport(
   const { exposure, security, nameConflict } = integrity;
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
   const paused = pausesOf(replica, replica.status());
+  const sites = sitesReportOf(replica.status(), integrity.location ?? {});
   const { diskStats } = replica.log;
   return {
     ...own,
@@ -82,6 +86,7 @@ export function nodeReport(
     ...(repair !== undefined && repair.restoredCount + repair.blockCount > 0 && { repair }),
     ...(exposure !== undefined && { exposure }),
     ...(security !== undefined && { security }),
+    ...(sites !== null && { sites }),
     ...(tasks.length > 0 && { tasks }),
   };
 }

@@ -1,17 +1,19 @@
 /** Builds the answers to read-only admin requests from what one node knows. */
+
 import type {
   EventsReport,
   FeaturesReport,
   MemberReport,
   MembersReport,
 } from '../../../../protocol/admin/admin-report.ts';
+import { locationOf } from '../../../../protocol/requests/sites.ts';
 import type { Member, Membership } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import { EVENTS_PER_ANSWER_MAX } from '../limits.ts';
 import type { Answers } from './survey.ts';
-import type { Zones } from './view-of.ts';
+import { type Locations, zoneOf } from './view-of.ts';
 
-export function membersReport(replica: Replica, zones: Zones): MembersReport {
+export function membersReport(replica: Replica, reported: Locations): MembersReport {
   const status = replica.status();
   const { index: configIndex, membership } = status.membership;
   const { voters, outgoing, learners, removed, members } = membership;
@@ -36,7 +38,8 @@ export function membersReport(replica: Replica, zones: Zones): MembersReport {
     members: members.map((member) => ({
       ...memberReport(member, status, membership),
       isDrained: drained.includes(member.nodeId),
-      zone: zones.get(member.nodeId) ?? null,
+      ...locationOf({ region: member.region ?? reported.get(member.nodeId)?.region }),
+      zone: zoneOf(member, reported),
     })),
   };
 }

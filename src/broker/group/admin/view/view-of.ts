@@ -1,6 +1,7 @@
 /** Builds the view of the group from the leader's replica and the members' answers. */
 
 import { LogIndex, type NodeId } from '../../../../base/units.ts';
+import type { Location } from '../../../../protocol/requests/sites.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import type { GroupView, MemberView } from './group-view.ts';
@@ -8,10 +9,15 @@ import { logSizeBytesOf } from './local-health.ts';
 import { pausesOf } from './pauses.ts';
 import type { Answers } from './survey.ts';
 
-/** The zones that nodes last reported, so that those of silent nodes are known too. */
-export type Zones = ReadonlyMap<NodeId, string>;
+/** The locations that nodes last reported, so that those of silent nodes are known too. */
+export type Locations = ReadonlyMap<NodeId, Location>;
 
-export function viewOf(replica: Replica, answers: Answers, zones: Zones): GroupView {
+/** The recorded zone, or else the reported one; empty if none is set, null if that is unknown. */
+export function zoneOf({ nodeId, zone }: Member, reported: Locations): string | null {
+  return zone ?? reported.get(nodeId)?.zone ?? (reported.has(nodeId) ? '' : null);
+}
+
+export function viewOf(replica: Replica, answers: Answers, reported: Locations): GroupView {
   const status = replica.status();
   const { admin } = replica.state;
   const { index: configIndex, membership } = status.membership;
@@ -24,7 +30,7 @@ export function viewOf(replica: Replica, answers: Answers, zones: Zones): GroupV
     commitIndex: status.commitIndex,
     isOwnTermCommitted: replica.leadership() !== null,
     transferTo: status.transferTo,
-    members: membership.members.map((member) => memberViewOf(member, status, answers, zones)),
+    members: membership.members.map((member) => memberViewOf(member, status, answers, reported)),
     lock: admin.lock,
     drained: admin.drained,
     paused: pausesOf(replica, status),
@@ -40,14 +46,14 @@ function memberViewOf(
   member: Member,
   status: ReplicaStatus,
   answers: Answers,
-  zones: Zones,
+  reported: Locations,
 ): MemberView {
   const { nodeId, storeUuid, raftAddress } = member;
   const answer = answers.get(nodeId);
   const said = {
     health: answer?.health ?? null,
     silence: answer?.silence ?? '',
-    zone: zones.get(nodeId) ?? null,
+    zone: zoneOf(member, reported),
   };
   if (nodeId === status.nodeId) {
     const { isDiskStalled, durableIndex } = status;

@@ -1,0 +1,92 @@
+/** The sites of a broker group as text and as JSON, for `status` and `site show`. */
+import type { SitesStatus } from '../../client/sites-status.ts';
+import { covers, survivalText } from '../../protocol/admin/survival.ts';
+import {
+  isLocated,
+  liftText,
+  locationFlags,
+  locationText,
+  SITES_LEVEL,
+} from '../../protocol/requests/sites.ts';
+import { labelled } from './log-words.ts';
+import { type Paint, printable } from './text.ts';
+
+const LABEL_AT = 12;
+
+export function sitesLines(sites: SitesStatus, columns: number, paint: Paint): readonly string[] {
+  const lines = (label: string, text: string) =>
+    labelled(`  ${label}`, printable(text), LABEL_AT, columns);
+  const declared = declaredText(sites.policy);
+  const unrecorded = `no location is recorded yet; that needs feature level ${SITES_LEVEL}`;
+  return [
+    ...lines('sites', sites.members.some(isLocated) ? survivalText(sites.survival) : unrecorded),
+    ...(declared === '' ? [] : lines('declared', declared)),
+    ...troublesOf(sites).flatMap(([label, text]) =>
+      lines(label, text).map((line) => paint(line, 'bad')),
+    ),
+  ];
+}
+
+function declaredText(policy: SitesStatus['policy']): string {
+  const { survives, commitsInTwo, leaderZones, standbyLagMaxMessages: lagMax } = policy;
+  return [
+    ...(survives === undefined ? [] : [`must survive a ${survives}`]),
+    ...(commitsInTwo === undefined ? [] : [`commits in two ${commitsInTwo}s`]),
+    ...(leaderZones.length === 0 ? [] : [`leaders in ${leaderZones.join(', then ')}`]),
+    ...(lagMax === undefined ? [] : [`the standby lacks at most ${lagMax} messages`]),
+  ].join('; ');
+}
+
+function troublesOf({ members, policy, stall, survival }: SitesStatus) {
+  const { lifted, survives = null } = policy;
+  const troubles: (readonly [label: string, text: string])[] = [];
+  if (stall !== undefined) troubles.push(['stopped', stall]);
+  if (lifted !== undefined) {
+    const again = `mq-raft site set --commit-in-two ${lifted.rule}`;
+    troubles.push(['lifted', `${liftText(lifted)}. To set it again: ${again}`]);
+  }
+  if (!covers(survival.survives, survives)) {
+    troubles.push(['broken', `these voters do not survive the loss of any one ${survives}`]);
+  }
+  for (const { claims, ...member } of members) {
+    if (claims === null) continue;
+    const { nodeId } = member;
+    const facts = `${nodeId} is recorded in ${locationText(member)}, but its settings say ${locationText(claims)}`;
+    const locate = `mq-raft site locate ${nodeId} ${locationFlags(claims)}`;
+    troubles.push(['differs', `${facts}. Correct them, or: ${locate}`]);
+  }
+  return troubles;
+}
+
+export function sitesJson(sites: SitesStatus | null): object | null {
+  if (sites === null) return null;
+  const { configIndex, incarnation, members, policy, stall, survival, voters } = sites;
+  const { lifted, standbyLagMaxMessages: lagMax } = policy;
+  return {
+    configIndex: String(configIndex),
+    members: members.map(({ nodeId, region, zone, isStandby, claims }) => ({
+      nodeId,
+      region: region ?? null,
+      zone: zone ?? null,
+      isVoter: voters.includes(nodeId),
+      isStandby,
+      claims: claims && { region: claims.region ?? null, zone: claims.zone ?? null },
+    })),
+    policy: {
+      survives: policy.survives ?? null,
+      commitsInTwo: policy.commitsInTwo ?? null,
+      leaderZones: policy.leaderZones,
+      standbyLagMax: lagMax === undefined ? null : String(lagMax),
+      lifted:
+        lifted === undefined
+          ? null
+          : { rule: lifted.rule, actor: lifted.actor, at: new Date(lifted.atMs).toISOString() },
+    },
+    incarnation:
+      incarnation === undefined
+        ? null
+        : { ...incarnation, forkIndex: String(incarnation.forkIndex) },
+    survival: { ...survival, sentence: survivalText(survival) },
+    stall: stall ?? null,
+  };
+}

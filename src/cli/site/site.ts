@@ -1,0 +1,12 @@
+/** `mq-raft site`: zones, regions and what a broker group survives. */
+import type { Command } from 'commander';
+import type { Run } from '../invocation/invocation.ts';
+import { addNoun, type Verb } from '../invocation/verb.ts';
+import { showVerb } from './show.ts';
+
+const VERBS: readonly Verb[] = [showVerb];
+
+export function addSiteCommand(program: Command, run: Run): readonly Command[] {
+  const description = 'manage zones and regions, and what a group survives';
+  return addNoun(program, { name: 'site', description, verbs: VERBS }, run);
+}

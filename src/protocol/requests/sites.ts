@@ -1,0 +1,104 @@
+/** Where the members of a broker group run, and what the group has declared about its sites (ADR-26). */
+import {
+  field,
+  flag,
+  list,
+  logIndex,
+  message,
+  nodeId,
+  text,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import { listOf, optional, word } from './call-fields.ts';
+
+export const SITES_LEVEL = 3;
+
+/** What can fail as a whole, smallest first. */
+export const FAILURE_DOMAINS = ['node', 'zone', 'region'] as const;
+export const SITE_KINDS = ['zone', 'region'] as const;
+
+/** The name of a region or a zone. */
+export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
+
+const location = { region: field(1, optional(text)), zone: field(2, optional(text)) };
+
+/** An operator has suspended `commitsInTwo`. */
+const lift = {
+  rule: field(1, word(SITE_KINDS)),
+  actor: field(2, text),
+  atMs: field(3, u64),
+};
+
+const policy = {
+  survives: field(1, optional(word(FAILURE_DOMAINS))),
+  commitsInTwo: field(2, optional(word(SITE_KINDS))),
+  /** Best first. */
+  leaderZones: field(3, listOf(text)),
+  standbyLagMaxMessages: field(4, optional(u64)),
+  lifted: field(5, optional(message(lift))),
+};
+
+const member = { ...location, nodeId: field(3, nodeId), isStandby: field(4, flag) };
+
+const incarnation = {
+  number: field(1, u64),
+  id: field(2, text),
+  forkIndex: field(3, logIndex),
+};
+
+/** From the membership in force at the node that answers. */
+export const sitesReport = {
+  configIndex: field(1, logIndex),
+  voters: field(2, listOf(nodeId)),
+  /** The old voters of a joint phase; else empty. */
+  outgoing: field(3, listOf(nodeId)),
+  members: field(4, list(member)),
+  policy: field(5, message(policy)),
+  /** Absent until the first fail-over. */
+  incarnation: field(6, optional(message(incarnation))),
+  /** The settings of the node that answers. */
+  own: field(7, message(location)),
+  /** Leader only: why the rule of two sites lets nothing commit now, and what to do. */
+  stall: field(8, optional(text)),
+};
+
+export type FailureDomain = (typeof FAILURE_DOMAINS)[number];
+export type SiteKind = (typeof SITE_KINDS)[number];
+export type Location = ValueOf<typeof location>;
+export type Lift = ValueOf<typeof lift>;
+export type SitesReport = ValueOf<typeof sitesReport>;
+
+/** Only the parts that are set. Null and the empty text mean unset. */
+export function locationOf(given: { readonly [K in SiteKind]?: string | null | undefined }): {
+  readonly [K in SiteKind]?: string;
+} {
+  const { region, zone } = given;
+  return { ...(region && { region }), ...(zone && { zone }) };
+}
+
+export function isLocated({ region, zone }: Location): boolean {
+  return region !== undefined || zone !== undefined;
+}
+
+/** A part that only one of them has is no contradiction. */
+export function contradicts(a: Location, b: Location): boolean {
+  return SITE_KINDS.some(
+    (kind) => a[kind] !== undefined && b[kind] !== undefined && a[kind] !== b[kind],
+  );
+}
+
+/** `region east, zone east-1`. */
+export function locationText({ region, zone }: Location): string {
+  const parts = [region && `region ${region}`, zone && `zone ${zone}`];
+  return parts.filter(Boolean).join(', ') || 'no location';
+}
+
+/** `--region east --zone east-1`. */
+export function locationFlags({ region, zone }: Location): string {
+  return [region && `--region ${region}`, zone && `--zone ${zone}`].filter(Boolean).join(' ');
+}
+
+export function liftText({ rule, actor, atMs }: Lift): string {
+  return `${actor} lifted the rule of two ${rule}s at ${new Date(atMs).toISOString()}`;
+}
