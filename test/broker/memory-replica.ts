@@ -98,8 +98,8 @@ export class MemoryReplica implements Replica {
   }
 
   /** Wins an election: what is open commits first, as a new leader's no-op would make it. */
-  lead(): void {
-    this.#term = Term(this.#term + 1);
+  lead(term = Term(this.#term + 1)): void {
+    this.#term = term;
     this.#leader = this.nodeId;
     this.#tellRole();
     this.#apply({ ...this.#place(new Uint8Array()), type: 'noop' });

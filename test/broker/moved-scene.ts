@@ -3,19 +3,18 @@ import { QueueOffset } from '../../src/base/units.ts';
 import { readMessage } from '../../src/broker/group/messages/message-reader.ts';
 import { queueOfGroup } from '../../src/protocol/message/message-group.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
-import { clusterOffsetOf } from '../../src/store/state/features/placement/own-spans.ts';
 import { TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup, Groups } from './groups-fixture.ts';
 
 /** The ids in the local queue, with the offsets that clients see. */
 export async function storedAt(group: BrokerGroup, queueId = 0, topic = TOPIC) {
   const { state, log } = group.replica;
-  const spans = state.layout(topic)?.queues[queueId]?.own ?? [];
+  const queue = state.shownQueue(topic, queueId);
   const { min, next } = state.queueRange(topic, queueId);
   const found: { id: string | null; offset: number }[] = [];
   for (let at: number = min; at < next; at++) {
     const message = await readMessage(log, state.queueUnit(topic, queueId, QueueOffset(at))!);
-    found.push({ id: message && messageIdOf(message), offset: clusterOffsetOf(spans, at) });
+    found.push({ id: message && messageIdOf(message), offset: queue.shown(at) });
   }
   return found;
 }

@@ -1,4 +1,5 @@
 /** All topics, and one of them with its queues and consumers. */
+import { withoutJumps } from '../../protocol/fork-offsets.ts';
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
@@ -175,7 +176,7 @@ export function Topic({ name }: { readonly name: string }): VNode {
 type Queue = TopicView['topic']['queues'][number] & { readonly brokerGroup?: string };
 
 function messageCountOf({ fixed, minOffset, nextOffset }: Queue): number {
-  return fixed?.messageCount ?? nextOffset - minOffset;
+  return fixed?.messageCount ?? withoutJumps(nextOffset - minOffset);
 }
 
 function TopicDetails({ view }: { readonly view: TopicView }): VNode {

@@ -1,4 +1,5 @@
 /** Each broker group describes its own spans of a fixed queue. Merged, they make one row with the queue's owner. */
+import { withoutJumps } from '../fork-offsets.ts';
 import { QueueOffset } from '../../base/units.ts';
 import { field, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
@@ -37,7 +38,7 @@ interface GroupRow extends Row {
 }
 
 export function messageCountIn({ fixed, minOffset, nextOffset }: TopicRow): number {
-  return fixed?.messageCount ?? nextOffset - minOffset;
+  return fixed?.messageCount ?? withoutJumps(nextOffset - minOffset);
 }
 
 /** Names the owner as the broker group of each fixed queue. */

@@ -88,3 +88,6 @@ export const LAYOUTS_MAX = 16_384;
 
 /** Changes that the catalogue remembers. A broker group that is further behind takes a whole copy. */
 export const CATALOGUE_JOURNAL_MAX = 32_768;
+
+/** Queues whose offsets at earlier fail-overs are kept in memory. */
+export const QUEUE_RUNS_MAX = 16_384;

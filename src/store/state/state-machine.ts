@@ -7,6 +7,8 @@
  * - The rows at an index are the same bytes on every replica, whenever it flushed or restarted; but for
  *   dead rows, which are invisible and purged in the background. This includes a replica that began with a snapshot.
  */
+import { endIncarnation } from './features/forks/tables.ts';
+import { incarnationOf } from '../../raft/incarnation.ts';
 import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
@@ -137,6 +139,11 @@ export class StateMachine extends StateReader implements DerivedState {
     const applied: AppliedRecords = { results: [], rules: [] };
     // The checksum comes first, because its sequential read brings the records into the processor's cache.
     const payloadCrc = crc32(entry.payload);
+    const incarnation = incarnationOf(this.#appliedTerm);
+    if (incarnationOf(entry.term) > incarnation) {
+      const end = () => endIncarnation(this.tables, incarnation, entry);
+      this.#overlay.listenDuring(this.#onChange, end);
+    }
     if (entry.type === 'data') this.#applyWhole(entry, applied);
     this.tables.purge.step();
     this.tables.trim.step(this.tables.catalog.next - messagesBefore);

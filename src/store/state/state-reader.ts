@@ -1,6 +1,9 @@
 /** What services read of derived state, by the names of topics and consumer groups. */
 
-import type { PhysicalOffset, QueueOffset } from '../../base/units.ts';
+import { ShownQueue } from './features/placement/shown-queue.ts';
+import { Forks } from './features/forks/forks.ts';
+import { incarnationOf } from '../../raft/incarnation.ts';
+import type { PhysicalOffset, QueueOffset, Term } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
@@ -42,7 +45,9 @@ export abstract class StateReader {
   abstract readonly holds: HoldsView;
   /** State of consumers that pull. */
   abstract readonly pulling: PullingView;
+  abstract readonly appliedTerm: Term;
   #layouts: Layouts | null = null;
+  #forks: Forks | null = null;
 
   /** Where the broker group has decided that the log begins. */
   get logStart(): LogStart {
@@ -92,6 +97,23 @@ export abstract class StateReader {
     const { tables } = this;
     if (this.#layouts?.tables !== tables) this.#layouts = new Layouts(tables);
     return this.#layouts.get(topic);
+  }
+
+  /** Which incarnation of the broker group has stored what. */
+  get forks(): Forks {
+    const { tables } = this;
+    const incarnation = incarnationOf(this.appliedTerm);
+    if (this.#forks?.tables !== tables || this.#forks.incarnation !== incarnation) {
+      this.#forks = new Forks(tables, incarnation);
+    }
+    return this.#forks;
+  }
+
+  /** The offsets of a queue as clients see them. */
+  shownQueue(topic: string, queueId: number): ShownQueue {
+    const own = this.layout(topic)?.queues[queueId]?.own ?? [];
+    const { next } = this.queueRange(topic, queueId);
+    return new ShownQueue(own, this.forks.queue(topic, queueId), next);
   }
 
   /** The broker group with the number 1. */

@@ -3,6 +3,7 @@
  * each queue. That group takes them whatever happens to the queue: if it has moved on, they become its outbound holds.
  * So a hold has one addressee for ever, and only that one has to recognise a repetition.
  */
+import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { PhysicalOffset } from '../../../base/units.ts';
@@ -85,10 +86,10 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
     batch.map(async ({ holdId, physicalOffset, sizeBytes }) => {
       const record = await replica.log.readRecord(physicalOffset, sizeBytes);
       verifyBody(record, viewOf(record), messageLayoutAt(viewOf(record), 0));
-      return { holdId, record };
+      return { holdId: shownPhysicalOf(state, holdId), record };
     }),
   );
-  // A restored log gives out hold ids again, and has a new cluster id.
+  // A restored log gives out hold ids again, and has a new cluster id. A fail-over changes the shown ids.
   const { clusterId, groupId } = replica.status();
   const stream = `${groupId} ${clusterId} ${brokerGroup}`;
   const to = state.rows(brokerGroups).get({ brokerGroup })?.heir || brokerGroup;

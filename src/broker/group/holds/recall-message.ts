@@ -24,7 +24,7 @@ export async function recallMessage(
     readonly isDryRun?: boolean | undefined;
   },
 ): Promise<string> {
-  const name = decodeHoldHandle(request.topic, request.handle);
+  const name = decodeHoldHandle(context.state, request.topic, request.handle);
   if (name === null) {
     throw new BrokerError(
       'invalidHandle',

@@ -1,4 +1,5 @@
 /** Converts between a message and its held record, which is in the log but in no queue yet. */
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import {
   encodeMessageRecord,
@@ -51,8 +52,8 @@ export function holdRecordsOf(
 }
 
 /** The position reported to the producer of a held message, also on a repeated send. */
-export function heldPlaceOf(name: HoldName, queueId: number) {
-  const recallHandle = encodeHoldHandle(name);
+export function heldPlaceOf(state: DerivedState, name: HoldName, queueId: number) {
+  const recallHandle = encodeHoldHandle(state, name);
   return { queueId, queueOffset: QueueOffset(0), physicalOffset: name.holdId, recallHandle };
 }
 

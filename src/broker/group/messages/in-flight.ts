@@ -1,11 +1,11 @@
 /** Look-ups of in-flight messages and receipt handles, shared by all services. */
 
-import type { QueueOffset } from '../../../base/units.ts';
+import { QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { liteHomeOf } from '../../common/names.ts';
-import { decodeReceiptHandle, isAttempt, type ReceiptHandle } from '../../common/receipt-handle.ts';
+import { decodeReceiptHandle, encodeReceiptHandle, isAttempt, type ReceiptHandle } from '../../common/receipt-handle.ts';
 
 /** One delivery of one message. */
 export interface DeliveryName {
@@ -50,17 +50,28 @@ export function* allInFlight(
   }
 }
 
-/** @returns null unless the handle is one of ours for this group and topic */
+/** Its offset names the incarnation too: a classic client hands back no more than that offset and the attempt. */
+export function handleOf(state: DerivedState, name: DeliveryName): string {
+  const shown = state.forks.queue(name.topic, name.queueId).shown(name.queueOffset);
+  if (shown === name.queueOffset) return encodeReceiptHandle(name);
+  return encodeReceiptHandle({ ...name, queueOffset: QueueOffset(shown) });
+}
+
+/** @returns null unless the handle is one of ours for this group and topic, and no fail-over has lost its message */
 export function handleFor(
   state: DerivedState,
   request: { readonly group: string; readonly topic: string },
   text: string,
 ): ReceiptHandle | null {
-  const handle = decodeReceiptHandle(text);
-  if (handle === null) return null;
-  const { deliveryId, group, queueId, queueOffset, topic } = handle;
+  const decoded = decodeReceiptHandle(text);
+  if (decoded === null) return null;
+  const { deliveryId, group, queueId, topic } = decoded;
   const isOfTopic = topic === request.topic || topic === liteHomeOf(request.topic);
   if (group !== request.group || !isOfTopic) return null;
+  const local = state.forks.queue(topic, queueId).survivor(decoded.queueOffset);
+  if (local === null) return null;
+  const queueOffset = QueueOffset(local);
+  const handle = local === decoded.queueOffset ? decoded : { ...decoded, queueOffset };
   const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
   if (inFlight === null || !isAttempt(deliveryId, inFlight.attempt)) return handle;
   return { ...handle, deliveryId: inFlight.deliveryId };

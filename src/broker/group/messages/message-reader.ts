@@ -1,5 +1,6 @@
 /** Reads the message that an entry of a consume queue points to. */
 
+import { localPhysicalOf } from './shown-message.ts';
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
@@ -51,8 +52,10 @@ export async function readMessageAt(
 /** The message at an offset that a client named; null if there is none, or retention has removed it. */
 export async function findMessageAt(
   { log, state }: Pick<Replica, 'log' | 'state'>,
-  physicalOffset: PhysicalOffset,
+  shown: PhysicalOffset,
 ): Promise<StoredMessage | null> {
+  const physicalOffset = localPhysicalOf(state, shown);
+  if (physicalOffset === null) return null;
   const entry = await log.readEntryAt(physicalOffset);
   if (entry?.desc.type !== 'data' || entry.desc.index > state.appliedIndex) return null;
   const end = ENTRY_HEADER_SIZE_BYTES + entry.desc.payloadSizeBytes;

@@ -1,8 +1,7 @@
-/** Clients and operators see cluster offsets. Records and handles have local ones, which differ after a queue has moved. */
-import { QueueOffset } from '../../../base/units.ts';
+/** Records have local offsets. Those that clients and operators see differ after a queue has moved, and after a fail-over. */
+import { PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { clusterOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { isHeld } from './hold-records.ts';
@@ -13,8 +12,17 @@ export function shownOffsetOf(
   state: DerivedState,
   { topic, queueId, queueOffset }: Place,
 ): QueueOffset {
-  const own = state.layout(topic)?.queues[queueId]?.own;
-  return own === undefined ? queueOffset : QueueOffset(clusterOffsetOf(own, queueOffset));
+  return state.shownQueue(topic, queueId).shown(queueOffset);
+}
+
+export function shownPhysicalOf(state: DerivedState, local: PhysicalOffset): PhysicalOffset {
+  return PhysicalOffset(state.forks.log.shown(local));
+}
+
+/** null: the offset is from a part of the log that a fail-over has lost. */
+export function localPhysicalOf(state: DerivedState, shown: PhysicalOffset): PhysicalOffset | null {
+  const local = state.forks.log.survivor(shown);
+  return local === null ? null : PhysicalOffset(local);
 }
 
 export function shownMessageOf(

@@ -1,9 +1,8 @@
-/** A topic's queues as this broker group shows them: of a fixed topic only those with a span here, in cluster offsets. */
-import { QueueOffset } from '../../../base/units.ts';
+/** A topic's queues as this broker group shows them: of a fixed topic only those with a span here, and in shown offsets. */
+import type { QueueOffset } from '../../../base/units.ts';
 import type { FixedPart } from '../../../protocol/requests/fixed-queues.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { clusterOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 
 /** @param rows with local offsets in the fields that `offsets` names */
 export function shownQueues<
@@ -16,7 +15,11 @@ export function shownQueues<
   offsets: readonly Name[],
 ): readonly (Row & { readonly fixed?: FixedPart })[] {
   const layout = state.layout(topic);
-  if (!isFixed(layout)) return rows;
+  const shown = (row: Row): Row => {
+    const queue = state.shownQueue(topic, row.queueId);
+    return { ...row, ...Object.fromEntries(offsets.map((name) => [name, queue.shown(row[name])])) };
+  };
+  if (!isFixed(layout)) return state.forks.incarnation === 0 ? rows : rows.map(shown);
   return rows.flatMap((row) => {
     const queue = layout.queues[row.queueId];
     if (queue === undefined || queue.own.length === 0) return [];
@@ -27,7 +30,6 @@ export function shownQueues<
       holders: min < next ? [groupId] : [],
       messageCount: next - min,
     };
-    const shown = offsets.map((name) => [name, QueueOffset(clusterOffsetOf(queue.own, row[name]))]);
-    return [{ ...row, ...Object.fromEntries(shown), fixed }];
+    return [{ ...shown(row), fixed }];
   });
 }

@@ -62,9 +62,11 @@ async function seal(context: Context, request: QueueSealRequest): Promise<readon
   await fence.seal(proposer.requireTerm(), request);
   const layout = checkedLayout(context, request, queues, to);
   return queues.map((queue) => {
-    const { first, localFirst, localEnd } = spanOf(layout, queue);
-    if (localEnd === OPEN) throw cannot('hand over', topic, queue.queueId, queue.epoch);
-    return { queueId: queue.queueId, epoch: queue.epoch + 1, first: first + localEnd - localFirst };
+    const { queueId, epoch } = queue;
+    const span = spanOf(layout, queue);
+    if (span.localEnd === OPEN) throw cannot('hand over', topic, queueId, epoch);
+    const first = context.state.shownQueue(topic, queueId).firstAfter(span);
+    return { queueId, epoch: epoch + 1, first };
   });
 }
 

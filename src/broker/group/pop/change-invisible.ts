@@ -10,12 +10,12 @@
  * A repeated call whose first answer was lost finds the successor of its handle in force, and gets that answer again.
  */
 
+import { handleOf } from '../messages/in-flight.ts';
 import { assert } from '../../../base/assert.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import {
-  encodeReceiptHandle,
   type ReceiptHandle,
   successorOf,
 } from '../../common/receipt-handle.ts';
@@ -53,7 +53,7 @@ export class ChangeInvisible {
       if (!isSuspended && this.#isLastFailure(handle)) {
         const outcome = await this.#deadLetterMover.move(handle, 'failed');
         if (outcome !== 'ok') throw noLongerInFlight(outcome);
-        return encodeReceiptHandle(successor);
+        return handleOf(state, successor);
       }
       await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
         if (isRetry && typeof deliveryOf(state, successor) !== 'string') return;
@@ -65,7 +65,7 @@ export class ChangeInvisible {
     } finally {
       wake(group, topic);
     }
-    return encodeReceiptHandle(successor);
+    return handleOf(state, successor);
   }
 
   #isLastFailure(handle: ReceiptHandle): boolean {

@@ -7,6 +7,7 @@
  * releases the rest, which isolates one bad message.
  */
 
+import { handleOf } from '../messages/in-flight.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { Term } from '../../../base/units.ts';
 import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
@@ -14,7 +15,6 @@ import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.t
 import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import {
-  encodeReceiptHandle,
   isFirstOfDelivery,
   successorOf,
 } from '../../common/receipt-handle.ts';
@@ -144,7 +144,7 @@ export class LostAnswers {
       if (isNearlyOver) await this.#change(name, fullMs);
       return shownMessageOf(replica.state, message, {
         attempt: inFlight.attempt,
-        handle: encodeReceiptHandle(name),
+        handle: handleOf(replica.state, name),
         invisibleMs: isNearlyOver ? fullMs : leftMs,
       });
     });

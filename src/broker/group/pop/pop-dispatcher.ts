@@ -7,6 +7,7 @@
  * - A message is handed out only after its delivery is applied, and only if apply accepted it.
  * - A poll that is cancelled before the proposal costs nothing; after it, its messages become visible again at once.
  */
+import { handleOf } from '../messages/in-flight.ts';
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
@@ -22,7 +23,6 @@ import { isExpected } from '../../common/leadership-lost.ts';
 import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
-import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
 import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
@@ -383,7 +383,7 @@ export class PopDispatcher {
   #delivered(poll: Poll, each: PlannedMessage): DeliveredMessage {
     return shownMessageOf(this.#context.state, each.message, {
       attempt: each.pick.attempt,
-      handle: encodeReceiptHandle(this.#nameOf(each)),
+      handle: handleOf(this.#context.state, this.#nameOf(each)),
       invisibleMs: invisibleMsOf(poll),
     });
   }

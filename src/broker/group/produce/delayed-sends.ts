@@ -61,6 +61,7 @@ function waitOf(
 
 /** @param results one for each record from {@link delayedOf}, in their order */
 export function placesOfDelayed(
+  state: DerivedState,
   delayed: DelayedSends,
   results: readonly RecordResult[],
   chosenQueueId: number | null,
@@ -70,7 +71,7 @@ export function placesOfDelayed(
   assert(stored.length === delayed.size, 'each message that waits is stored');
   for (const [at, attempt] of [...delayed.keys()].entries()) {
     const { topic, messageId, physicalOffset: holdId } = stored[at]!; // one for each
-    places.set(attempt, heldPlaceOf({ topic, messageId, holdId }, chosenQueueId ?? 0));
+    places.set(attempt, heldPlaceOf(state, { topic, messageId, holdId }, chosenQueueId ?? 0));
   }
   return places;
 }

@@ -2,11 +2,9 @@
  * Whether an earlier copy of a message is still what its receipt promised. Only then may a repeated send get that receipt
  * and store nothing. A copy that was rolled back, recalled, purged or deleted with its topic promises nothing any more.
  */
-import { QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
-import { clusterOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
@@ -51,10 +49,9 @@ export function firstOutcomesOf(
           ? wasDelivered(copy, [...queued, ...passed]) &&
             (isSameRequest || !mayBeCarried(state, message))
           : holdStands(hold, message, isSameRequest, judge);
-      if (stands) outcomes.push({ ...heldPlaceOf({ topic, messageId, holdId }, queueId), ...born });
+      if (stands) outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...born });
     } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
-      const spans = state.layout(topic)?.queues[queueId]?.own ?? [];
-      const shown = QueueOffset(clusterOffsetOf(spans, queueOffset));
+      const shown = state.shownQueue(topic, queueId).shown(queueOffset);
       outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...born });
     }
   }

@@ -1,4 +1,6 @@
 /** The requests of producers. The three kinds of send differ only in their encoding. */
+import { shownPhysicalOf } from '../messages/shown-message.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { assert } from '../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../base/bytes.ts';
 import { DRAFT_RECEIPT, declinedReceipts, NO_RECEIPTS } from '../../../protocol/message-draft.ts';
@@ -21,12 +23,13 @@ export function produceHandlers(
   context: GroupContext,
   service: SendMessage,
 ): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'idsKnown' | 'firstReceipts'> {
+  const { state } = context;
   return {
     idsKnown: read((request) => idsKnown(context, request)),
     firstReceipts: read(async (request) => {
       const attempts = await firstAttempts(context, service, request);
       const receipts = attempts.flatMap((attempt, number) =>
-        attempt.first === null ? [] : [{ ...receiptOf(attempt), number }],
+        attempt.first === null ? [] : [{ ...receiptOf(state, attempt), number }],
       );
       return { kind: 'firstReceipts', receipts };
     }),
@@ -34,13 +37,13 @@ export function produceHandlers(
       const send = pendingSendOf(request);
       await service.decide([send]);
       if (send.refusal !== null) throw send.refusal;
-      return { kind: 'sent', receipts: send.attempts.map(receiptOf) };
+      return { kind: 'sent', receipts: send.attempts.map((each) => receiptOf(state, each)) };
     }),
     sendEach: {
       answer: async (request) => {
         const sends = request.sends.map((each) => pendingSendOf(each));
         await service.decide(sends);
-        return { kind: 'sentEach', outcomes: sends.map(outcomeOf) };
+        return { kind: 'sentEach', outcomes: sends.map((each) => outcomeOf(state, each)) };
       },
       isOnlyRead: hasRefusalByState,
     },
@@ -48,10 +51,10 @@ export function produceHandlers(
       answer: async (request) => {
         const sends = pendingDraftsOf(request);
         await service.decide(sends);
-        if (request.sends.length === 0) return answerToDrafts(sends);
+        if (request.sends.length === 0) return answerToDrafts(state, sends);
         const refusal = sends.length === 1 ? sends[0]?.refusal : null;
         if (refusal) throw refusal;
-        const outcomes = sends.map((send, number) => Object.assign(outcomeOf(send), { number }));
+        const outcomes = sends.map((send, number) => Object.assign(outcomeOf(state, send), { number }));
         return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
       },
       isOnlyRead: hasRefusalByState,
@@ -63,9 +66,10 @@ function hasRefusalByState({ outcomes }: { readonly outcomes: readonly SendOutco
   return outcomes.some(({ failure }) => failure !== undefined && isAboutState(failure));
 }
 
-function answerToDrafts(sends: readonly PendingSend[]): AnswerTo<SendDraftsRequest> {
+function answerToDrafts(state: DerivedState, sends: readonly PendingSend[]): AnswerTo<SendDraftsRequest> {
   const receipts = declinedReceipts(sends.length);
   const view = viewOf(receipts);
+  const { log } = state.forks;
   const outcomes: (SendOutcome & { readonly number: number })[] = [];
   sends.forEach((send, number) => {
     const place = send.attempts[0]?.place ?? null;
@@ -73,9 +77,9 @@ function answerToDrafts(sends: readonly PendingSend[]): AnswerTo<SendDraftsReque
       const at = number * DRAFT_RECEIPT.sizeBytes;
       view.setUint32(at, place.queueId);
       writeU64(view, at + DRAFT_RECEIPT.queueOffsetAt, place.queueOffset);
-      writeU64(view, at + DRAFT_RECEIPT.physicalOffsetAt, place.physicalOffset);
+      writeU64(view, at + DRAFT_RECEIPT.physicalOffsetAt, log.shown(place.physicalOffset));
     } else if (!needsRouting(send)) {
-      outcomes.push({ ...outcomeOf(send), number });
+      outcomes.push({ ...outcomeOf(state, send), number });
     }
   });
   return { kind: 'draftsSent', receipts, outcomes };
@@ -86,15 +90,19 @@ function needsRouting({ refusal }: PendingSend): boolean {
   return refusal.code === 'topicNotFound' || elsewhereOf(refusal.code, refusal.message) !== null;
 }
 
-function outcomeOf({ attempts, refusal }: PendingSend): SendOutcome {
-  if (refusal === null) return { receipts: attempts.map(receiptOf), message: '' };
+function outcomeOf(state: DerivedState, { attempts, refusal }: PendingSend): SendOutcome {
+  if (refusal === null) return { receipts: attempts.map((each) => receiptOf(state, each)), message: '' };
   return { receipts: [], failure: refusal.code, message: refusal.message };
 }
 
-function receiptOf({ messageId, place: own, first }: Attempt): SendReceipt {
+function receiptOf(state: DerivedState, { messageId, place: own, first }: Attempt): SendReceipt {
   const place = own ?? first;
   assert(place !== null, 'each message of an accepted send has a place');
-  const { queueId, queueOffset, physicalOffset, recallHandle, firstBornTimestampMs } = place;
+  const { queueId, queueOffset, recallHandle, firstBornTimestampMs } = place;
+  const physicalOffset =
+    place.brokerGroup === undefined
+      ? shownPhysicalOf(state, place.physicalOffset)
+      : place.physicalOffset;
   const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate: own === null };
   const named = recallHandle === undefined ? receipt : { ...receipt, recallHandle };
   const born = firstBornTimestampMs === undefined ? named : { ...named, firstBornTimestampMs };

@@ -2,14 +2,11 @@
  * The new messages that one turn has admitted. It claims them at once, proposes those of one queue together and in their
  * order, and tells each its place.
  */
-import { QueueOffset, type Term } from '../../../base/units.ts';
+import type { Term } from '../../../base/units.ts';
 import type { HostAddress } from '../../../protocol/message/host-address.ts';
 import { placedSizeOf } from '../../../protocol/message-draft.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import {
-  clusterOffsetOf,
-  type OwnSpan,
-} from '../../../store/state/features/placement/own-spans.ts';
+import type { ShownQueue } from '../../../store/state/features/placement/shown-queue.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
@@ -128,11 +125,11 @@ export class ProposedSends {
     try {
       const { stored, others } = await appender.append(topic, queueId, this.#jobOf(append));
       const chosenQueueId = sends[0]?.queueId === undefined ? null : queueId;
-      const held = delayed === null ? null : placesOfDelayed(delayed, others, chosenQueueId);
+      const held = delayed === null ? null : placesOfDelayed(state, delayed, others, chosenQueueId);
       let next = 0;
-      const spans = state.layout(topic)?.queues[queueId]?.own;
+      const queue = state.shownQueue(topic, queueId);
       for (const attempt of attempts) {
-        const place = held?.get(attempt) ?? shownPlaceOf(spans, stored[next++]);
+        const place = held?.get(attempt) ?? shownPlaceOf(queue, stored[next++]);
         // A copy that became an outbound hold has no place.
         if (place === undefined) continue;
         attempt.place = place;
@@ -176,13 +173,13 @@ export class ProposedSends {
 }
 
 function shownPlaceOf(
-  spans: readonly OwnSpan[] | undefined,
+  queue: ShownQueue,
   place: MessagePlace | undefined,
 ): MessagePlace | undefined {
-  if (spans === undefined || place === undefined) return place;
-  const { queueId, physicalOffset } = place;
-  const queueOffset = QueueOffset(clusterOffsetOf(spans, place.queueOffset));
-  return { queueId, queueOffset, physicalOffset };
+  if (place === undefined) return place;
+  const queueOffset = queue.shown(place.queueOffset);
+  if (queueOffset === place.queueOffset) return place;
+  return { queueId: place.queueId, queueOffset, physicalOffset: place.physicalOffset };
 }
 
 /** @throws the error if it is no refusal: a lost leadership, or a bug */

@@ -102,7 +102,8 @@ export class Pulling {
       offsetPut: read(async (request) => {
         const queue = state.layout(request.topic)?.queues[request.queueId];
         if (queue !== undefined) return putAtSpans(this.#context, this, queue, request);
-        await offsets.put(request);
+        const shown = state.shownQueue(request.topic, request.queueId);
+        await offsets.put({ ...request, queueOffset: shown.local(request.queueOffset) });
         await subscribers.savesOffset(request);
         return { kind: 'offsetKept' };
       }),

@@ -46,7 +46,11 @@ export async function resetOffset(
   request: ResetOffsetRequest,
 ): Promise<readonly QueueReset[]> {
   const planNow = () => planOf(context, request);
-  return request.dryRun ? planNow().resets : applyReset(context, services, planNow);
+  const resets = request.dryRun ? planNow().resets : await applyReset(context, services, planNow);
+  return resets.map(({ queueId, from, to }) => {
+    const queue = context.state.shownQueue(request.topic, queueId);
+    return { queueId, from: queue.shown(from), to: queue.shown(to) };
+  });
 }
 
 export async function applyReset(
@@ -163,7 +167,7 @@ function offsetOf(
     case 'latest':
       return next;
     case 'offset':
-      return QueueOffset(Math.max(min, Math.min(to.offset, next)));
+      return QueueOffset(Math.max(min, Math.min(state.shownQueue(topic, queueId).local(to.offset), next)));
     case 'time':
       return firstStoredFrom(state, topic, queueId, to.atMs);
     default:

@@ -5,7 +5,6 @@
 
 import { QueueOffset } from '../../../base/units.ts';
 import type { QueueLayout } from '../../../protocol/topic-layout.ts';
-import { localOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 import type { AnswerTo, OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
@@ -32,10 +31,11 @@ export async function putAtSpans(
   if (own.length === 0) return kept;
   checkGroupName(group);
   const { min, next } = state.queueRange(topic, queueId);
-  const queueOffset = QueueOffset(Math.max(min, Math.min(localOffsetOf(own, at), next)));
+  const shown = state.shownQueue(topic, queueId);
+  const queueOffset = QueueOffset(Math.max(min, Math.min(shown.local(at), next)));
   const local = { ...request, queueOffset };
   const before = own.findLast(({ first }) => first <= at);
-  const isInside = before !== undefined && at - before.first < before.localEnd - before.localFirst;
+  const isInside = before !== undefined && shown.localIn(before, at) < before.localEnd;
   if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
     return { ...kept, isOverruled: true };
   await metadata.groupForReceive(group);

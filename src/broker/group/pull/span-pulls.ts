@@ -1,14 +1,16 @@
 /**
- * Serves a pull from one span of a fixed queue (ADR-23). The request and its answer have cluster offsets; the services
- * behind this file see local ones. Where a pull goes next is decided by the node that was asked (cluster/queue-pulls.ts).
+ * Serves a pull from one span of a fixed queue (ADR-23), or after a fail-over. The request and its answer have shown
+ * offsets; the services behind this file see local ones. Where a pull goes next is decided by the node that was asked
+ * (cluster/queue-pulls.ts).
  */
-import { viewOf, writeU64 } from '../../../base/bytes.ts';
+import { WHOLE_QUEUE } from '../../../store/state/features/placement/shown-queue.ts';
+import { readU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { QueueOffset } from '../../../base/units.ts';
-import { QUEUE_OFFSET_AT, TOTAL_SIZE_AT } from '../../../protocol/message/message-record.ts';
+import { PHYSICAL_OFFSET_AT, QUEUE_OFFSET_AT, TOTAL_SIZE_AT } from '../../../protocol/message/message-record.ts';
 import { isFixed, type OwnSpan, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { clusterOffsetOf, OPEN } from '../../../store/state/features/placement/own-spans.ts';
+import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { queueOf } from '../messages/queues.ts';
@@ -27,9 +29,23 @@ export function pullAtSpan<Other extends null = never>(
 ): Promise<Pulled | Other> {
   const layout = context.state.layout(request.topic);
   if (isFixed(layout)) return pullFixed(context, layout, request, serve);
-  if (request.epoch === undefined) return serve(request);
+  if (request.epoch === undefined) {
+    return context.state.forks.incarnation === 0
+      ? serve(request)
+      : pullForked(context.state, request, serve);
+  }
   // This group's copy of the catalogue is behind.
   return Promise.resolve({ ...nothingAt(request.queueOffset), detour: 'noSpan' });
+}
+
+async function pullForked<Other extends null>(
+  state: DerivedState,
+  request: PullRequest,
+  serve: (local: PullRequest) => Promise<Pulled | Other>,
+): Promise<Pulled | Other> {
+  const queueOffset = state.shownQueue(request.topic, request.queueId).local(request.queueOffset);
+  const pulled = await serve({ ...request, queueOffset });
+  return pulled === null ? pulled : shownAnswer(state, request, WHOLE_QUEUE, pulled);
 }
 
 async function pullFixed<Other extends null>(
@@ -51,7 +67,7 @@ async function pullFixed<Other extends null>(
   const asked = { ...request, epoch: span.epoch };
   const before = detourOf(context, asked);
   if (before !== null) return before;
-  const from = QueueOffset(span.localFirst + queueOffset - span.first);
+  const from = state.shownQueue(topic, queueId).localIn(span, queueOffset);
   // Each broker group has its own number for the topic, so a broadcasting member is given one that all of them know.
   const sharedNumber = crc32(Buffer.from(layout.placement.topicId));
   const numbered = request.topicNumber === sharedNumber && {
@@ -62,18 +78,9 @@ async function pullFixed<Other extends null>(
   const hasStayed = pulled.outcome === 'nothingNew' || pulled.outcome === 'moved';
   const after = hasStayed ? detourOf(context, asked) : null;
   if (after !== null) return after;
-  const now = spanOf(state, asked) ?? span;
-  const { nextOffset } = pulled;
   return {
-    ...pulled,
-    nextOffset:
-      nextOffset < now.localFirst
-        ? QueueOffset(clusterOffsetOf(own, nextOffset))
-        : within(now, nextOffset),
-    queueMin: within(now, pulled.queueMin),
-    queueEnd: within(now, pulled.queueEnd),
+    ...shownAnswer(state, request, spanOf(state, asked) ?? span, pulled),
     ...(pulled.topicNumber !== undefined && { topicNumber: sharedNumber }),
-    records: shifted(pulled.records, span.first - span.localFirst),
   };
 }
 
@@ -85,23 +92,41 @@ function detourOf({ state, awaitsRejoin }: Context, request: PullRequest): Pulle
   if (span === undefined) return { ...nothing, detour: 'noSpan' };
   if (mustResolveReset(state, request)) return { ...nothing, detour: 'reset' };
   const range = state.queueRange(topic, queueId);
-  const [min, end] = [within(span, range.min), within(span, range.next)];
+  const shown = state.shownQueue(topic, queueId);
+  const [min, end] = [shown.shownIn(span, range.min), shown.shownIn(span, range.next)];
   if (span.localEnd !== OPEN && Math.max(queueOffset, min) >= end) {
     return { ...nothing, detour: 'nextSpan', nextBrokerGroup: span.to };
   }
   // A restored group may take a span for open that has ended.
   if (queueOffset > end && awaitsRejoin()) return { ...nothing, detour: 'wait' };
   if (queueOffset >= span.first) return null;
-  return { ...nothing, outcome: 'moved', nextOffset: min, queueMin: min, queueEnd: end };
+  // After `moved`, a broadcasting Java client reads the old offset from its file again.
+  const outcome = request.broadcaster === undefined ? 'moved' : 'passed';
+  return { ...nothing, outcome, nextOffset: min, queueMin: min, queueEnd: end };
 }
 
 function spanOf(state: DerivedState, { epoch, queueId, topic }: PullRequest): OwnSpan | undefined {
   return state.layout(topic)?.queues[queueId]?.own.find((span) => span.epoch === epoch);
 }
 
-/** The cluster offset of a local one, or the nearest end of the span. */
-function within({ first, localFirst, localEnd }: OwnSpan, local: number): QueueOffset {
-  return QueueOffset(first + Math.max(0, Math.min(local, localEnd) - localFirst));
+function shownAnswer(
+  state: DerivedState,
+  { topic, queueId }: PullRequest,
+  span: typeof WHOLE_QUEUE,
+  pulled: Pulled,
+): Pulled {
+  const queue = state.shownQueue(topic, queueId);
+  const within = (local: number): QueueOffset => queue.shownIn(span, local);
+  const { nextOffset, records } = pulled;
+  const { incarnation, log } = state.forks;
+  const isAsStored = incarnation === 0 && span.first === span.localFirst;
+  return {
+    ...pulled,
+    nextOffset: nextOffset < span.localFirst ? queue.shown(nextOffset) : within(nextOffset),
+    queueMin: within(pulled.queueMin),
+    queueEnd: within(pulled.queueEnd),
+    records: isAsStored ? records : shownRecords(records, within, (local) => log.shown(local)),
+  };
 }
 
 function nothingAt(queueOffset: QueueOffset): Pulled {
@@ -116,13 +141,17 @@ function nothingAt(queueOffset: QueueOffset): Pulled {
 }
 
 /** Changes a copy: the records may be the log's own memory. */
-function shifted(records: Uint8Array, by: number): Uint8Array {
-  if (by === 0) return records;
+function shownRecords(
+  records: Uint8Array,
+  queueOffsetOf: (local: number) => number,
+  physicalOffsetOf: (local: number) => number,
+): Uint8Array {
   const copy = new Uint8Array(records);
   const view = viewOf(copy);
   for (let at = 0; at < copy.length; at += view.getUint32(at + TOTAL_SIZE_AT)) {
-    const local = Number(view.getBigUint64(at + QUEUE_OFFSET_AT));
-    writeU64(view, at + QUEUE_OFFSET_AT, local + by);
+    const [queueAt, physicalAt] = [at + QUEUE_OFFSET_AT, at + PHYSICAL_OFFSET_AT];
+    writeU64(view, queueAt, queueOffsetOf(readU64(view, queueAt)));
+    writeU64(view, physicalAt, physicalOffsetOf(readU64(view, physicalAt)));
   }
   return copy;
 }

@@ -15,7 +15,7 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
 import { hasMessage, isPurged } from '../messages/queues.ts';
-import { shownOffsetOf } from '../messages/shown-message.ts';
+import { shownOffsetOf, shownPhysicalOf } from '../messages/shown-message.ts';
 import { groupsReading } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { messageViewHandlers } from './message-views.ts';
@@ -150,6 +150,6 @@ function queuesOf(
 function recordsOf(state: DerivedState, messages: readonly StoredMessage[]): Uint8Array {
   const shown = messages
     .filter((each) => !isHeld(each))
-    .map((each) => ({ ...each, queueOffset: shownOffsetOf(state, each) }));
+    .map((each) => ({ ...each, queueOffset: shownOffsetOf(state, each), physicalOffset: shownPhysicalOf(state, each.physicalOffset) }));
   return concatBytes(shown.map(encodePlacedRecord));
 }

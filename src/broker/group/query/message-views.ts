@@ -9,10 +9,6 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import {
-  clusterOffsetOf,
-  localOffsetOf,
-} from '../../../store/state/features/placement/own-spans.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import type {
   DeliveredMessage,
@@ -174,8 +170,8 @@ async function browse(
   const { min, next: end } = state.queueRange(topic, queueId);
   const messages: DeliveredMessage[] = [];
   let sizeBytes = 0;
-  const own = state.layout(topic)?.queues[queueId]?.own ?? [];
-  let at: number = Math.max(min, localOffsetOf(own, request.queueOffset));
+  const queue = state.shownQueue(topic, queueId);
+  let at: number = Math.max(min, queue.local(request.queueOffset));
   for (; at < end; at++) {
     if (messages.length >= Math.min(request.countMax, FOUND.countMax)) break;
     if (sizeBytes > FOUND.sizeBytesMax) break;
@@ -185,5 +181,5 @@ async function browse(
     messages.push(shownMessageOf(state, stored, NO_DELIVERY));
     sizeBytes += stored.body.length;
   }
-  return { messages, next: QueueOffset(Math.max(request.queueOffset, clusterOffsetOf(own, at))) };
+  return { messages, next: QueueOffset(Math.max(request.queueOffset, queue.shown(at))) };
 }

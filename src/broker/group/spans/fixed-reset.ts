@@ -6,7 +6,6 @@ import { unreachable } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { SpanResetRequest, SpanState } from '../../../protocol/requests/span-order.ts';
 import type { TopicLayout } from '../../../protocol/topic-layout.ts';
-import { localOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 import { spanReleaseOf } from '../../../store/state/features/placement/span-releases.ts';
 import {
   type AnswerTo,
@@ -173,7 +172,7 @@ export async function resetSpans(
     await applyReset(context, services, () => {
       const resets = queues.map(({ queueId, resetTo }) => {
         const { min, next } = state.queueRange(topic, queueId);
-        const local = localOffsetOf(layouts[queueId]?.own ?? [], resetTo);
+        const local = state.shownQueue(topic, queueId).local(resetTo);
         const from = state.inFlightOf(group, topic, queueId).nextOffset;
         return { queueId, from, to: QueueOffset(Math.max(min, Math.min(local, next))) };
       });

@@ -30,10 +30,10 @@ export function spanStatesOf(
     const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
     const { releasedEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
     const atTime = atMs === undefined ? next : firstStoredFrom(state, topic, queueId, atMs);
+    const shown = state.shownQueue(topic, queueId);
     return own.map((span) => {
-      const { epoch, first, localFirst, localEnd } = span;
-      const within = (local: number): number =>
-        first + Math.max(0, Math.min(local, localEnd) - localFirst);
+      const { epoch, localFirst, localEnd } = span;
+      const within = (local: number): number => shown.shownIn(span, local);
       const isFinished =
         localEnd !== OPEN && (consumerOffset >= localEnd || localEnd === localFirst);
       return {
@@ -57,10 +57,11 @@ export function spanStatesOf(
 function pullingOf(
   state: DerivedState,
   queue: GroupQueue,
-  { first, localFirst, localEnd, to }: OwnSpan,
+  span: OwnSpan,
   nowMs: number,
 ): NonNullable<SpanState['pulling']> {
   const { group, topic, queueId } = queue;
+  const { first, localFirst, localEnd, to } = span;
   const range = state.queueRange(topic, queueId);
   const inside = (local: number): number => Math.max(localFirst, Math.min(local, localEnd));
   const [min, end] = [inside(range.min), inside(range.next)];
@@ -73,7 +74,7 @@ function pullingOf(
   return {
     first,
     to,
-    consumerOffset: first + consumed - localFirst,
+    consumerOffset: state.shownQueue(topic, queueId).shownIn(span, consumed),
     hasOffset: reset !== null || hasOffset(state, queue),
     isPulled: state.pulling.isPulled(queue),
     isReset: reset !== null,

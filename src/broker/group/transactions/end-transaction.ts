@@ -46,7 +46,7 @@ export class EndTransaction {
    */
   async end(request: TransactionEndRequest): Promise<{ readonly repeated: boolean }> {
     const { topic, transactionId, decision } = request;
-    const name = decodeHoldHandle(topic, transactionId);
+    const name = decodeHoldHandle(this.#context.state, topic, transactionId);
     if (name === null) throw unknown(request);
     const { locks, replica } = this.#context;
     return locks.withLock(holdKey(name), async () => {

@@ -50,7 +50,7 @@ export async function openTransactions(
   }
 
   function byId(name: string, wanted: string): readonly Hold[] {
-    const transaction = decodeHoldHandle(name, wanted);
+    const transaction = decodeHoldHandle(state, name, wanted);
     const holdIds =
       transaction === null
         ? state
@@ -67,7 +67,7 @@ export async function openTransactions(
     const message = deliveredMessageOf(stored, { attempt: 1, handle: '', invisibleMs: 0 });
     const isParked = hold.holdKind === HOLD_KIND.parked;
     return {
-      transactionId: encodeHoldHandle({ ...hold, messageId: message.messageId }),
+      transactionId: encodeHoldHandle(state, { ...hold, messageId: message.messageId }),
       checkCount: hold.rounds,
       nextCheckMs: isParked ? null : hold.dueMs,
       message: id === '' ? { ...message, body: NO_BODY } : message,

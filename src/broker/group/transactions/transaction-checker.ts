@@ -136,7 +136,7 @@ export class TransactionChecker implements LeaderTask {
     const proven = round % 2 === 1 ? places.filter(({ isProven }) => isProven) : [];
     const among = proven.length > 0 ? proven : places;
     const first = Math.floor(round / 2);
-    const transactionId = encodeHoldHandle({ topic, holdId, messageId });
+    const transactionId = encodeHoldHandle(replica.state, { topic, holdId, messageId });
     const onlyProven = proven.length > 0;
     const userProperties = { ...message.userProperties, [CHECK_TIMES_PROPERTY]: String(round) };
     const request: TransactionCheckRequest = {

@@ -3,6 +3,7 @@
  * its declaration in the folder of its feature; the tables of the first release encode their rows by hand.
  */
 
+import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
@@ -293,6 +294,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   catalogueItems,
   catalogueJournal,
   histories,
+  incarnationEnds,
+  queueEnds,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

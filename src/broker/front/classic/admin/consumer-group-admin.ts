@@ -1,4 +1,5 @@
 /** Administrative requests about consumer groups and clients. */
+import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
@@ -79,7 +80,9 @@ async function offsetsOf(
       const request = { kind: 'queueProgress', topic: each, group: consumerGroup } as const;
       const { queues, home = brokerName } = await ask(gateway, request, context);
       return queues.map((queue) => {
-        const { consumedStoredMs: lastTimestamp, consumerOffset, nextOffset, queueId } = queue;
+        const { consumedStoredMs: lastTimestamp, nextOffset, queueId } = queue;
+        // Tools show the difference as the lag. The offset still leads to the same message.
+        const consumerOffset = nextOffset - withoutJumps(nextOffset - queue.consumerOffset);
         const stats = {
           brokerOffset: nextOffset,
           consumerOffset,

@@ -1,5 +1,6 @@
 /** Consumer offsets and queue ranges. */
 
+import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { extFlag, readExt } from '../../../../protocol/remoting/ext-fields.ts';
@@ -36,7 +37,7 @@ export const queryConsumerOffset: Handler = async ({ fields }, peer, environment
     const mayBeZero =
       fields.get('setZeroIfNotFound') === undefined || extFlag('setZeroIfNotFound')(fields);
     const { minOffset } = await rangeOf(queue, peer, environment);
-    return mayBeZero && minOffset === 0 ? offsetAnswer(0) : NOT_FOUND;
+    return mayBeZero && withoutJumps(minOffset) === 0 ? offsetAnswer(minOffset) : NOT_FOUND;
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     if (error.code === 'topicNotFound') return NOT_FOUND;

@@ -1,6 +1,7 @@
 /**
  * The spans of fixed queues that this broker group stores. They lie one after the other in the local queue with the same
- * id, whose offsets stay dense when the queue moves away and back. So only what clients see needs translating.
+ * id, whose offsets stay dense when the queue moves away and back. So only what clients see needs translating
+ * (shown-queue.ts).
  *
  * Invariant: a queue has at most one open span in the cluster. A span with epoch n + 1 begins only with the hand-over
  * that the seal of epoch n produced.
@@ -39,19 +40,6 @@ export type { OwnSpan };
 export function ownSpansOf(tables: Tables, topic: string, queueId: number): readonly OwnSpan[] {
   const topicNumber = tables.topics.get(topic)?.number ?? 0;
   return [...tables.of(ownSpans).rows({ topicNumber, queueId })];
-}
-
-/** A local offset before the first span, or in a queue without spans, stays as it is. */
-export function clusterOffsetOf(spans: readonly OwnSpan[], localOffset: number): number {
-  const span = spans.findLast(({ localFirst }) => localFirst <= localOffset);
-  return span === undefined ? localOffset : span.first + localOffset - span.localFirst;
-}
-
-/** The local offset of the first own message at or after the cluster offset. */
-export function localOffsetOf(spans: readonly OwnSpan[], clusterOffset: number): number {
-  const span = spans.findLast(({ first }) => first <= clusterOffset);
-  if (span === undefined) return spans[0]?.localFirst ?? clusterOffset;
-  return Math.min(span.localFirst + clusterOffset - span.first, span.localEnd);
 }
 
 /**

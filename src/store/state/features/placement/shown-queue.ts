@@ -1,0 +1,81 @@
+/**
+ * Translates between the local offsets of a queue, which are dense, and those that clients see. They differ after the
+ * queue has moved (own-spans.ts), and after a fail-over (protocol/fork-offsets.ts). Pure.
+ *
+ * Invariants: a message keeps its shown offset for ever, and no other message has had it in any history of the queue. A
+ * shown offset that names no message leads to a local one before every message that was stored later.
+ */
+import { QueueOffset } from '../../../../base/units.ts';
+import {
+  incarnationOfOffset,
+  QUEUE_OFFSETS_PER_INCARNATION as STEP,
+  withoutJumps,
+} from '../../../../protocol/fork-offsets.ts';
+import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
+import type { Runs } from '../forks/runs.ts';
+import { OPEN } from './own-spans.ts';
+
+type Span = Pick<OwnSpan, 'first' | 'localFirst' | 'localEnd'>;
+
+/** A queue of a spread topic. */
+export const WHOLE_QUEUE: Span = { first: 0, localFirst: 0, localEnd: OPEN };
+
+/** Valid until the next entry is applied. */
+export class ShownQueue {
+  readonly #spans: readonly Span[];
+  readonly #runs: Runs;
+  readonly #next: number;
+
+  /** @param own by epoch @param next the local offset that the next message gets */
+  constructor(own: readonly Span[], runs: Runs, next: number) {
+    this.#spans = own;
+    this.#runs = runs;
+    this.#next = next;
+  }
+
+  shown(local: number): QueueOffset {
+    const span = this.#spans.findLast(({ localFirst }) => localFirst <= local);
+    return this.shownIn(span ?? WHOLE_QUEUE, local);
+  }
+
+  /** The local offset of the first own message at or after the shown one. */
+  local(shown: number): QueueOffset {
+    const span = this.#spans.findLast(({ first }) => first <= shown) ?? this.#spans[0];
+    return this.localIn(span ?? WHOLE_QUEUE, shown);
+  }
+
+  /**
+   * An offset outside the span counts as its nearest end. The end follows the last message without a jump: the next
+   * span, in another broker group, may begin there.
+   */
+  shownIn(span: Span, local: number): QueueOffset {
+    const { first, localFirst, localEnd } = span;
+    const at = Math.max(localFirst, Math.min(local, localEnd));
+    const last = Math.min(at, localEnd - 1, this.#next - 1);
+    const incarnation = last < localFirst ? 0 : this.#runs.incarnationAt(last);
+    return shownOf(first, at - localFirst, incarnation);
+  }
+
+  /** In an open span the result may lie beyond the end of the queue. */
+  localIn({ first, localFirst, localEnd }: Span, shown: number): QueueOffset {
+    const { current } = this.#runs;
+    let local = localFirst + shown - first;
+    if (shown >= first && current > incarnationOfOffset(first)) {
+      const incarnation = incarnationOfOffset(shown);
+      const beyond = Math.max(0, incarnation - current) * STEP;
+      const dense = localFirst + withoutJumps(shown) - withoutJumps(first) + beyond;
+      local = Math.min(dense, this.#runs.endOf(incarnation));
+    }
+    return QueueOffset(Math.max(localFirst, Math.min(local, localEnd)));
+  }
+
+  /** Where the span after a sealed one begins: above all that a fail-over may have cut off this one. */
+  firstAfter({ first, localFirst, localEnd }: Span): QueueOffset {
+    return shownOf(first, localEnd - localFirst, this.#runs.current);
+  }
+}
+
+/** A span keeps the jumps of the spans before it. A fail-over takes a number above those of all broker groups. */
+function shownOf(first: number, count: number, incarnation: number): QueueOffset {
+  return QueueOffset(first + count + STEP * Math.max(0, incarnation - incarnationOfOffset(first)));
+}

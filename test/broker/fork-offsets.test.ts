@@ -1,0 +1,207 @@
+/** A fail-over loses the end of the log. Offsets and handles from that end must never name a later message. */
+import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import fc from 'fast-check';
+import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
+import type { OutgoingMessage, PullRequest } from '../../src/broker/common/broker-api.ts';
+import { decodeReceiptHandle, handleOfAttempt } from '../../src/broker/common/receipt-handle.ts';
+import { QUEUE_OFFSETS_PER_INCARNATION as JUMP } from '../../src/protocol/fork-offsets.ts';
+import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
+import { RESPONSE_CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
+import { messageCountIn } from '../../src/protocol/requests/fixed-queues.ts';
+import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
+import { openClassic } from './classic-client.ts';
+import { failOver } from './fork-scene.ts';
+
+const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 };
+
+async function open(t: TestContext): Promise<Fixture> {
+  const site = await openBroker();
+  t.after(() => site.broker.close());
+  return site;
+}
+
+async function openMain(t: TestContext): Promise<Fixture> {
+  const site = await open(t);
+  await site.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  return site;
+}
+
+async function standbyOf(t: TestContext, old: Fixture, lastIndex: number, incarnation = 1) {
+  const site = await open(t);
+  failOver(old, site, lastIndex, incarnation);
+  return site;
+}
+
+const end = (site: Fixture): number => site.replica.state.appliedIndex;
+const named = (...names: string[]) => names.map((messageId) => ({ messageId }));
+
+async function pull(site: Fixture, at: number, more: Partial<PullRequest> = {}) {
+  const asked = { ...QUEUE, filter: { tags: [] }, countMax: 32, waitMs: 0, ...more };
+  const pulled = await site.serve({ kind: 'pull', ...asked, queueOffset: QueueOffset(at) }, 'pulled');
+  const messages = decodeMessageRecords(pulled.records);
+  return { ...pulled, messages, ids: messages.map(messageIdOf) };
+}
+
+for (const broadcaster of [undefined, 'b1']) {
+  test(`a ${broadcaster ? 'broadcasting' : 'clustering'} consumer in the lost end goes on with the first new message`, async (t) => {
+    const main = await openMain(t);
+    await main.send(...named('a', 'b'));
+    const kept = end(main);
+    await main.send(...named('x', 'y'));
+    const member = broadcaster === undefined ? {} : { broadcaster };
+    const { nextOffset } = await pull(main, 0, member);
+    const site = await standbyOf(t, main, kept);
+    equal((await pull(site, nextOffset, member)).outcome, 'nothingNew');
+    const receipts = await site.send(...named('c', 'd', 'e'));
+    const pulled = await pull(site, nextOffset, member);
+    deepEqual(pulled.ids, ['c', 'd', 'e']);
+    const places = (all: readonly { queueOffset: number; physicalOffset: number }[]) =>
+      all.map(({ queueOffset, physicalOffset }) => [queueOffset, physicalOffset]);
+    deepEqual(places(pulled.messages), places(receipts));
+    const offsets = (await pull(site, 0, member)).messages.map((each) => each.queueOffset);
+    deepEqual(offsets, [0, 1, JUMP + 2, JUMP + 3, JUMP + 4]);
+  });
+}
+
+test('an offset from the lost end is saved as the first new message, and counts stay true', async (t) => {
+  const main = await openMain(t);
+  await main.send(...named('a', 'b'));
+  await pull(main, 0);
+  const site = await standbyOf(t, main, end(main));
+  await site.send(...named('c', 'd', 'e'));
+  await site.serve({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(4) }, 'offsetKept');
+  equal((await site.serve({ kind: 'offsetGet', ...QUEUE }, 'offsetOfGroup')).queueOffset, JUMP + 2);
+  const { topic } = await site.serve({ kind: 'topicDescribe', topic: TOPIC }, 'topic');
+  deepEqual(topic.queues.map(messageCountIn), [5]);
+  const to = { kind: 'offset', offset: QueueOffset(JUMP + 3) } as const;
+  const reset = { kind: 'resetOffset', ...QUEUE, to, dryRun: false } as const;
+  deepEqual((await site.serve(reset, 'offsetReset')).queues, [
+    { queueId: 0, from: JUMP + 2, to: JUMP + 3 },
+  ]);
+  deepEqual((await pull(site, JUMP + 3)).ids, ['d', 'e']);
+});
+
+test('a topic that only the lost end knew begins again, also for a new classic consumer', async (t) => {
+  const main = await open(t);
+  const site = await openClassic(t);
+  failOver(main, site, end(main), 1);
+  await site.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  await site.send(...named('c', 'd', 'e'));
+  const client = await site.connect();
+  const asked = { consumerGroup: 'other', topic: TOPIC, queueId: 0 };
+  const start = await client.ask(REQUEST_CODE.queryConsumerOffset, asked);
+  deepEqual([start.code, start.fields.get('offset')], [RESPONSE_CODE.success, String(JUMP)]);
+  deepEqual((await pull(site, 2)).ids, ['c', 'd', 'e']);
+});
+
+test('receipt handles of both protocols settle a survivor, and never a later message', async (t) => {
+  const main = await openMain(t);
+  await main.send(...named('a', 'b'));
+  const survivors = await main.receive();
+  const kept = end(main);
+  await main.send(...named('x'));
+  const [lost] = await main.receive();
+  const site = await standbyOf(t, main, kept);
+  await site.send(...named('c'));
+  const [later] = await site.receive();
+  const classic = (handle: string) => handleOfAttempt(decodeReceiptHandle(handle)!, 1);
+  deepEqual(await site.ack(lost!.handle, classic(lost!.handle)), ['invalidHandle', 'invalidHandle']);
+  deepEqual(await site.ack(survivors[0]!.handle, classic(survivors[1]!.handle)), ['ok', 'ok']);
+  const inFlight = () => site.replica.state.progress(GROUP, TOPIC, 0).inFlight.length;
+  equal(inFlight(), 1);
+  const change = { kind: 'changeInvisible', ...QUEUE, invisibleMs: 20_000 } as const;
+  const { handle } = await site.serve({ ...change, handle: later!.handle }, 'invisibleChanged');
+  deepEqual([await site.ack(classic(handle)), inFlight()], [['ok'], 0]);
+});
+
+/** The lost message and the later one lie at the same place of the log, and have the same id. */
+async function twins(t: TestContext, message: Partial<OutgoingMessage>) {
+  const main = await openMain(t);
+  const [survivor] = await main.send({ ...message, messageId: 'a' });
+  const kept = end(main);
+  main.replica.loseLeadership(null);
+  main.replica.lead();
+  const [lost] = await main.send({ ...message, messageId: 'x' });
+  const site = await standbyOf(t, main, kept);
+  const [later] = await site.send({ ...message, messageId: 'x' });
+  const placeAt = ({ replica }: Fixture) => replica.state.findByKey(TOPIC, 'x', 1);
+  deepEqual(placeAt(site), placeAt(main));
+  return { site, survivor: survivor!, lost: lost!, later: later! };
+}
+
+test('a physical offset from the lost end finds nothing, and sends nothing back', async (t) => {
+  const { site, survivor, lost, later } = await twins(t, {});
+  const found = async (at: number) => {
+    const asked = { kind: 'findByPlace', physicalOffset: PhysicalOffset(at) } as const;
+    const { records } = await site.serve(asked, 'foundAt');
+    return decodeMessageRecords(records).map(({ physicalOffset }) => physicalOffset);
+  };
+  const policy = { copy: null, reconsumeTimes: 0, delayLevel: 0, isGivenUp: false };
+  const sendBack = ({ physicalOffset }: typeof lost) =>
+    site.serve({ kind: 'sendBack', group: GROUP, physicalOffset, ...policy }, 'sentBack');
+  deepEqual(await found(lost.physicalOffset), []);
+  await rejects(sendBack(lost), { code: 'badRequest' });
+  for (const each of [survivor, later]) {
+    deepEqual(await found(each.physicalOffset), [each.physicalOffset]);
+    await sendBack(each);
+  }
+});
+
+test('a recall handle from the lost end recalls nothing', async (t) => {
+  const { site, survivor, lost, later } = await twins(t, { delayMs: 60_000 });
+  const recall = ({ recallHandle: handle = '' }: typeof lost) =>
+    site.serve({ kind: 'recall', topic: TOPIC, handle }, 'recalled');
+  await rejects(recall(lost), { code: 'invalidHandle' });
+  deepEqual(ids([await recall(survivor), await recall(later)]), ['a', 'x']);
+});
+
+test('a transaction id from the lost end decides nothing', async (t) => {
+  const { site, survivor, lost, later } = await twins(t, { isTransactional: true });
+  const decide = ({ recallHandle = '' }: typeof lost, decision: 'commit' | 'rollback') => {
+    const asked = { topic: TOPIC, transactionId: recallHandle, decision };
+    return site.serve({ kind: 'transactionEnd', ...asked }, 'transactionEnded');
+  };
+  await rejects(decide(lost, 'rollback'), { code: 'invalidTransaction' });
+  for (const each of [survivor, later]) await decide(each, 'commit');
+  deepEqual(ids(await site.receive()), ['a', 'x']);
+});
+
+test('over many fail-overs no offset names two messages, and a reader skips none', async (t) => {
+  const round = fc.record({
+    sentCount: fc.nat(4),
+    readCount: fc.nat(6),
+    lostCount: fc.nat(8),
+    step: fc.integer({ min: 1, max: 2 }),
+  });
+  const run = fc.asyncProperty(fc.array(round, { maxLength: 5 }), async (rounds) => {
+    let site = await openMain(t);
+    const first = end(site);
+    const owners = new Map<number, string | null>();
+    const read = new Set<string | null>();
+    let [at, incarnation, number] = [0, 0, 0];
+    const readOn = async (countMax: number): Promise<void> => {
+      const pulled = await pull(site, at, { countMax, broadcaster: 'b1' });
+      notEqual(pulled.outcome, 'moved');
+      for (const message of pulled.messages) {
+        equal(owners.get(message.queueOffset), messageIdOf(message));
+        read.add(messageIdOf(message));
+      }
+      at = pulled.nextOffset;
+    };
+    for (const { sentCount, readCount, lostCount, step } of rounds) {
+      for (let sent = 0; sent < sentCount; sent++) {
+        const [receipt] = await site.send({ messageId: `m${number++}` });
+        ok(!owners.has(receipt!.queueOffset));
+        owners.set(receipt!.queueOffset, receipt!.messageId);
+      }
+      if (readCount > 0) await readOn(readCount);
+      incarnation += step;
+      site = await standbyOf(t, site, Math.max(first, end(site) - lostCount), incarnation);
+    }
+    await readOn(32);
+    const all = await pull(site, 0, { broadcaster: 'b2' });
+    deepEqual(all.ids.filter((id) => !read.has(id)), []);
+  });
+  await fc.assert(run, { numRuns: 60 });
+});
