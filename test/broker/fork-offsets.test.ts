@@ -7,7 +7,7 @@ import type { OutgoingMessage, PullRequest } from '../../src/broker/common/broke
 import { decodeReceiptHandle, handleOfAttempt } from '../../src/broker/common/receipt-handle.ts';
 import { QUEUE_OFFSETS_PER_INCARNATION as JUMP } from '../../src/protocol/fork-offsets.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
-import { RESPONSE_CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
+import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { messageCountIn } from '../../src/protocol/requests/fixed-queues.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
@@ -38,7 +38,10 @@ const named = (...names: string[]) => names.map((messageId) => ({ messageId }));
 
 async function pull(site: Fixture, at: number, more: Partial<PullRequest> = {}) {
   const asked = { ...QUEUE, filter: { tags: [] }, countMax: 32, waitMs: 0, ...more };
-  const pulled = await site.serve({ kind: 'pull', ...asked, queueOffset: QueueOffset(at) }, 'pulled');
+  const pulled = await site.serve(
+    { kind: 'pull', ...asked, queueOffset: QueueOffset(at) },
+    'pulled',
+  );
   const messages = decodeMessageRecords(pulled.records);
   return { ...pulled, messages, ids: messages.map(messageIdOf) };
 }
@@ -106,7 +109,10 @@ test('receipt handles of both protocols settle a survivor, and never a later mes
   await site.send(...named('c'));
   const [later] = await site.receive();
   const classic = (handle: string) => handleOfAttempt(decodeReceiptHandle(handle)!, 1);
-  deepEqual(await site.ack(lost!.handle, classic(lost!.handle)), ['invalidHandle', 'invalidHandle']);
+  deepEqual(await site.ack(lost!.handle, classic(lost!.handle)), [
+    'invalidHandle',
+    'invalidHandle',
+  ]);
   deepEqual(await site.ack(survivors[0]!.handle, classic(survivors[1]!.handle)), ['ok', 'ok']);
   const inFlight = () => site.replica.state.progress(GROUP, TOPIC, 0).inFlight.length;
   equal(inFlight(), 1);
@@ -201,7 +207,10 @@ test('over many fail-overs no offset names two messages, and a reader skips none
     }
     await readOn(32);
     const all = await pull(site, 0, { broadcaster: 'b2' });
-    deepEqual(all.ids.filter((id) => !read.has(id)), []);
+    deepEqual(
+      all.ids.filter((id) => !read.has(id)),
+      [],
+    );
   });
   await fc.assert(run, { numRuns: 60 });
 });

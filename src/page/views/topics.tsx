@@ -1,7 +1,8 @@
 /** All topics, and one of them with its queues and consumers. */
-import { withoutJumps } from '../../protocol/fork-offsets.ts';
+
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
+import { withoutJumps } from '../../protocol/fork-offsets.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import type { TopicPage, TopicRow, TopicView } from '../api.ts';
 import { useAnswer } from '../ask.ts';

@@ -1,6 +1,7 @@
 /** Each broker group describes its own spans of a fixed queue. Merged, they make one row with the queue's owner. */
-import { withoutJumps } from '../fork-offsets.ts';
+
 import { QueueOffset } from '../../base/units.ts';
+import { withoutJumps } from '../fork-offsets.ts';
 import { field, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
 

@@ -7,8 +7,7 @@
  * - The rows at an index are the same bytes on every replica, whenever it flushed or restarted; but for
  *   dead rows, which are invisible and purged in the background. This includes a replica that began with a snapshot.
  */
-import { endIncarnation } from './features/forks/tables.ts';
-import { incarnationOf } from '../../raft/incarnation.ts';
+
 import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
@@ -16,6 +15,7 @@ import { FatalError } from '../../base/errors.ts';
 import { advance, type LogIndex, type Term } from '../../base/units.ts';
 import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/log/records.ts';
 import { messageIndexFieldsAt } from '../../protocol/message/message-index-fields.ts';
+import { incarnationOf } from '../../raft/incarnation.ts';
 import { ApplyDigest } from './apply-digest.ts';
 import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
 import type { DerivedState, RecordResult } from './derived-state.ts';
@@ -23,6 +23,7 @@ import { noteTouch, touchOf } from './features/catalogue-journal.ts';
 import { COMMANDS, type Command, type CommandResult } from './features/commands.ts';
 import { PullingView } from './features/consumers/pulling-view.ts';
 import type { CommandDeclaration } from './features/define-command.ts';
+import { endIncarnation } from './features/forks/tables.ts';
 import { HoldsView } from './features/holds/holds-view.ts';
 import { applyMessage, digestMessage } from './features/messages/apply-message.ts';
 import { TABLES } from './features/table-forms.ts';

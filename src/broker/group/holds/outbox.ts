@@ -3,7 +3,7 @@
  * each queue. That group takes them whatever happens to the queue: if it has moved on, they become its outbound holds.
  * So a hold has one addressee for ever, and only that one has to recognise a repetition.
  */
-import { shownPhysicalOf } from '../messages/shown-message.ts';
+
 import { viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { PhysicalOffset } from '../../../base/units.ts';
@@ -17,6 +17,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { HOLDS, MOVED_SENDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
+import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { firstEntryOf } from './hold-batch.ts';
 
 const ALL_DUE_MS = Number.MAX_SAFE_INTEGER;

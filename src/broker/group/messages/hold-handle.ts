@@ -2,10 +2,11 @@
  * The handle by which a producer names a held message. Opaque ASCII that encodes a version, the hold id, the message id
  * and a checksum that also covers the topic. The checksum detects damage; it does not authenticate.
  */
-import type { DerivedState } from '../../../store/state/derived-state.ts';
+
 import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { PhysicalOffset } from '../../../base/units.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 
 export interface HoldName {
   readonly topic: string;
@@ -20,7 +21,10 @@ const MESSAGE_ID_AT = 9; // UTF-8
 const CRC_SIZE_BYTES = 4; // u32 over everything before it, and the topic
 const ENCODED_LENGTH_MAX = 1024;
 
-export function encodeHoldHandle(state: DerivedState, { topic, holdId, messageId }: HoldName): string {
+export function encodeHoldHandle(
+  state: DerivedState,
+  { topic, holdId, messageId }: HoldName,
+): string {
   const id = Buffer.from(messageId);
   const bytes = Buffer.alloc(MESSAGE_ID_AT + id.length + CRC_SIZE_BYTES);
   bytes.writeUInt8(VERSION, VERSION_AT);
@@ -31,7 +35,11 @@ export function encodeHoldHandle(state: DerivedState, { topic, holdId, messageId
 }
 
 /** @returns null unless `encodeHoldHandle` has made it for the topic, and no fail-over has lost the hold */
-export function decodeHoldHandle(state: DerivedState, topic: string, text: string): HoldName | null {
+export function decodeHoldHandle(
+  state: DerivedState,
+  topic: string,
+  text: string,
+): HoldName | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
   const bytes = Buffer.from(text, 'base64url');
   // The base64 decoder ignores invalid characters.

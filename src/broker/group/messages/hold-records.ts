@@ -1,12 +1,12 @@
 /** Converts between a message and its held record, which is in the log but in no queue yet. */
-import type { DerivedState } from '../../../store/state/derived-state.ts';
+
 import { QueueOffset } from '../../../base/units.ts';
 import {
   encodeMessageRecord,
   type StoredMessage,
   SYS_FLAG,
 } from '../../../protocol/message/message-record.ts';
-import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import type { QueuePlace } from '../../common/message-contents.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';

@@ -5,7 +5,12 @@ import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { liteHomeOf } from '../../common/names.ts';
-import { decodeReceiptHandle, encodeReceiptHandle, isAttempt, type ReceiptHandle } from '../../common/receipt-handle.ts';
+import {
+  decodeReceiptHandle,
+  encodeReceiptHandle,
+  isAttempt,
+  type ReceiptHandle,
+} from '../../common/receipt-handle.ts';
 
 /** One delivery of one message. */
 export interface DeliveryName {

@@ -1,6 +1,5 @@
 /** Reads the message that an entry of a consume queue points to. */
 
-import { localPhysicalOf } from './shown-message.ts';
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
@@ -15,6 +14,7 @@ import type { Replica } from '../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
 import type { QueueUnit } from '../../../store/state/derived-state.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { localPhysicalOf } from './shown-message.ts';
 
 const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
 

@@ -10,20 +10,16 @@
  * A repeated call whose first answer was lost finds the successor of its handle in force, and gets that answer again.
  */
 
-import { handleOf } from '../messages/in-flight.ts';
 import { assert } from '../../../base/assert.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import {
-  type ReceiptHandle,
-  successorOf,
-} from '../../common/receipt-handle.ts';
+import { type ReceiptHandle, successorOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import { traceTime } from '../leader/leader-time.ts';
 import { messageKey } from '../leader/message-locks.ts';
-import { deliveryOf, handleFor, invalidHandle } from '../messages/in-flight.ts';
+import { deliveryOf, handleFor, handleOf, invalidHandle } from '../messages/in-flight.ts';
 import { isExhausted } from './delivery-plan.ts';
 
 /** The feature level from which the log can record a suspension. */

@@ -7,22 +7,18 @@
  * releases the rest, which isolates one bad message.
  */
 
-import { handleOf } from '../messages/in-flight.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { Term } from '../../../base/units.ts';
 import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
 import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
-import {
-  isFirstOfDelivery,
-  successorOf,
-} from '../../common/receipt-handle.ts';
+import { isFirstOfDelivery, successorOf } from '../../common/receipt-handle.ts';
 import type { Matcher } from '../consume/matcher.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { messageKey } from '../leader/message-locks.ts';
-import { allInFlight, type DeliveryName, deliveryOf } from '../messages/in-flight.ts';
+import { allInFlight, type DeliveryName, deliveryOf, handleOf } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';
 import { shownMessageOf } from '../messages/shown-message.ts';
 import { readerOf } from './poll.ts';

@@ -7,7 +7,7 @@
  * - A message is handed out only after its delivery is applied, and only if apply accepted it.
  * - A poll that is cancelled before the proposal costs nothing; after it, its messages become visible again at once.
  */
-import { handleOf } from '../messages/in-flight.ts';
+
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
@@ -31,6 +31,7 @@ import { messageKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { DeliveryName } from '../messages/in-flight.ts';
+import { handleOf } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';
 import { shownMessageOf } from '../messages/shown-message.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';

@@ -49,7 +49,8 @@ export function firstOutcomesOf(
           ? wasDelivered(copy, [...queued, ...passed]) &&
             (isSameRequest || !mayBeCarried(state, message))
           : holdStands(hold, message, isSameRequest, judge);
-      if (stands) outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...born });
+      if (stands)
+        outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...born });
     } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
       const shown = state.shownQueue(topic, queueId).shown(queueOffset);
       outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...born });

@@ -1,10 +1,10 @@
 /** The requests of producers. The three kinds of send differ only in their encoding. */
-import { shownPhysicalOf } from '../messages/shown-message.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
+
 import { assert } from '../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../base/bytes.ts';
 import { DRAFT_RECEIPT, declinedReceipts, NO_RECEIPTS } from '../../../protocol/message-draft.ts';
 import { elsewhereOf } from '../../../protocol/stored-elsewhere.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type {
   AnswerTo,
   SendDraftsRequest,
@@ -14,6 +14,7 @@ import type {
 import type { GroupContext } from '../context.ts';
 import { isAboutState } from '../leader/fresh-answer.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { firstAttempts, idsKnown } from './known-sends.ts';
 import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { pendingDraftsOf } from './send-drafts.ts';
@@ -54,7 +55,9 @@ export function produceHandlers(
         if (request.sends.length === 0) return answerToDrafts(state, sends);
         const refusal = sends.length === 1 ? sends[0]?.refusal : null;
         if (refusal) throw refusal;
-        const outcomes = sends.map((send, number) => Object.assign(outcomeOf(state, send), { number }));
+        const outcomes = sends.map((send, number) =>
+          Object.assign(outcomeOf(state, send), { number }),
+        );
         return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
       },
       isOnlyRead: hasRefusalByState,
@@ -66,7 +69,10 @@ function hasRefusalByState({ outcomes }: { readonly outcomes: readonly SendOutco
   return outcomes.some(({ failure }) => failure !== undefined && isAboutState(failure));
 }
 
-function answerToDrafts(state: DerivedState, sends: readonly PendingSend[]): AnswerTo<SendDraftsRequest> {
+function answerToDrafts(
+  state: DerivedState,
+  sends: readonly PendingSend[],
+): AnswerTo<SendDraftsRequest> {
   const receipts = declinedReceipts(sends.length);
   const view = viewOf(receipts);
   const { log } = state.forks;
@@ -91,7 +97,8 @@ function needsRouting({ refusal }: PendingSend): boolean {
 }
 
 function outcomeOf(state: DerivedState, { attempts, refusal }: PendingSend): SendOutcome {
-  if (refusal === null) return { receipts: attempts.map((each) => receiptOf(state, each)), message: '' };
+  if (refusal === null)
+    return { receipts: attempts.map((each) => receiptOf(state, each)), message: '' };
   return { receipts: [], failure: refusal.code, message: refusal.message };
 }
 

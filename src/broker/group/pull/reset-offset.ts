@@ -167,7 +167,9 @@ function offsetOf(
     case 'latest':
       return next;
     case 'offset':
-      return QueueOffset(Math.max(min, Math.min(state.shownQueue(topic, queueId).local(to.offset), next)));
+      return QueueOffset(
+        Math.max(min, Math.min(state.shownQueue(topic, queueId).local(to.offset), next)),
+      );
     case 'time':
       return firstStoredFrom(state, topic, queueId, to.atMs);
     default:

@@ -3,14 +3,19 @@
  * offsets; the services behind this file see local ones. Where a pull goes next is decided by the node that was asked
  * (cluster/queue-pulls.ts).
  */
-import { WHOLE_QUEUE } from '../../../store/state/features/placement/shown-queue.ts';
+
 import { readU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { QueueOffset } from '../../../base/units.ts';
-import { PHYSICAL_OFFSET_AT, QUEUE_OFFSET_AT, TOTAL_SIZE_AT } from '../../../protocol/message/message-record.ts';
+import {
+  PHYSICAL_OFFSET_AT,
+  QUEUE_OFFSET_AT,
+  TOTAL_SIZE_AT,
+} from '../../../protocol/message/message-record.ts';
 import { isFixed, type OwnSpan, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
+import { WHOLE_QUEUE } from '../../../store/state/features/placement/shown-queue.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { queueOf } from '../messages/queues.ts';

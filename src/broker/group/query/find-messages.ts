@@ -150,6 +150,10 @@ function queuesOf(
 function recordsOf(state: DerivedState, messages: readonly StoredMessage[]): Uint8Array {
   const shown = messages
     .filter((each) => !isHeld(each))
-    .map((each) => ({ ...each, queueOffset: shownOffsetOf(state, each), physicalOffset: shownPhysicalOf(state, each.physicalOffset) }));
+    .map((each) => ({
+      ...each,
+      queueOffset: shownOffsetOf(state, each),
+      physicalOffset: shownPhysicalOf(state, each.physicalOffset),
+    }));
   return concatBytes(shown.map(encodePlacedRecord));
 }

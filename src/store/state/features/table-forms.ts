@@ -3,7 +3,6 @@
  * its declaration in the folder of its feature; the tables of the first release encode their rows by hand.
  */
 
-import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
@@ -30,6 +29,7 @@ import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
+import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { inboundProgress } from './holds/outbound.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';

@@ -1,6 +1,7 @@
 /** Administrative requests about consumer groups and clients. */
-import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
+
 import { QueueOffset } from '../../../../base/units.ts';
+import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import {

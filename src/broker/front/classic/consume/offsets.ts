@@ -1,7 +1,7 @@
 /** Consumer offsets and queue ranges. */
 
-import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { QueueOffset } from '../../../../base/units.ts';
+import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { extFlag, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import {
