@@ -11,10 +11,11 @@
 import { assert } from '../base/assert.ts';
 import { intBelow, type RandomSource } from '../base/random-source.ts';
 import { advance, LogIndex, type NodeId, type Term } from '../base/units.ts';
-import type { CoreConfig, CoreStart } from './core-types.ts';
+import type { CoreConfig, CoreStart, Supersession } from './core-types.ts';
 import { Durability } from './durability.ts';
-import type { Effect, HardState } from './effects.ts';
+import type { Effect, FailOverResult, HardState } from './effects.ts';
 import type { EntryDesc, EntryId, SnapshotDesc } from './entry.ts';
+import { firstTermOf, incarnationOf } from './incarnation.ts';
 import { FIRST_TIMEOUT_DIVISOR } from './limits.ts';
 import { LogView } from './log-view.ts';
 import { isVoter, type LoggedMembership } from './membership.ts';
@@ -60,6 +61,9 @@ export class CoreState {
   /** Since the start, we have heard a leader or have been one. */
   hasKnownLeader = false;
   isDiskStalled = false;
+  supersededBy: Supersession | null = null;
+  /** Each waits for the write of the step that made it, whose token is known when the step ends. */
+  readonly #undurable: { readonly notice: FailOverResult; token: number | null }[] = [];
 
   constructor(config: CoreConfig, start: CoreStart, random: RandomSource, rules: SafetyRules) {
     this.config = config;
@@ -143,11 +147,22 @@ export class CoreState {
    */
   get mayLead(): boolean {
     const { current } = this.memberships;
+    if (this.supersededBy !== null) return false;
+    if (this.#isFenced && !this.rules.fencedNodeCampaigns()) return false;
     if (isVoter(current.membership, this.self)) return true;
     if (current.index <= this.#commitIndex) return false;
     const since = this.memberships.between(advance(this.#commitIndex, 1), current.index);
     const possible = [this.memberships.at(this.#commitIndex), ...since];
     return possible.some(({ membership }) => isVoter(membership, this.self));
+  }
+
+  /** Our log lacks the forced membership of our incarnation. A filler in the same term may precede that entry. */
+  get #isFenced(): boolean {
+    const number = incarnationOf(this.term);
+    if (number === 0) return false;
+    const { lastTerm, lastIndex } = this.log;
+    const first = firstTermOf(number);
+    return lastTerm < first || (lastTerm === first && this.membership.index < lastIndex);
   }
 
   /** A restart now would find our present term and vote. */
@@ -272,8 +287,17 @@ export class CoreState {
     this.#appliedIndex = index;
   }
 
+  /** Requires that this step writes something. */
+  notifyWhenDurable(notice: FailOverResult): void {
+    this.#undurable.push({ notice, token: null });
+  }
+
   onPersisted(token: number): void {
     this.durability.complete(token);
+    if (this.#undurable[0]?.token === token) {
+      this.outbox.notify(this.#undurable[0].notice);
+      this.#undurable.shift();
+    }
     if (this.#install?.token !== token) return;
     const { index } = this.#install;
     this.#install = null;
@@ -322,6 +346,7 @@ export class CoreState {
     const { lastIndex } = this.log;
     const token = this.durability.enqueue({ hardState, truncateFrom, snapshot: index, lastIndex });
     if (index !== null) this.#install = { index, token };
+    for (const waiting of this.#undurable) waiting.token ??= token;
     return token;
   }
 

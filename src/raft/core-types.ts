@@ -98,8 +98,17 @@ export interface CoreStatus {
   /** Leader only: whom it is handing over to. */
   readonly transferTo: NodeId | null;
   readonly isDiskStalled: boolean;
+  /** Leader only: a majority follows, but the two-site rule keeps entries from committing. */
+  readonly isSecondSiteMissing: boolean;
+  readonly supersededBy: Supersession | null;
   /** All other members on a leader, empty elsewhere. */
   readonly peers: readonly PeerProgress[];
+}
+
+/** The message in which a node met a later incarnation. */
+export interface Supersession {
+  readonly nodeId: NodeId;
+  readonly term: Term;
 }
 
 export interface ProposalPlacement {

@@ -7,6 +7,7 @@
  */
 import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { EntryDesc, SnapshotDesc } from './entry.ts';
+import type { Survivor } from './incarnation.ts';
 import type { ChangeProblem, LoggedMembership, MembershipStep } from './membership.ts';
 import type { Envelope, Message } from './messages.ts';
 
@@ -47,6 +48,9 @@ export type Input =
       readonly steps: readonly MembershipStep[];
       readonly ifMembershipIndex: LogIndex;
     }
+  /** Enters the first term of a later incarnation, and so refuses every leader of the ones before (fail-over.ts). */
+  | { readonly kind: 'fence'; readonly tag: number; readonly number: number }
+  | ({ readonly kind: 'force'; readonly tag: number } & Force)
   /** A durable snapshot covers everything up to `through`: it may be forgotten. */
   | { readonly kind: 'compacted'; readonly through: LogIndex }
   /** Answers `readEntries`, in any term; without entries if they could not be read. */
@@ -54,6 +58,14 @@ export type Input =
   /** The peer has all files of the snapshot at `index` and was sent the message to install it. */
   | { readonly kind: 'snapshotSent'; readonly peer: NodeId; readonly index: LogIndex }
   | { readonly kind: 'snapshotFailed'; readonly peer: NodeId };
+
+/** Asks the heir of a fence to append the membership that begins the incarnation. */
+export interface Force {
+  readonly number: number;
+  readonly id: string;
+  /** The answers to the fence with this number, unchanged. */
+  readonly survivors: readonly Survivor[];
+}
 
 export interface Proposal {
   /** Names the proposal in `proposeResult`; chosen by the driver, unique while the process lives. */
@@ -73,6 +85,9 @@ export type Effect =
   | ReadResult
   | TransferResult
   | ChangeResult
+  | FailOverResult
+  /** A later incarnation has gone on without this node. Until it is fenced, it ignores messages and never campaigns. */
+  | { readonly kind: 'superseded'; readonly by: NodeId; readonly term: Term }
   /**
    * The peer's log ends before ours begins: bring it a snapshot, then say how it went, in bounded
    * time: until then the peer counts as making progress (L8).
@@ -153,8 +168,11 @@ export type ReadResult =
       readonly kind: 'readResult';
       readonly tag: number;
       readonly result: 'refused';
-      readonly why: 'notLeader' | 'tooMany';
+      readonly why: ReadRefusal;
     };
+
+/** `noSecondSite`: the leader cannot commit its first entry, and so cannot tell what is committed. */
+export type ReadRefusal = 'notLeader' | 'tooMany' | 'noSecondSite';
 
 /** `handedOver`: our term is over. `aborted`: the target did not take over in time; we remain leader. */
 export type TransferResult =
@@ -194,6 +212,28 @@ export type ChangeResult =
       readonly result: 'refused';
       readonly problems: readonly ChangeProblem[];
     };
+
+/** A success is reported once it is durable. */
+export type FailOverResult =
+  | { readonly kind: 'fenceResult'; readonly tag: number; readonly outcome: FenceAnswer }
+  | { readonly kind: 'forceResult'; readonly tag: number; readonly outcome: ForceAnswer };
+
+/** `stale`: the node has already entered this incarnation or a later one. */
+export type FenceAnswer =
+  | { readonly kind: 'fenced'; readonly survivor: Survivor }
+  | { readonly kind: 'refused'; readonly why: 'stale' };
+
+export type ForceAnswer =
+  | { readonly kind: 'forced'; readonly membership: LoggedMembership }
+  | { readonly kind: 'refused'; readonly why: ForceRefusal };
+
+export type ForceRefusal =
+  /** The node is not waiting under the fence of this number: it never was, or has moved on. */
+  | 'notFenced'
+  | 'notHeir'
+  /** The heir's log does not yet hold the entry that added it. */
+  | 'notMember'
+  | 'invalid';
 
 export type AlarmId =
   /** A follower reports less durable log than it once acknowledged (H23). */

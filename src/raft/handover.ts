@@ -10,7 +10,7 @@ import { assert } from '../base/assert.ts';
 import type { NodeId } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
 import type { TransferRefusal } from './effects.ts';
-import { isJoint } from './membership.ts';
+import { isJoint, isStandby } from './membership.ts';
 import { lagBytesOf } from './peers.ts';
 import type { Progress } from './progress.ts';
 import { sendAppends } from './replication.ts';
@@ -109,8 +109,9 @@ function abort(state: CoreState, leader: LeaderState): void {
 function isAllWell(state: CoreState, leader: LeaderState): boolean {
   const { index, membership } = state.membership;
   if (isJoint(membership) || index > state.commitIndex) return false;
-  for (const progress of leader.peers.values()) {
-    if (!progress.isActive(state.nowTicks) || progress.isDiskStalled) return false;
+  for (const [peer, progress] of leader.peers) {
+    const isWell = progress.isActive(state.nowTicks) && !progress.isDiskStalled;
+    if (!isWell && !isStandby(membership, peer)) return false;
   }
   return true;
 }

@@ -11,6 +11,7 @@ import type { CoreState } from './core-state.ts';
 import type { Effect } from './effects.ts';
 import type { Message } from './messages.ts';
 import type { LeaderState } from './role-state.ts';
+import { weakensRule } from './sites.ts';
 
 /** What a step may only move forward. */
 export interface Before {
@@ -87,12 +88,15 @@ function assertLeader(state: CoreState, leader: LeaderState, before: Before): vo
 
 /**
  * L7, for changes of our own making. Inherited ones may be many: we may be far behind in what is
- * committed, and learn it only with the commit of our no-op.
+ * committed, and learn it only with the commit of our no-op. A lifting of the two-site rule may follow any.
  */
 function assertOneChange({ memberships, commitIndex, log, term }: CoreState): void {
   const open = memberships
     .between(advance(commitIndex, 1), log.lastIndex)
-    .filter(({ index }) => log.termAt(index) === term);
+    .filter(({ index, membership }) => {
+      const before = memberships.at(advance(index, -1)).membership;
+      return log.termAt(index) === term && !weakensRule(before.policy, membership.policy);
+    });
   assert(open.length <= 1, 'one change of membership at a time (L7)', () => ({ open }));
 }
 

@@ -8,13 +8,25 @@ import { trackMembers } from './peers.ts';
 import { sendToAll } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 
-/** Places an entry at the end of the log, after a filler when the segment has no room for it. */
+type Content = Pick<EntryDesc, 'type' | 'payloadSizeBytes' | 'payloadCrc'>;
+
 export function appendEntry(
   state: CoreState,
   leader: LeaderState,
-  content: Pick<EntryDesc, 'type' | 'payloadSizeBytes' | 'payloadCrc'>,
+  content: Content,
   membership: Membership | null = null,
 ): LogIndex {
+  const { index, sizeBytes } = placeOwnEntry(state, content, membership);
+  leader.openSizeBytes += sizeBytes;
+  return index;
+}
+
+/** Places an entry at the end of the log, after a filler when the segment has no room for it. */
+export function placeOwnEntry(
+  state: CoreState,
+  content: Content,
+  membership: Membership | null,
+): EntryDesc {
   const { log, term } = state;
   const { fillerSizeBytes, physicalOffset, sizeBytes } = log.place(content.payloadSizeBytes);
   if (fillerSizeBytes > 0) {
@@ -34,8 +46,7 @@ export function appendEntry(
   const { type, payloadSizeBytes, payloadCrc } = content;
   const entry = { index, term, type, physicalOffset, sizeBytes, payloadSizeBytes, payloadCrc };
   state.append(entry, membership && { index, membership });
-  leader.openSizeBytes += sizeBytes;
-  return index;
+  return entry;
 }
 
 /** Puts a membership in force, here and now (Raft 6), and starts to bring it to everybody. */

@@ -5,6 +5,8 @@
  *   committed (Raft 5.4.2, 8).
  * - An entry is committed when it is of our term and durable on a majority, ourselves counted by our
  *   own disk like everybody else (L2, L3).
+ * - Under the two-site rule it must also be durable in two sites. A leader that lacks only those goes on leading:
+ *   nobody else could do better, and it takes a leader to lift the rule.
  * - A leader that has not heard a majority for an election timeout stops leading (CheckQuorum), and
  *   so does one that is heard but whose entries no majority takes over (L8).
  */
@@ -22,8 +24,9 @@ import { agreedIndex, holdsMajority } from './quorum.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { settleMembership } from './reconfigure.ts';
 import { sendAppends, sendHeartbeats, sendToAll } from './replication.ts';
-import { becomeFollower } from './role-change.ts';
+import { becomeFollower, refuseRead } from './role-change.ts';
 import type { LeaderState } from './role-state.ts';
+import { holdsTwoSites, twoSiteIndex } from './sites.ts';
 
 export function becomeLeader(state: CoreState): void {
   assert(state.role.kind === 'candidate', 'only a candidate becomes leader (Raft 5.2)');
@@ -40,6 +43,7 @@ export function becomeLeader(state: CoreState): void {
     durableMovedAtTicks: nowTicks,
     handover: null,
     wellSinceTicks: nowTicks,
+    isSecondSiteMissing: false,
   };
   const firstOpen = advance(state.applyingIndex, 1);
   for (let index = firstOpen; index <= log.lastIndex; index = advance(index, 1)) {
@@ -59,6 +63,7 @@ export function onLeaderTick(state: CoreState, leader: LeaderState): void {
     becomeFollower(state, state.term, null);
     return;
   }
+  watchSites(state, leader);
   tickHandover(state, leader);
   confirmReads(state, leader);
   leader.heartbeatElapsedTicks += 1;
@@ -136,7 +141,7 @@ export function onHeartbeatReply(
 
 /** Called whenever a copy became durable, here or at a peer. */
 export function advanceCommit(state: CoreState, leader: LeaderState): void {
-  const index = agreedIndex(state.decidingSets, (voter) => reachedBy(state, leader, voter));
+  const index = committableIndex(state, (voter) => reachedBy(state, leader, voter));
   if (index <= state.commitIndex) return;
   // An entry of an older term may be on a majority and still be overwritten (Raft figure 8).
   const { term } = state.log.idAt(index);
@@ -146,13 +151,40 @@ export function advanceCommit(state: CoreState, leader: LeaderState): void {
   settleMembership(state, leader);
 }
 
+/** The highest entry that a majority has, and that satisfies the two-site rule of the membership at that entry. */
+function committableIndex(state: CoreState, reachedOf: (voter: NodeId) => LogIndex): LogIndex {
+  const { rules, memberships } = state;
+  let index = agreedIndex(state.decidingSets, reachedOf);
+  while (index > state.commitIndex) {
+    const logged = memberships.at(index);
+    const ruling = rules.siteRuleOf(logged.membership, memberships.current.membership);
+    const inTwo = twoSiteIndex(ruling, reachedOf);
+    if (inTwo === null || inTwo >= index) break;
+    index = LogIndex(Math.max(inTwo, logged.index - 1));
+  }
+  return index;
+}
+
+function watchSites(state: CoreState, leader: LeaderState): void {
+  const { nowTicks, config } = state;
+  leader.isSecondSiteMissing = !holdsTwoSites(state.membership.membership, (voter) => {
+    const progress = leader.peers.get(voter);
+    if (progress === undefined) return voter === state.self;
+    return !progress.isSilent(nowTicks) && progress.isMoving(nowTicks, config.progressTimeoutTicks);
+  });
+  if (!leader.isSecondSiteMissing) return;
+  for (const tag of leader.reads.takeEarly()) refuseRead(state, tag, 'noSecondSite');
+}
+
 function refusalOf(
   state: CoreState,
   proposal: Proposal,
 ): 'notLeader' | 'uncommittedBytesFull' | 'transferring' | null {
   const { role } = state;
   if (role.kind !== 'leader') return 'notLeader';
-  if (role.handover !== null) return 'transferring';
+  // Nothing follows our own demotion, so the voters that commit it have the whole log and can be elected at once.
+  const isDemoted = !state.isVoter && state.membership.membership.learners.includes(state.self);
+  if (role.handover !== null || isDemoted) return 'transferring';
   return hasRoomFor(state, role, proposal.payloadSizeBytes) ? null : 'uncommittedBytesFull';
 }
 

@@ -14,6 +14,7 @@ import {
   type ChangeProblem,
   isJoint,
   isMember,
+  isStandby,
   MEMBER_COUNT_MAX,
   type Member,
   type Membership,
@@ -203,9 +204,9 @@ function reasonsTogether(
   }
 }
 
-function votingStandby({ members, voters }: Membership, id: NodeId): string[] {
-  const isStandby = members.some((member) => member.nodeId === id && member.isStandby);
-  return isStandby && voters.includes(id) ? [`${id} would be a standby and a voter`] : [];
+function votingStandby(next: Membership, id: NodeId): string[] {
+  const isBoth = isStandby(next, id) && next.voters.includes(id);
+  return isBoth ? [`${id} would be a standby and a voter`] : [];
 }
 
 function reasonsAgainstStore(next: Membership, { nodeId, storeUuid }: Member): string[] {

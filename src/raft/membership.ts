@@ -114,6 +114,10 @@ export function isMember(membership: Membership, nodeId: NodeId): boolean {
   return membership.members.some((member) => member.nodeId === nodeId);
 }
 
+export function isStandby(membership: Membership, nodeId: NodeId): boolean {
+  return membership.members.some((member) => member.nodeId === nodeId && member.isStandby);
+}
+
 /** A group as it is founded: everybody votes, nobody is pinned. */
 export function bootstrapMembership(
   members: readonly Pick<Member, 'nodeId' | 'raftAddress'>[],

@@ -34,6 +34,7 @@ import type {
 } from './core-types.ts';
 import type { Effect, Input } from './effects.ts';
 import type { EntryDesc } from './entry.ts';
+import { onFence, onForce, stopsAt } from './fail-over.ts';
 import { onAppendRequest, onHeartbeat, onInstallSnapshot, reportLog } from './follower.ts';
 import { onTransfer } from './handover.ts';
 import { assertAfterStep, rememberBefore } from './invariants.ts';
@@ -141,6 +142,11 @@ export class RaftCore {
     return role.kind === 'leader' ? (role.handover?.to ?? null) : null;
   }
 
+  get isSecondSiteMissing(): boolean {
+    const { role } = this.#state;
+    return role.kind === 'leader' && role.isSecondSiteMissing;
+  }
+
   status(): CoreStatus {
     const state = this.#state;
     const { role, log } = state;
@@ -160,6 +166,8 @@ export class RaftCore {
       membership: state.membership,
       transferTo: this.transferTo,
       isDiskStalled: state.isDiskStalled,
+      isSecondSiteMissing: this.isSecondSiteMissing,
+      supersededBy: state.supersededBy,
       peers: peerStatuses(state),
     };
   }
@@ -222,6 +230,12 @@ export class RaftCore {
       case 'changeMembership':
         onChangeMembership(state, input);
         return;
+      case 'fence':
+        onFence(state, input.tag, input.number);
+        return;
+      case 'force':
+        onForce(state, input);
+        return;
       case 'compacted':
         state.compactTo(input.through);
         return;
@@ -270,6 +284,7 @@ export class RaftCore {
 
   #onReceive(from: NodeId, message: Message): void {
     const state = this.#state;
+    if (stopsAt(state, from, message.term)) return;
     const { membership } = state.membership;
     // Late messages from a removed node are expected.
     const isKnown = isMember(membership, from) || membership.removed.includes(from);

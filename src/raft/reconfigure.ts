@@ -9,6 +9,9 @@
  * One change at a time, none before an entry of the own term is committed (the bug of 2015: two
  * leaders, each with one uncommitted change, commit without common voter), and only on the
  * membership that the asker has seen (H20).
+ *
+ * The exception is a change that only weakens the two-site rule, which may be what keeps everything else from
+ * committing. It repeats the sets of voters that are in force, so it changes no majority, like a no-op.
  */
 import { assert } from '../base/assert.ts';
 import type { NodeId } from '../base/units.ts';
@@ -19,6 +22,7 @@ import { appendMembership, hasRoomFor } from './leader-log.ts';
 import {
   type ChangeProblem,
   isJoint,
+  isStandby,
   isVoter,
   type Membership,
   type MembershipStep,
@@ -29,6 +33,7 @@ import { majorityOf } from './quorum.ts';
 import { sendHeartbeats } from './replication.ts';
 import { becomeFollower } from './role-change.ts';
 import type { LeaderState } from './role-state.ts';
+import { holdsTwoSites, problemOfRule, weakensRule, withPolicy } from './sites.ts';
 
 export type ChangeInput = Extract<Input, { kind: 'changeMembership' }>;
 
@@ -39,8 +44,12 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
     refuse(state, tag, [{ kind: 'notLeader' }]);
     return;
   }
-  const blockers = situationProblems(state, role, input);
   const { membership: current } = state.membership;
+  const [first, second] = input.steps;
+  const isAlone = first?.kind === 'setPolicy' && second === undefined;
+  const lifted =
+    isAlone && weakensRule(current.policy, first.policy) ? withPolicy(current, first.policy) : null;
+  const blockers = situationProblems(state, role, input, lifted !== null);
   // During a change, judge the steps against the membership that it will end in.
   const settled = isJoint(current) ? leaveJoint(current) : current;
   const applied = applySteps(settled, input.steps);
@@ -48,13 +57,24 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
     refuse(state, tag, [...blockers, ...applied.problems]);
     return;
   }
-  const { membership } = applied;
+  const membership = lifted ?? applied.membership;
+  // Only in a joint phase can a lifting be unsound although `applySteps` accepts it.
+  const reason = lifted === null ? null : problemOfRule(lifted);
+  if (reason !== null && first !== undefined) {
+    refuse(state, tag, [...blockers, { kind: 'invalidStep', step: first, reason }]);
+    return;
+  }
   const problems = [...blockers, ...fitnessProblems(state, role, input.steps, membership)];
+  // The window is full of entries that only the lifting can commit. There are at most two in a row.
+  const { payloadSizeBytes } = state.config.describeMembership(membership);
+  if (lifted === null && !hasRoomFor(state, role, payloadSizeBytes))
+    problems.push({ kind: 'noRoom' });
   if (problems.length > 0) {
     refuse(state, tag, problems);
     return;
   }
   const index = appendMembership(state, role, membership);
+  role.isSecondSiteMissing = false;
   state.outbox.notify({ kind: 'changeResult', tag, result: 'accepted', index, term: state.term });
 }
 
@@ -67,7 +87,7 @@ export function settleMembership(state: CoreState, leader: LeaderState): void {
     return;
   }
   if (isVoter(membership, state.self)) return;
-  // Our removal is committed: send the commit index to the others, then step down.
+  // Our removal or demotion is committed: send the commit index to the others, then step down.
   sendHeartbeats(state, leader);
   passOn(state, leader);
   becomeFollower(state, state.term, null);
@@ -82,12 +102,16 @@ function situationProblems(
   state: CoreState,
   leader: LeaderState,
   { ifMembershipIndex }: ChangeInput,
+  isLifting: boolean,
 ): readonly ChangeProblem[] {
   const { index, membership } = state.membership;
   const { hasCommittedInOwnTerm } = state;
   const hasChangeInFlight = index > state.commitIndex || isJoint(membership);
   const problems: ChangeProblem[] = [];
-  if (!state.rules.mayChangeMembership({ hasCommittedInOwnTerm, hasChangeInFlight })) {
+  if (
+    !isLifting &&
+    !state.rules.mayChangeMembership({ hasCommittedInOwnTerm, hasChangeInFlight })
+  ) {
     if (!hasCommittedInOwnTerm) problems.push({ kind: 'ownTermNotCommitted' });
     if (hasChangeInFlight) problems.push({ kind: 'changeInFlight', index });
   }
@@ -112,7 +136,10 @@ function fitnessProblems(
     const progress = step.kind === 'promote' ? leader.peers.get(step.nodeId) : undefined;
     if (step.kind !== 'promote' || progress === undefined) continue;
     const lagBytes = lagBytesOf(state, progress);
-    const isClose = lagBytes <= state.config.handoverLagBytesMax;
+    // A standby is far away: under load, it always lacks what is on the wire.
+    const { handoverLagBytesMax, inflightSizeBytesMax } = state.config;
+    const isFar = isStandby(state.membership.membership, step.nodeId);
+    const isClose = lagBytes <= Math.max(handoverLagBytesMax, isFar ? inflightSizeBytesMax : 0);
     if (isClose && progress.isActive(state.nowTicks)) continue;
     problems.push({ kind: 'learnerBehind', nodeId: step.nodeId, lagBytes });
   }
@@ -123,7 +150,6 @@ function fitnessProblems(
     const needed = majorityOf(set.length);
     if (active < needed) problems.push({ kind: 'noQuorumAfter', active, needed });
   }
-  const { payloadSizeBytes } = state.config.describeMembership(next);
-  if (!hasRoomFor(state, leader, payloadSizeBytes)) problems.push({ kind: 'noRoom' });
+  if (!holdsTwoSites(next, isActive)) problems.push({ kind: 'noSecondSite' });
   return problems;
 }

@@ -2,6 +2,7 @@
 import { assert } from '../base/assert.ts';
 import type { NodeId, Term } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
+import type { ReadRefusal } from './effects.ts';
 import type { LeaderState } from './role-state.ts';
 
 /** @param leader who leads `term`, null when that is not known yet */
@@ -43,6 +44,6 @@ function resign(state: CoreState, leader: LeaderState): void {
   state.outbox.notify({ kind: 'transferResult', tag, result: 'handedOver' });
 }
 
-export function refuseRead(state: CoreState, tag: number, why: 'notLeader' | 'tooMany'): void {
+export function refuseRead(state: CoreState, tag: number, why: ReadRefusal): void {
   state.outbox.notify({ kind: 'readResult', tag, result: 'refused', why });
 }

@@ -36,6 +36,8 @@ export interface LeaderState {
   handover: Handover | null;
   /** Since when nothing has been wrong in the group. */
   wellSinceTicks: number;
+  /** As of the last tick: the voters that take our entries are too few for the two-site rule. */
+  isSecondSiteMissing: boolean;
 }
 
 /** Leadership on its way to another node: proposals are refused until it is there or given up. */

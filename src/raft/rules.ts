@@ -6,6 +6,7 @@
 import { LogIndex, type NodeId, type Term } from '../base/units.ts';
 import type { TermLookup } from './core-types.ts';
 import type { EntryDesc } from './entry.ts';
+import { heirOf, type Survivor } from './incarnation.ts';
 import type { Membership } from './membership.ts';
 
 export interface SafetyRules {
@@ -55,6 +56,21 @@ export interface SafetyRules {
   rollsBackMembership(): boolean;
   /** Does a leader forget the acknowledgements of a node that it has removed? */
   forgetsRemovedPeers(): boolean;
+
+  // Sites (ADR-26).
+
+  /**
+   * Whose two-site rule decides whether an entry commits: that of the membership at the entry, not that of the
+   * newest. A lifting may still be cut from the log, so it counts only for the entries that commit with it.
+   */
+  siteRuleOf(atEntry: Membership, newest: Membership): Membership;
+  /** Must a fence be durable before it is answered? */
+  fenceWaitsForDisk(): boolean;
+  /** May a fenced node campaign under the membership of the incarnation before? */
+  fencedNodeCampaigns(): boolean;
+  heirOf(survivors: readonly Survivor[]): Survivor | null;
+  /** May a node whose log ends here take the term of a later incarnation from a message? */
+  adoptsLaterIncarnation(lastIndex: LogIndex): boolean;
 
   // Reads.
 
@@ -124,6 +140,11 @@ export const standardRules: SafetyRules = {
 
   rollsBackMembership: () => true,
   forgetsRemovedPeers: () => true,
+  siteRuleOf: (atEntry) => atEntry,
+  fenceWaitsForDisk: () => true,
+  fencedNodeCampaigns: () => false,
+  heirOf,
+  adoptsLaterIncarnation: (lastIndex) => lastIndex === 0,
   roundConfirms: (answered, asked) => answered >= asked,
   readWaitsForOwnTermCommit: () => true,
   readWaitsForRound: () => true,

@@ -10,10 +10,10 @@ import {
   MEMBER_COUNT_MAX,
   type Member,
   type Membership,
+  type MembershipStep,
   type SiteKind,
   type SitePolicy,
 } from './membership.ts';
-import type { DecidingSets } from './quorum.ts';
 
 /** A region, a zone, or the id of an incarnation. */
 export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
@@ -23,16 +23,20 @@ const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';
 
 /** Whether a program that knows nothing of sites would misread the membership. It then takes feature level 3. */
 export function usesSites({ members, outgoing, learners, ...rest }: Membership): boolean {
-  const isSited = ({ region, zone, isStandby }: Member) =>
-    (region ?? zone ?? isStandby) !== undefined;
   const isDemoting = learners.some((id) => outgoing.includes(id));
   return (rest.policy ?? rest.incarnation) !== undefined || members.some(isSited) || isDemoting;
+}
+
+/** Whether the step could make a membership that uses sites. */
+export function isAboutSites(step: MembershipStep): boolean {
+  return 'member' in step
+    ? isSited(step.member)
+    : step.kind === 'demote' || step.kind === 'setPolicy';
 }
 
 /** The highest index that two sites of every set have reached; null: the membership has no such rule. */
 export function twoSiteIndex(
   membership: Membership,
-  sets: DecidingSets,
   reachedOf: (id: NodeId) => LogIndex,
 ): LogIndex | null {
   const kind = membership.policy?.commitsInTwo;
@@ -45,13 +49,13 @@ export function twoSiteIndex(
     }
     return [...reached.values()].sort((a, b) => b - a)[1] ?? 0;
   };
+  const sets = [membership.voters, membership.outgoing].filter((set) => set.length > 0);
   return LogIndex(Math.min(...sets.map(ofSet)));
 }
 
 /** Whether the voters that `has` accepts satisfy the two-site rule; true if there is none. */
 export function holdsTwoSites(membership: Membership, has: (id: NodeId) => boolean): boolean {
-  const sets = [membership.voters, membership.outgoing].filter((set) => set.length > 0);
-  return twoSiteIndex(membership, sets, (id) => LogIndex(has(id) ? 1 : 0)) !== 0;
+  return twoSiteIndex(membership, (id) => LogIndex(has(id) ? 1 : 0)) !== 0;
 }
 
 /** Whether `next` lifts the two-site rule, or asks for two zones where `current` asks for two regions. */
@@ -129,6 +133,10 @@ export function problemOfSites(membership: Membership): string | null {
   const { number, id } = incarnation;
   if (isWhole(number, 1) && number <= INCARNATION_MAX) return problemOfName('incarnation id', id);
   return `incarnation ${number} is not between 1 and ${INCARNATION_MAX}`;
+}
+
+function isSited({ region, zone, isStandby }: Member): boolean {
+  return (region ?? zone ?? isStandby) !== undefined;
 }
 
 function problemOfName(what: string, name: string | undefined): string | null {

@@ -16,6 +16,7 @@ import type { Clock } from '../io/clock.ts';
 import type { CoreStatus } from '../raft/core-types.ts';
 import type { EntryDesc } from '../raft/entry.ts';
 import { holdsMajority } from '../raft/quorum.ts';
+import { holdsTwoSites } from '../raft/sites.ts';
 
 export const CATCH_UP_PACE = {
   /** Long enough for many proposals, and for a change of the rate to show. */
@@ -163,7 +164,7 @@ export class CatchUpPace {
   }
 }
 
-/** Whether the voters that keep up are no majority without this one. */
+/** Whether the voters that keep up could not commit without this one. */
 export function isNeededForMajority(
   {
     self,
@@ -180,7 +181,10 @@ export function isNeededForMajority(
     if (other === undefined) return id === self;
     return id !== peer && other.isActive && !other.isDiskStalled && other.matchIndex >= commitIndex;
   };
-  return sets.length > 0 && !holdsMajority(sets, keepsUp);
+  return (
+    sets.length > 0 &&
+    !(holdsMajority(sets, keepsUp) && holdsTwoSites(membership.membership, keepsUp))
+  );
 }
 
 function newRound(sinceMs: number): Round {

@@ -9,6 +9,7 @@ import type { NodeId } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import { pause } from '../io/pause.ts';
 import { holdsMajority } from '../raft/quorum.ts';
+import { holdsTwoSites } from '../raft/sites.ts';
 import type { DamagedEntries } from '../store/log/log-repairs.ts';
 import { DAMAGE_LOOK_MS, HANDOVER_BEFORE_END_MS } from './limits.ts';
 import { exitForDamage } from './repair/damage-exit.ts';
@@ -97,7 +98,8 @@ function whyKept(status: ReplicaStatus): string | null {
     return 'this node is the only voter of its group: nobody has another copy';
   }
   const connected = new Set(status.peers.flatMap((peer) => (peer.connected ? peer.nodeId : [])));
-  if (holdsMajority(sets, (id) => connected.has(id))) return null;
+  const has = (id: NodeId): boolean => connected.has(id);
+  if (holdsMajority(sets, has) && holdsTwoSites(status.membership.membership, has)) return null;
   return 'without this node too few of the group would be left to serve';
 }
 

@@ -1,16 +1,25 @@
 /**
- * Tracks leadership transfers and membership changes, so that each gets exactly one outcome. The core answers at
- * once, except for an accepted transfer, of which it runs one at a time.
+ * Tracks leadership transfers, membership changes and the phases of a fail-over, so that each gets exactly one
+ * outcome. The core answers at once, except for an accepted transfer and for a phase that waits for the disk.
  */
 import type { LogIndex, NodeId } from '../base/units.ts';
-import type { ChangeResult, Input, TransferResult } from '../raft/effects.ts';
-import type { MembershipStep } from '../raft/membership.ts';
-import type { ChangeOutcome, TransferOutcome } from './replica.ts';
+import type {
+  ChangeResult,
+  FailOverResult,
+  Force,
+  Input,
+  TransferResult,
+} from '../raft/effects.ts';
+import type { Membership, MembershipStep } from '../raft/membership.ts';
+import { isAboutSites, usesSites } from '../raft/sites.ts';
+import type { ChangeOutcome, FenceOutcome, ForceOutcome, TransferOutcome } from './replica.ts';
 
 export class Operations {
   readonly #feed: (input: Input) => void;
   readonly #transfers = new Map<number, (outcome: TransferOutcome) => void>();
   readonly #changes = new Map<number, (outcome: ChangeOutcome) => void>();
+  readonly #fences = new Map<number, (outcome: FenceOutcome) => void>();
+  readonly #forces = new Map<number, (outcome: ForceOutcome) => void>();
   #nextTag = 1;
   #closed = false;
 
@@ -35,6 +44,31 @@ export class Operations {
       this.#changes.set(tag, resolve);
       this.#feed({ kind: 'changeMembership', tag, steps, ifMembershipIndex });
     });
+  }
+
+  fence(number: number): Promise<FenceOutcome> {
+    if (this.#closed) return Promise.resolve(CLOSED);
+    const tag = this.#nextTag++;
+    return new Promise((resolve) => {
+      this.#fences.set(tag, resolve);
+      this.#feed({ kind: 'fence', tag, number });
+    });
+  }
+
+  force({ number, id, survivors }: Force): Promise<ForceOutcome> {
+    if (this.#closed) return Promise.resolve(CLOSED);
+    const tag = this.#nextTag++;
+    return new Promise((resolve) => {
+      this.#forces.set(tag, resolve);
+      this.#feed({ kind: 'force', tag, number, id, survivors });
+    });
+  }
+
+  onFailOverResult(result: FailOverResult): void {
+    if (result.kind === 'fenceResult') this.#fences.get(result.tag)?.(result.outcome);
+    else this.#forces.get(result.tag)?.(result.outcome);
+    this.#fences.delete(result.tag);
+    this.#forces.delete(result.tag);
   }
 
   onTransferResult(result: TransferResult): void {
@@ -62,7 +96,26 @@ export class Operations {
     for (const resolve of this.#changes.values()) resolve(NOT_LEADER);
     this.#transfers.clear();
     this.#changes.clear();
+    for (const waiting of [this.#fences, this.#forces]) {
+      for (const resolve of waiting.values()) resolve(CLOSED);
+      waiting.clear();
+    }
   }
 }
 
+/** The refusal of steps that a member of an older release could not read; null if there are none. */
+export function refusalBelowLevel(
+  steps: readonly MembershipStep[],
+  current: Membership,
+  featureLevel: number,
+): ChangeOutcome | null {
+  // A membership that uses sites proves the level, even where the entry that raised it is not applied yet.
+  const step = steps.find(isAboutSites);
+  if (step === undefined || featureLevel >= SITES_FEATURE_LEVEL || usesSites(current)) return null;
+  const reason = `sites take feature level ${SITES_FEATURE_LEVEL}, and the group is at ${featureLevel}`;
+  return { kind: 'refused', problems: [{ kind: 'invalidStep', step, reason }] };
+}
+
+const SITES_FEATURE_LEVEL = 3;
+const CLOSED = { kind: 'refused', why: 'closed' } as const;
 const NOT_LEADER: ChangeOutcome = { kind: 'refused', problems: [{ kind: 'notLeader' }] };

@@ -15,6 +15,7 @@ import type { ReceivedEntry } from '../protocol/nodes/peer-codec.ts';
 import type {
   ChangeResult,
   Effect,
+  FailOverResult,
   Input,
   PersistEffect,
   ReadResult,
@@ -57,6 +58,7 @@ export interface TurnEvents {
   readonly onReadResult: (result: ReadResult) => void;
   readonly onTransferResult: (result: TransferResult) => void;
   readonly onChangeResult: (result: ChangeResult) => void;
+  readonly onFailOverResult: (result: FailOverResult) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -255,6 +257,13 @@ export class RaftLoop {
         return;
       case 'changeResult':
         events.onChangeResult(effect);
+        return;
+      case 'fenceResult':
+      case 'forceResult':
+        events.onFailOverResult(effect);
+        return;
+      case 'superseded':
+        replica.onEvent(effect);
         return;
       case 'sendSnapshot':
         this.#snapshotCoordinator.sendTo(effect.to);

@@ -54,7 +54,7 @@ export class ReadBarriers {
     const readers = this.#asked.get(result.tag) ?? [];
     this.#asked.delete(result.tag);
     if (result.result === 'refused') {
-      const why = result.why === 'tooMany' ? 'busy' : 'notLeader';
+      const why = result.why === 'notLeader' ? 'notLeader' : 'busy';
       this.#answer(readers, { kind: 'rejected', why });
       return;
     }

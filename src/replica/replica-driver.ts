@@ -14,6 +14,7 @@ import { CorruptionError, FatalError } from '../base/errors.ts';
 import type { TaskProgress } from '../base/task-progress.ts';
 import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { Timer } from '../io/clock.ts';
+import type { Force } from '../raft/effects.ts';
 import { payloadSizeBytesMax } from '../raft/entry.ts';
 import type { LoggedMembership, MembershipStep } from '../raft/membership.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
@@ -23,7 +24,7 @@ import { BackupSource } from './backup/backup-source.ts';
 import { DiskWatchdog } from './disk-watchdog.ts';
 import { LeadershipGate } from './leadership-gate.ts';
 import { OUTCOME_WAIT_MS, TICK_MS } from './limits.ts';
-import { Operations } from './operations.ts';
+import { Operations, refusalBelowLevel } from './operations.ts';
 import { MemberStoreIds } from './peers/member-store-ids.ts';
 import { PeerRefusals, refusalsBy } from './peers/peer-refusals.ts';
 import { Proposals } from './proposals.ts';
@@ -33,6 +34,8 @@ import { Removal } from './removal.ts';
 import type { LiveRepair } from './repair/live-repair.ts';
 import type {
   ChangeOutcome,
+  FenceOutcome,
+  ForceOutcome,
   Leadership,
   LogExtent,
   NodeAddresses,
@@ -111,6 +114,7 @@ export class ReplicaDriver implements RunningReplica {
         onReadResult: (result) => this.#reads.onResult(result),
         onTransferResult: (result) => this.#operations.onTransferResult(result),
         onChangeResult: (result) => this.#operations.onChangeResult(result),
+        onFailOverResult: (result) => this.#operations.onFailOverResult(result),
         onFatal: (error) => this.#fail(error),
       },
     });
@@ -229,7 +233,9 @@ export class ReplicaDriver implements RunningReplica {
       return Promise.resolve({ kind: 'rejected', why: 'notLeader' });
     }
     return new Promise((resolve) => {
-      const refused = this.#proposals.enqueue(proposal, resolve);
+      const refused = this.#core.isSecondSiteMissing
+        ? 'busy'
+        : this.#proposals.enqueue(proposal, resolve);
       if (refused === null) {
         // Deferred, so that proposals from the same poll of the sockets share the entry.
         this.#schedulePack();
@@ -253,7 +259,17 @@ export class ReplicaDriver implements RunningReplica {
     steps: readonly MembershipStep[],
     ifMembershipIndex: LogIndex,
   ): Promise<ChangeOutcome> {
-    return this.#operations.change(steps, ifMembershipIndex);
+    const { membership } = this.#core.status().membership;
+    const refusal = refusalBelowLevel(steps, membership, this.state.featureLevel);
+    return refusal ? Promise.resolve(refusal) : this.#operations.change(steps, ifMembershipIndex);
+  }
+
+  fence(incarnation: number): Promise<FenceOutcome> {
+    return this.#operations.fence(incarnation);
+  }
+
+  force(force: Force): Promise<ForceOutcome> {
+    return this.#operations.force(force);
   }
 
   onLeadership(listener: (leadership: Leadership | null) => void): void {

@@ -1,9 +1,9 @@
 /** What a replica is started from, and what it offers beyond the contract in replica.ts. */
 import type { RandomSource } from '../base/random-source.ts';
 import type { TaskProgress } from '../base/task-progress.ts';
-import type { LogIndex, NodeId } from '../base/units.ts';
+import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
-import type { AlarmId } from '../raft/effects.ts';
+import type { AlarmId, Force } from '../raft/effects.ts';
 import type { ChangeProblem, LoggedMembership } from '../raft/membership.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { DerivedState } from '../store/state/derived-state.ts';
@@ -13,6 +13,8 @@ import type { PeerCounters, PeerTransport } from './peers/peer-transport.ts';
 import type { LiveRepair, LiveRepairEvent } from './repair/live-repair.ts';
 import type { RepairClient } from './repair/repair-client.ts';
 import type {
+  FenceOutcome,
+  ForceOutcome,
   GroupMember,
   LogExtent,
   NodeAddresses,
@@ -95,6 +97,8 @@ export type ReplicaEvent =
   | { readonly kind: 'refusedByGroup'; readonly refusedBy: readonly PeerRefusalStatus[] }
   /** This node is not a member any more and ends soon. `by`: who said so; empty: its own log. */
   | { readonly kind: 'removedFromGroup'; readonly by: readonly NodeId[] }
+  /** A message of a later incarnation arrived: see `ReplicaStatus.supersededBy`. */
+  | { readonly kind: 'superseded'; readonly by: NodeId; readonly term: Term }
   /** The members' store ids cannot be written into the membership, and a retry will not help. */
   | { readonly kind: 'storesNotPinned'; readonly problems: readonly ChangeProblem[] }
   /** A log write has been unfinished for too long; as a leader we step down (H11). */
@@ -121,6 +125,10 @@ export interface ReplicaMetrics {
 
 export interface RunningReplica extends Replica {
   metrics(): ReplicaMetrics;
+  /** The first phase of a forced fail-over, in any role (raft/fail-over.ts). Resolves when durable; never rejects. */
+  fence(incarnation: number): Promise<FenceOutcome>;
+  /** The second phase, at the heir of the survivors. Resolves when durable; never rejects. */
+  force(force: Force): Promise<ForceOutcome>;
   /** The long tasks that run now. Call it regularly: a backlog is noticed by comparing calls. */
   tasks(): readonly TaskProgress[];
   readonly repair: LiveRepair;

@@ -47,6 +47,8 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
     isMembershipCommitted: membership.index <= core.commitIndex,
     transferTo: core.transferTo,
     isDiskStalled: core.isDiskStalled,
+    isSecondSiteMissing: core.isSecondSiteMissing,
+    supersededBy: core.supersededBy,
     refusedBy: refusalsBy(membership.membership, core.self, linkOf),
     isRemoved,
     peers: peers.map(({ nodeId }) => peerStatus(nodeId, core, linkOf(nodeId))),

@@ -4,7 +4,8 @@
  */
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
 import type { InstallReport } from '../protocol/broker-api.ts';
-import type { Role, TransferRefusal } from '../raft/effects.ts';
+import type { Supersession } from '../raft/core-types.ts';
+import type { FenceAnswer, ForceAnswer, Role, TransferRefusal } from '../raft/effects.ts';
 import type { ChangeProblem, LoggedMembership, MembershipStep } from '../raft/membership.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { CommittedEntry, DerivedState, RecordResult } from '../store/state/derived-state.ts';
@@ -62,6 +63,11 @@ export type ChangeOutcome =
   | { readonly kind: 'accepted'; readonly index: LogIndex; readonly term: Term }
   | { readonly kind: 'refused'; readonly problems: readonly ChangeProblem[] };
 
+/** `closed`: this node stops. What was asked may still have reached its disk. */
+type Closed = { readonly kind: 'refused'; readonly why: 'closed' };
+export type FenceOutcome = FenceAnswer | Closed;
+export type ForceOutcome = ForceAnswer | Closed;
+
 /** Addresses a node tells its peers in the handshake. */
 export interface NodeAddresses {
   /** Peers, forwarding and administration. */
@@ -110,6 +116,10 @@ export interface ReplicaStatus {
   readonly transferTo: NodeId | null;
   /** A log write has been unfinished for too long (H11). */
   readonly isDiskStalled: boolean;
+  /** Leader only: the two-site rule keeps entries from committing, and proposals are refused as `busy`. */
+  readonly isSecondSiteMissing: boolean;
+  /** This node has met a later incarnation, and takes no part in its group unless it is fenced. */
+  readonly supersededBy: Supersession | null;
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly groupId: string;
@@ -192,7 +202,8 @@ export interface Replica {
 
   /**
    * Leader only. Compare and set: refused unless the membership in force is the one at
-   * `ifMembershipIndex`. Never rejects.
+   * `ifMembershipIndex`. A single step that weakens the two-site rule is accepted even while `leadership()` is null
+   * or another change is under way. Never rejects.
    */
   changeMembership(
     steps: readonly MembershipStep[],

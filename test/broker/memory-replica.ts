@@ -226,6 +226,8 @@ export class MemoryReplica implements Replica {
       membership: logOrigin(bootstrapMembership([{ nodeId: this.nodeId, raftAddress: 'n1:1' }]))
         .membership,
       isMembershipCommitted: true,
+      isSecondSiteMissing: false,
+      supersededBy: null,
       endOffset: this.#end,
       firstIndex: LogIndex(1),
       logStart: { index: LogIndex(1), offset: PhysicalOffset(0) },

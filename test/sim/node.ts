@@ -377,6 +377,10 @@ export class SimNode {
       case 'transferResult':
         this.clients.onTransferResult(effect);
         return;
+      case 'fenceResult':
+      case 'forceResult':
+      case 'superseded':
+        return;
       case 'changeResult':
         this.clients.onChangeResult(effect);
         return;

@@ -76,6 +76,16 @@ export function formatEffect(effect: Effect): string | null {
     }
     case 'changeResult':
       return formatChangeResult(effect);
+    case 'fenceResult':
+    case 'forceResult': {
+      const { outcome } = effect;
+      if (outcome.kind === 'refused') return `refuses the fail-over: ${outcome.why}`;
+      return outcome.kind === 'forced'
+        ? 'has forced its membership'
+        : `is fenced at ${formatId(outcome.survivor.last)}`;
+    }
+    case 'superseded':
+      return `stops: ${effect.by} is in term ${effect.term}`;
     case 'readEntries':
       return `wants entries from ${effect.from} on for ${effect.peer}`;
     case 'sendSnapshot':

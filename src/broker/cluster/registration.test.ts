@@ -93,6 +93,8 @@ class MemoryReplica {
       membership: logOrigin(bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]))
         .membership,
       isMembershipCommitted: true,
+      isSecondSiteMissing: false,
+      supersededBy: null,
       endOffset: PhysicalOffset(0),
       firstIndex: LogIndex(1),
       logStart: { index: LogIndex(1), offset: PhysicalOffset(0) },

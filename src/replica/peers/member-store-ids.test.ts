@@ -31,6 +31,8 @@ const leading: CoreStatus = {
   endOffset: PhysicalOffset(0),
   membership: { index: LogIndex(0), membership: founders },
   transferTo: null,
+  isSecondSiteMissing: false,
+  supersededBy: null,
   isDiskStalled: false,
   peers: [],
 };

@@ -63,6 +63,8 @@ export class MemberStoreIds {
     const steps: MembershipStep[] = [];
     for (const member of members) {
       const storeUuid = this.#storeOf(member);
+      // The link to another region may be down for hours.
+      if (storeUuid === null && member.isStandby) continue;
       if (storeUuid === null) return [];
       if (member.storeUuid === null)
         steps.push({ kind: 'describe', member: { ...member, storeUuid } });

@@ -73,6 +73,8 @@ export class HandMadeNode {
       endOffset: base.endOffset,
       membership: base.membership,
       transferTo: null,
+      isSecondSiteMissing: false,
+      supersededBy: null,
       isDiskStalled: false,
       peers: [],
     };

@@ -265,6 +265,9 @@ export class LocalNode {
       case 'membership':
       case 'transferResult':
       case 'changeResult':
+      case 'fenceResult':
+      case 'forceResult':
+      case 'superseded':
         return;
       default:
         unreachable(effect);

@@ -80,6 +80,12 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
         'This node was removed from its group and stops',
       );
       return;
+    case 'superseded':
+      logger.error(
+        { event: 'raft.superseded', ...fields },
+        'The group has failed over without this node, which takes no more part in it',
+      );
+      return;
     case 'storesNotPinned':
       logger.error(
         { event: 'raft.stores_not_pinned', ...fields },
