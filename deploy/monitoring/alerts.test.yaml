@@ -107,6 +107,12 @@ tests:
         values: "1x600"
       - series: mqraft_namesrv_contested{instance="n1"}
         values: "0x600"
+      - series: mqraft_site_second_missing{instance="n1"}
+        values: "1x10 0x590"
+      - series: mqraft_site_rule_lifted{instance="n1"}
+        values: "0x10 1x590"
+      - series: mqraft_site_survival_unmet{instance="n1"}
+        values: "1x600"
       - series: mqraft_deletion_paused{instance="n1"}
         values: "1x600"
       - series: mqraft_timers_paused{instance="n1"}
@@ -118,6 +124,23 @@ tests:
       - series: mqraft_limit_max{instance="n1",setting="topics-max"}
         values: "100x600"
     alert_rule_test:
+      - eval_time: 5m
+        alertname: MqRaftSecondSiteMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations: { summary: The group of n1 refuses writes without its second site }
+      - { eval_time: 5m, alertname: MqRaftSiteRuleLifted }
+      - eval_time: 2h
+        alertname: MqRaftSiteRuleLifted
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: The group of n1 acknowledges writes that only one site has
+      - eval_time: 2h
+        alertname: MqRaftSurvivalUnmet
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations: { summary: The group of n1 does not survive what it has declared }
       - { eval_time: 1h, alertname: MqRaftNearLimit }
       - eval_time: 2h
         alertname: MqRaftNearLimit

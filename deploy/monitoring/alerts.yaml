@@ -125,6 +125,26 @@ groups:
         annotations:
           summary: The group of {{ $labels.instance }} is paused since its restore
 
+  - name: mq-raft-sites
+    rules:
+      - alert: MqRaftSecondSiteMissing
+        expr: mqraft_site_second_missing == 1
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: The group of {{ $labels.instance }} refuses writes without its second site
+      - alert: MqRaftSiteRuleLifted
+        expr: mqraft_site_rule_lifted == 1
+        labels: { severity: warning }
+        annotations:
+          summary: The group of {{ $labels.instance }} acknowledges writes that only one site has
+      - alert: MqRaftSurvivalUnmet
+        expr: mqraft_site_survival_unmet == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The group of {{ $labels.instance }} does not survive what it has declared
+
   - name: mq-raft-tls
     rules:
       - alert: MqRaftCertificateEnds

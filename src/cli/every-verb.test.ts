@@ -75,6 +75,9 @@ const ROWS: Readonly<Record<string, Row>> = {
   'node snapshot': change(DONE, 'n1'),
   'node scrub': change(DONE, 'n1'),
   'site show': { args: [], table: /has no locations/, kind: 'sites', leaderless: ANSWERS_ALONE },
+  'site set': change(DONE, '--survives', 'zone', '--leader-zones', 'a,b'),
+  'site locate': change(DONE, 'n3', '--zone', 'b'),
+  'site lift': change(DONE, '--yes'),
   'cluster status': {
     args: [],
     table: /^ {2}n2 +follower /m,

@@ -2,7 +2,7 @@
 import type { MembersReport } from '../protocol/admin/admin-report.ts';
 
 /**
- * The margin of the weakest deciding set; negative if it has no majority. null: the answering node does not know which
+ * The margin of the weakest deciding set; negative if it cannot commit. null: the answering node does not know which
  * members are live.
  */
 export function failuresSurvived(report: MembersReport): number | null {
@@ -13,7 +13,15 @@ export function failuresSurvived(report: MembersReport): number | null {
   const margins = decidingSets(report).map(
     (set) => set.filter(isLive).length - majority(set.length),
   );
-  return Math.min(...margins);
+  const { commitsInTwo: rule } = report;
+  if (rule === undefined) return Math.min(...margins);
+  // Writes stop when all live voters are in one site.
+  const outsideLargest = decidingSets(report).map((set) => {
+    const live = members.filter((one) => set.includes(one.nodeId) && one.isLive && one[rule]);
+    const sizes = live.map((one) => live.filter((other) => other[rule] === one[rule]).length);
+    return live.length - Math.max(0, ...sizes) - 1;
+  });
+  return Math.min(...margins, ...outsideLargest);
 }
 
 export function decidingSets({ voters, outgoing }: MembersReport): readonly (readonly string[])[] {

@@ -14,6 +14,7 @@ import type { MessageTrace } from '../client/read-trace.ts';
 import type { AdminChange, AdminResponse } from '../protocol/admin/admin.ts';
 import type { Allowance } from '../protocol/admin/admin-plan.ts';
 import type { AdminEvent, CheckReport, MembersReport } from '../protocol/admin/admin-report.ts';
+import type { Survival } from '../protocol/admin/survival.ts';
 import type {
   Death,
   Decision,
@@ -25,6 +26,7 @@ import type {
   RoomReport,
   TopicDescription,
 } from '../protocol/broker-api.ts';
+import type { FailureDomain, Lift } from '../protocol/requests/sites.ts';
 
 /** The URL parameters and the answer of each query, by name. */
 export interface Questions {
@@ -122,7 +124,18 @@ export interface BrokerGroupView {
   readonly liveVoterCount: number;
   /** The operation in progress, and who started it. */
   readonly underWay: { readonly action: string; readonly owner: string } | null;
+  /** null if the group has no locations. */
+  readonly sites: SitesView | null;
   readonly nodes: readonly NodeRow[];
+}
+
+export interface SitesView {
+  readonly survival: Survival;
+  /** What the group has declared that it survives, if it does not. */
+  readonly unmet: FailureDomain | null;
+  /** The rule of two sites stops writes. */
+  readonly isStalled: boolean;
+  readonly lifted: Lift | null;
 }
 
 export interface NodeRow {
@@ -137,6 +150,8 @@ export interface NodeRow {
   /** Set only when its TLS certificate expires soon. */
   readonly certificateEndsAtMs: number | null;
   readonly isDrained: boolean;
+  /** Both are empty if unknown. */
+  readonly region: string;
   readonly zone: string;
   /** Entries of the leader that are not on this node's disk; null if unknown. */
   readonly lag: number | null;

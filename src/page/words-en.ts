@@ -1,6 +1,7 @@
 /** What the page says, in English. The other languages have the same entries, or they do not compile. */
 
 import { accessEn } from './words-access.ts';
+import { sitesEn } from './words-sites.ts';
 import { traceEn } from './words-trace.ts';
 
 const plural = (count: number, one: string, many = `${one}s`): string =>
@@ -78,7 +79,6 @@ export const en = {
     sync: 'Disk sync, p99',
     free: 'Disk free',
     log: 'Log',
-    zone: 'Zone',
     address: 'Address for clients',
     drained: 'drained',
     roles: {
@@ -130,6 +130,7 @@ export const en = {
     behindTitle: 'Furthest behind',
     nobodyBehind: 'Every consumer group has consumed everything.',
   },
+  sites: sitesEn,
   topics: {
     title: 'Topics',
     topic: 'Topic',

@@ -2,6 +2,7 @@
 
 import { accessZh } from './words-access.ts';
 import type { Words } from './words-en.ts';
+import { sitesZh } from './words-sites.ts';
 import { traceZh } from './words-trace.ts';
 
 const number = (count: number): string => count.toLocaleString('zh-CN');
@@ -75,7 +76,6 @@ export const zh: Words = {
     sync: '刷盘 p99',
     free: '磁盘剩余',
     log: '日志',
-    zone: '可用区',
     address: '客户端地址',
     drained: '已排空',
     roles: {
@@ -127,6 +127,7 @@ export const zh: Words = {
     behindTitle: '堆积最多的组',
     nobodyBehind: '所有消费者组都已消费完毕。',
   },
+  sites: sitesZh,
   topics: {
     title: '主题',
     topic: '主题',

@@ -19,6 +19,7 @@ import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-req
 import { elsewhereOf } from '../../protocol/stored-elsewhere.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
+import { stallOf } from '../../replica/two-site-stall.ts';
 import {
   type AckRequest,
   type BrokerCall,
@@ -291,12 +292,21 @@ class GroupGateway implements Gateway {
     }
     attempt.triesFollower = attempt.hops === 0 && allowsFollower(attempt.request);
     const leader = replica.leader();
-    // This node has won the election; requests wait until its no-op is applied.
-    if (leader === this.#nodeId) return { kind: 'noLeader' };
+    if (leader === this.#nodeId) return this.#beforeServing(attempt);
     if (attempt.hops > 0) throw new LeadershipLost();
     if (leader === null) return this.#withoutLeader(attempt);
     this.#lastLeader = leader;
     return this.#forward(attempt, leader, () => replica.leader() === leader);
+  }
+
+  /** This node has won the election. Requests wait until its no-op is applied, unless that waits for a lost site. */
+  #beforeServing({ retried }: Attempt): TryResult {
+    const status = this.#options.replica.status();
+    const stall = stallOf(status);
+    if (stall !== null) throw new BrokerError(retried ? 'timeout' : 'busy', stall);
+    // No event tells when the second site is given up on.
+    const hasRule = status.membership.membership.policy?.commitsInTwo !== undefined;
+    return { kind: hasRule ? 'pause' : 'noLeader' };
   }
 
   /**

@@ -237,6 +237,7 @@ const ALLOWANCE_FLAGS: Readonly<Record<Allowance, string>> = {
   lessTolerance: '--allow-less-tolerance',
   planned: '--planned',
   slowDisk: '--allow-slow-disk',
+  lessSurvival: '--allow lessSurvival',
 };
 
 function flagOfAllowance(allowance: Allowance): string {

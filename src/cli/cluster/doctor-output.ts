@@ -109,9 +109,11 @@ function allChecksOf({
   securityCheck,
   history,
   capacity,
+  sites,
 }: CheckReport): readonly Check[] {
   return [
     ...checks,
+    ...(sites?.checks ?? []),
     ...(history?.checks ?? []),
     ...consumerChecks,
     ...(capacity?.checks ?? []),

@@ -2,10 +2,12 @@
  * `mq-raft cluster init`: writes a commented configuration for each founding member. Each broker creates its data
  * directory and identity at its first start.
  */
+
 import type { Command } from 'commander';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { siteNameOf } from '../invocation/site-name.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { nodeIdOf } from '../member/member.ts';
@@ -21,6 +23,8 @@ interface InitOptions {
   readonly voters: string;
   readonly clusterId: string;
   readonly groupId: string;
+  readonly regions?: string;
+  readonly zones?: string;
   readonly namesrv?: string;
   readonly adminFrom?: string;
   readonly dataDir: string;
@@ -51,6 +55,8 @@ Examples:
       .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
       .requiredOption('--cluster-id <id>', 'name of the cluster')
       .option('--group-id <id>', 'name of the broker group', 'broker-a')
+      .option('--regions <list>', 'the region of each founder: n1=east,n2=east,...')
+      .option('--zones <list>', 'the zone of each founder: n1=east-1,n2=east-2,...')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option(...ADMIN_FROM_OPTION)
       .option('--production', 'a secure cluster: one folder for each machine')
@@ -74,8 +80,12 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
   const adminFrom = adminSourcesOf(options.adminFrom);
   const { clusterId, groupId, dataDir, out } = options;
+  const regions = sitesOf('--regions', options.regions, voters);
+  const zones = sitesOf('--zones', options.zones, voters);
   const brokers = voters.map((voter) => ({
     ...voter,
+    region: regions.get(voter.nodeId),
+    zone: zones.get(voter.nodeId),
     clusterId,
     groupId,
     dataDir,
@@ -145,6 +155,24 @@ function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {
     });
   }
   return voters;
+}
+
+/** By node id. If the flag is given, it must name every founder once. */
+function sitesOf(
+  flag: string,
+  text: string | undefined,
+  voters: readonly Member[],
+): ReadonlyMap<string, string> {
+  if (text === undefined) return new Map();
+  const pairs = text.split(',').map((part) => {
+    const cut = part.indexOf('=');
+    if (cut < 1) throw usageError(`${flag}: '${part}' is not node=name`);
+    return [part.slice(0, cut), siteNameOf(flag, part.slice(cut + 1))] as const;
+  });
+  const sites = new Map(pairs);
+  const nodeIds = voters.map(({ nodeId }) => nodeId);
+  if (pairs.length === nodeIds.length && nodeIds.every((nodeId) => sites.has(nodeId))) return sites;
+  throw usageError(`${flag} must name each founder once`, `name ${nodeIds.join(', ')}`);
 }
 
 function adminFromText(adminFrom: readonly string[]): string {

@@ -6,6 +6,7 @@ import {
   liftText,
   locationFlags,
   locationText,
+  policyText,
   SITES_LEVEL,
 } from '../../protocol/requests/sites.ts';
 import { labelled } from './log-words.ts';
@@ -16,7 +17,7 @@ const LABEL_AT = 12;
 export function sitesLines(sites: SitesStatus, columns: number, paint: Paint): readonly string[] {
   const lines = (label: string, text: string) =>
     labelled(`  ${label}`, printable(text), LABEL_AT, columns);
-  const declared = declaredText(sites.policy);
+  const declared = policyText(sites.policy);
   const unrecorded = `no location is recorded yet; that needs feature level ${SITES_LEVEL}`;
   return [
     ...lines('sites', sites.members.some(isLocated) ? survivalText(sites.survival) : unrecorded),
@@ -25,16 +26,6 @@ export function sitesLines(sites: SitesStatus, columns: number, paint: Paint): r
       lines(label, text).map((line) => paint(line, 'bad')),
     ),
   ];
-}
-
-function declaredText(policy: SitesStatus['policy']): string {
-  const { survives, commitsInTwo, leaderZones, standbyLagMaxMessages: lagMax } = policy;
-  return [
-    ...(survives === undefined ? [] : [`must survive a ${survives}`]),
-    ...(commitsInTwo === undefined ? [] : [`commits in two ${commitsInTwo}s`]),
-    ...(leaderZones.length === 0 ? [] : [`leaders in ${leaderZones.join(', then ')}`]),
-    ...(lagMax === undefined ? [] : [`the standby lacks at most ${lagMax} messages`]),
-  ].join('; ');
 }
 
 function troublesOf({ members, policy, stall, survival }: SitesStatus) {

@@ -1,5 +1,7 @@
 /** The commented configuration file of a broker that starts for the first time. */
+
 import { hostOf, portOf } from '../../config/broker-settings.ts';
+import type { Location } from '../../protocol/requests/sites.ts';
 
 export const SEGMENT_SIZE_BYTES = 2 ** 30;
 
@@ -8,7 +10,7 @@ export interface Member {
   readonly raftAddress: string;
 }
 
-export interface NewBroker extends Member {
+export interface NewBroker extends Member, Location {
   readonly clusterId: string;
   readonly groupId: string;
   /** Parent of the node's data directory. */
@@ -21,7 +23,8 @@ export interface NewBroker extends Member {
 
 /** @param accessText the access control settings, with their comments */
 export function brokerConfigText(broker: NewBroker, path: string, accessText: string): string {
-  const { nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, origin } = broker;
+  const { nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, origin, region, zone } =
+    broker;
   return `# mq-raft-broker --config ${path}
 # Every key: mq-raft config explain KEY. Check: mq-raft config validate ${path}
 
@@ -35,8 +38,9 @@ ${originText(broker)}
 # This node's log and votes. Never copy the directory or give it to another node.
 dir: ${dataDir}/${nodeId}
 
-# Failure domain. You are warned if one zone holds a majority of the voters.
-# zone: eu-1a
+# Where this node runs. The group records it once; after that, use mq-raft site locate.
+${region === undefined ? '# region: eu' : `region: "${region}"`}
+${zone === undefined ? '# zone: eu-1a' : `zone: "${zone}"`}
 
 # Listen addresses for RocketMQ 5 clients, for peers and administration, for monitoring.
 grpc: 0.0.0.0:8081

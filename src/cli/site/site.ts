@@ -1,10 +1,14 @@
 /** `mq-raft site`: zones, regions and what a broker group survives. */
+
 import type { Command } from 'commander';
 import type { Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
+import { liftVerb } from './lift.ts';
+import { locateVerb } from './locate.ts';
+import { setVerb } from './set.ts';
 import { showVerb } from './show.ts';
 
-const VERBS: readonly Verb[] = [showVerb];
+const VERBS: readonly Verb[] = [showVerb, setVerb, locateVerb, liftVerb];
 
 export function addSiteCommand(program: Command, run: Run): readonly Command[] {
   const description = 'manage zones and regions, and what a group survives';

@@ -31,6 +31,7 @@ import {
 } from './message-metrics.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
 import { writeQuotas } from './quota-metrics.ts';
+import { writeSites } from './site-metrics.ts';
 import { writeTasks } from './task-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
 
@@ -88,6 +89,7 @@ export class NodeMetrics {
     const integrity = this.#sources.integrity();
     this.#writeIntegrity(text, integrity);
     writeTasks(text, integrity.tasks ?? [], false);
+    writeSites(text, status);
     writeHistory(text, this.#replica.state.admin.paused, integrity.nameConflict);
     const { counters, messaging } = this.#sources;
     writeMessages(text, counters, this.#replica);

@@ -11,6 +11,7 @@ import { Answered, type Column, Figure, Foreign, Mark, Table, type Tone } from '
 import { linkTo } from '../place.ts';
 import type { Words } from '../words-en.ts';
 import { GroupTable } from './group-table.tsx';
+import { Sites } from './sites.tsx';
 
 export function Safety(): VNode {
   const words = useWords();
@@ -159,9 +160,11 @@ interface Verdict {
   readonly why: string;
 }
 
-function verdictOf(group: BrokerGroupView, { safety }: Words): Verdict {
+function verdictOf(group: BrokerGroupView, { safety, sites }: Words): Verdict {
   const { leader, liveVoterCount, needed, survives, voters } = group;
   const numbers = [liveVoterCount, voters.length, needed] as const;
+  if (group.sites?.isStalled)
+    return { tone: 'bad', sentence: sites.stalled, why: sites.stalledWhy };
   if (leader === null || (survives !== null && survives < 0)) {
     const why = safety.leaderlessWhy(needed, voters.length);
     return { tone: 'bad', sentence: safety.leaderless, why };
@@ -201,12 +204,13 @@ function GroupSafety({
         {sentence}
       </p>
       <p class="why">{why}</p>
+      {group.sites !== null && <Sites sites={group.sites} />}
       {underWay !== null && (
         <p class="notice warn">{safety.underWay(underWay.action, underWay.owner)}</p>
       )}
       <Table
         label={safety.members}
-        columns={nodeColumns(words)}
+        columns={nodeColumns(words, group.sites !== null)}
         rows={nodes}
         keyOf={({ nodeId, raft }) => `${nodeId} ${raft}`}
       />
@@ -215,8 +219,14 @@ function GroupSafety({
   );
 }
 
-function nodeColumns(words: Words): readonly Column<NodeRow>[] {
+function nodeColumns(words: Words, hasSites: boolean): readonly Column<NodeRow>[] {
   const { safety } = words;
+  const location: Column<NodeRow> = {
+    title: words.sites.location,
+    cell: ({ region, zone }) => (
+      <Foreign text={[region, zone].filter(Boolean).join(' / ') || '–'} />
+    ),
+  };
   return [
     {
       title: safety.node,
@@ -228,6 +238,7 @@ function nodeColumns(words: Words): readonly Column<NodeRow>[] {
         <span class={role === 'leader' ? 'strong' : ''}>{safety.roles[role] ?? '–'}</span>
       ),
     },
+    ...(hasSites ? [location] : []),
     { title: safety.state, cell: (node) => <NodeMark node={node} /> },
     {
       title: safety.behind,

@@ -38,6 +38,8 @@ export const STEP_KINDS = [
   'features',
   'unlock',
   'require',
+  /** A policy or a location is written. */
+  'sites',
   'resume',
 ] as const;
 export type StepKind = (typeof STEP_KINDS)[number];
@@ -141,6 +143,11 @@ export const CHECK_IDS = [
   'superUser',
   'sameSecurity',
   'oneCatalogue',
+  // About sites; only in groups that have a location or a policy.
+  'survives',
+  'twoSites',
+  'leaderZones',
+  'sameLocation',
   // After a restore.
   'oneHistory',
   'resumed',
@@ -172,6 +179,7 @@ export const checkFields = {
  * `evenVoters`: an even number of voters. `belowThree`: fewer than three. `lessTolerance`: fewer failures
  * survived afterwards than before. `planned`: replace a member that works. `slowDisk`: a voter whose disk is
  * slow, which slows down every write that waits for it; not one whose writes do not end.
+ * `lessSurvival`: voters that do not survive what the group has declared.
  */
 export const ALLOWANCES = [
   'evenVoters',
@@ -179,6 +187,7 @@ export const ALLOWANCES = [
   'lessTolerance',
   'planned',
   'slowDisk',
+  'lessSurvival',
 ] as const;
 export type Allowance = (typeof ALLOWANCES)[number];
 

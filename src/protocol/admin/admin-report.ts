@@ -2,6 +2,7 @@
 
 import { decimal, integer, listOf, optional, orNull, term, word } from '../requests/call-fields.ts';
 import { requirement, securityReport } from '../requests/security.ts';
+import { SITE_KINDS } from '../requests/sites.ts';
 import { nameConflict } from '../requests/status.ts';
 import {
   field,
@@ -91,6 +92,8 @@ export const membersReport = {
   featureLevel: field(15, u32),
   /** The security required of every node; absent if never set. */
   required: field(20, optional(message(requirement))),
+  /** The rule of two sites, if it is in force. */
+  commitsInTwo: field(50, optional(word(SITE_KINDS))),
 };
 
 const departure = {
@@ -169,6 +172,8 @@ export const checkReport = {
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent from older versions. */
   capacity: field(12, optional(message({ checks: field(1, list(checkFields)) }))),
+  /** Separate for the same reason; absent in a group without locations. */
+  sites: field(50, optional(message({ checks: field(1, list(checkFields)) }))),
 };
 
 /** One line of the audit trail, kept in the log and in derived state. */

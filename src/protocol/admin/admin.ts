@@ -20,6 +20,7 @@ import {
   type RequestOf,
 } from '../requests/define-request.ts';
 import { REQUIRABLE, requirement, securityReport } from '../requests/security.ts';
+import { location, policyChange, SITES_LEVEL } from '../requests/sites.ts';
 import { onCluster } from '../security/access.ts';
 import { VARINT } from '../wire/protobuf-bytes.ts';
 import {
@@ -248,6 +249,30 @@ const requireSecurity = defineRequest('require', 32, {
   routeBy: 'namedGroup',
 });
 
+const setSites = defineRequest('setSites', 1081, {
+  since: SITES_LEVEL,
+  needs: changes,
+  fields: policyChange,
+  answer: outcomes,
+  routeBy: 'namedGroup',
+});
+/** Changes the recorded location of a member. What is left out stays as it is. */
+const locate = defineRequest('locate', 1082, {
+  since: SITES_LEVEL,
+  needs: changes,
+  fields: { ...location, nodeId: field(3, nodeId) },
+  answer: outcomes,
+  routeBy: 'namedGroup',
+});
+/** Suspends the rule of two sites. Any leader takes it, even one that can commit nothing else. */
+const lift = defineRequest('lift', 1083, {
+  since: SITES_LEVEL,
+  needs: changes,
+  fields: {},
+  answer: outcomes,
+  routeBy: 'namedGroup',
+});
+
 const CHANGES = [
   add,
   promote,
@@ -262,6 +287,9 @@ const CHANGES = [
   unlock,
   rollingRestart,
   requireSecurity,
+  setSites,
+  locate,
+  lift,
   resume,
 ] as const;
 

@@ -61,7 +61,7 @@ export function survivalOf({ voters: ids, members, policy }: Layout): Survival {
 
 /** Whether surviving `survived` includes surviving `wanted`. */
 export function covers(survived: FailureDomain | null, wanted: FailureDomain | null): boolean {
-  const rank = (domain: FailureDomain | null) => FAILURE_DOMAINS.findIndex((one) => one === domain);
+  const rank = (domain: FailureDomain | null) => [null, ...FAILURE_DOMAINS].indexOf(domain);
   return rank(survived) >= rank(wanted);
 }
 

@@ -18,10 +18,7 @@ export const SITES_LEVEL = 3;
 export const FAILURE_DOMAINS = ['node', 'zone', 'region'] as const;
 export const SITE_KINDS = ['zone', 'region'] as const;
 
-/** The name of a region or a zone. */
-export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
-
-const location = { region: field(1, optional(text)), zone: field(2, optional(text)) };
+export const location = { region: field(1, optional(text)), zone: field(2, optional(text)) };
 
 /** An operator has suspended `commitsInTwo`. */
 const lift = {
@@ -37,6 +34,16 @@ const policy = {
   leaderZones: field(3, listOf(text)),
   standbyLagMaxMessages: field(4, optional(u64)),
   lifted: field(5, optional(message(lift))),
+};
+
+/** What is left out stays as it is. */
+export const policyChange = {
+  survives: field(1, optional(word([...FAILURE_DOMAINS, 'off']))),
+  commitsInTwo: field(2, optional(word([...SITE_KINDS, 'off']))),
+  /** An empty list removes them. */
+  leaders: field(3, optional(message({ zones: field(1, listOf(text)) }))),
+  /** 0 removes the bound. */
+  standbyLagMaxMessages: field(4, optional(u64)),
 };
 
 const member = { ...location, nodeId: field(3, nodeId), isStandby: field(4, flag) };
@@ -66,6 +73,7 @@ export const sitesReport = {
 export type FailureDomain = (typeof FAILURE_DOMAINS)[number];
 export type SiteKind = (typeof SITE_KINDS)[number];
 export type Location = ValueOf<typeof location>;
+export type PolicyChange = ValueOf<typeof policyChange>;
 export type Lift = ValueOf<typeof lift>;
 export type SitesReport = ValueOf<typeof sitesReport>;
 
@@ -101,4 +109,26 @@ export function locationFlags({ region, zone }: Location): string {
 
 export function liftText({ rule, actor, atMs }: Lift): string {
   return `${actor} lifted the rule of two ${rule}s at ${new Date(atMs).toISOString()}`;
+}
+
+/** `commits in two zones; leaders in a, then b`; empty if nothing is declared. */
+export function policyText(declared: Partial<SitesReport['policy']>): string {
+  const { survives, commitsInTwo, leaderZones = [], standbyLagMaxMessages: lagMax } = declared;
+  return [
+    ...(survives === undefined ? [] : [`must survive a ${survives}`]),
+    ...(commitsInTwo === undefined ? [] : [`commits in two ${commitsInTwo}s`]),
+    ...(leaderZones.length === 0 ? [] : [`leaders in ${leaderZones.join(', then ')}`]),
+    ...(lagMax === undefined ? [] : [`the standby lacks at most ${lagMax} messages`]),
+  ].join('; ');
+}
+
+/** The change as the flags of `mq-raft site set`. */
+export function policyFlags(change: PolicyChange): string {
+  const { survives, commitsInTwo, leaders, standbyLagMaxMessages: lagMax } = change;
+  return [
+    ...(survives === undefined ? [] : [`--survives ${survives}`]),
+    ...(commitsInTwo === undefined ? [] : [`--commit-in-two ${commitsInTwo}`]),
+    ...(leaders === undefined ? [] : [`--leader-zones ${leaders.zones.join(',') || 'off'}`]),
+    ...(lagMax === undefined ? [] : [`--standby-lag-max ${lagMax || 'off'}`]),
+  ].join(' ');
 }

@@ -98,6 +98,16 @@ const TABLE: Table = {
     [{ kind: 'finalizeFeatures', level: 1 }, ['changed']],
   ],
   require: [[{ kind: 'require', accessMode: 'enforce', mayLower: false }, ['refused']]],
+  setSites: [
+    [{ kind: 'setSites', survives: 'region' }, ['refused']],
+    [{ kind: 'setSites', leaders: { zones: [''] } }, ['badRequest']],
+    [{ kind: 'setSites', commitsInTwo: 'off' }, ['changed']],
+  ],
+  locate: [
+    [{ kind: 'locate', nodeId: N9, zone: 'a' }, ['refused']],
+    [{ kind: 'locate', nodeId: N1 }, ['badRequest']],
+  ],
+  lift: [[{ kind: 'lift' }, ['changed']]],
   unlock: [[{ kind: 'unlock' }, ['changed']]],
   resume: [[{ kind: 'resume', keepsMessages: false }, ['changed']]],
   rollingRestart: [[{ kind: 'rollingRestart' }, ['badRequest']]],

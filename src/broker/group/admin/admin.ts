@@ -19,6 +19,7 @@ import {
   isChange,
   NO_OPTIONS,
 } from '../../../protocol/admin/admin.ts';
+import { stallOf } from '../../../replica/two-site-stall.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { LeaderTime } from '../leader/leader-time.ts';
@@ -29,10 +30,12 @@ import { ChangeRunner } from './changes/change-runner.ts';
 import { JoinHandler } from './changes/join-handler.ts';
 import { MembershipRunner } from './changes/membership-runner.ts';
 import { NodeWork } from './changes/node-work.ts';
+import { SiteRunner } from './changes/site-runner.ts';
 import { ClockKeeper } from './keepers/clock-keeper.ts';
 import { DrainKeeper } from './keepers/drain-keeper.ts';
 import { FeatureKeeper } from './keepers/feature-keeper.ts';
 import type { LeaderTimer } from './keepers/leader-timer.ts';
+import { LeaderZoneKeeper } from './keepers/leader-zone-keeper.ts';
 import { keepLocations } from './keepers/location-keeper.ts';
 import { keepRequirement } from './keepers/requirement-keeper.ts';
 import { keepLeadersSpread } from './keepers/spread-keeper.ts';
@@ -64,6 +67,7 @@ export class Admin {
   readonly #features: FeatureKeeper;
   readonly #requirement: LeaderTimer;
   readonly #locations: LeaderTimer;
+  readonly #leaderZones: LeaderZoneKeeper;
   readonly #spread: LeaderTimer | undefined;
   readonly #clocks: ClockKeeper | null;
   #openCount = 0;
@@ -91,6 +95,7 @@ export class Admin {
       log,
       members,
       work: this.#work,
+      sites: new SiteRunner({ replica, observer, log, time }),
       rejoin: tasks.rejoin,
     });
     const known = () => options.security?.().required ?? null;
@@ -104,6 +109,7 @@ export class Admin {
     this.#questions = questionHandlers(options, { observer, meter, joins, time });
     this.#drain = new DrainKeeper(replica, clock, observer);
     this.#locations = keepLocations({ replica, clock, observer, log });
+    this.#leaderZones = new LeaderZoneKeeper({ replica, clock, observer, log });
     const { brokerGroups } = options;
     const transfer = async (to: NodeId): Promise<void> => {
       const { kind } = await this.#runner.run({ kind: 'transfer', to }, BY_ITSELF);
@@ -150,6 +156,7 @@ export class Admin {
     this.#features.close();
     this.#requirement.close();
     this.#locations.close();
+    this.#leaderZones.close();
     this.#spread?.close();
     this.#clocks?.close();
     this.#options.transport.close();
@@ -181,7 +188,8 @@ export class Admin {
     try {
       const own = await this.#answerAlone(call);
       if (own !== null) return answered(own);
-      if (replica.leadership() !== null) return answered(await this.#answerAsLeader(call));
+      const isLeading = replica.leadership() !== null || stallOf(replica.status()) !== null;
+      if (isLeading) return answered(await this.#answerAsLeader(call));
       const leader = replica.leader();
       if (call.hops > 0) return { kind: 'reply', reply: this.#notLeader() };
       if (leader === null || leader === this.#self) return { kind: 'again' };

@@ -17,8 +17,7 @@ import { CAPACITY_WORDS, type CapacityUsage } from '../metadata/capacity.ts';
 import type { CatalogueHealth } from './admin-ports.ts';
 import {
   CLOCK_SKEW_MS_MAX,
-  DISK_FREE_SHARE_MIN,
-  DISK_FREE_SIZE_BYTES_MIN,
+  freeBytesNeeded,
   LOOP_DELAY_MS_P99_MAX,
   MIXED_SUBSCRIPTIONS_TOLD_MAX,
   SCRUB_AGE_MS_MAX,
@@ -30,6 +29,7 @@ import { check, checkOf, repairCheck, settledChecks } from './plan/check-builder
 import { twoCopiesCheck } from './plan/copy-checks.ts';
 import { arithmeticOf, arithmeticText } from './plan/quorum-arithmetic.ts';
 import { sameSecurityCheck } from './plan/requirement.ts';
+import { siteHealthChecks } from './plan/site-checks.ts';
 import { zoneChecks } from './plan/zone-checks.ts';
 import { type GroupView, isWellIn } from './view/group-view.ts';
 import type { Answers } from './view/survey.ts';
@@ -41,6 +41,8 @@ export interface ClientTrouble {
   /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
   readonly usages: readonly CapacityUsage[];
+  /** Why the rule of two sites stops writes. */
+  readonly stall?: string | null;
   readonly catalogue?: CatalogueHealth | undefined;
 }
 
@@ -55,7 +57,7 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount, usages, catalogue }: ClientTrouble,
+  { mixed, parkedCount, usages, catalogue, stall = null }: ClientTrouble,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
@@ -63,8 +65,10 @@ export function examine(
     ...historyChecks(view.paused, healths),
     ...(catalogue ? catalogueChecks(catalogue) : []),
   ];
+  const ofSites = siteHealthChecks(view, stall);
   return {
     members,
+    ...(ofSites.length > 0 && { sites: { checks: ofSites } }),
     securityCheck: sameSecurityCheck(healths),
     ...(ofHistory.length > 0 && { history: { checks: ofHistory } }),
     capacity: { checks: usages.map(capacityCheck) },
@@ -218,10 +222,7 @@ function syncCheck({ nodeId, syncMsP99, isDiskStalled }: NodeHealth): Check {
 }
 
 function roomCheck({ nodeId, diskFreeBytes, diskTotalBytes }: NodeHealth): Check {
-  const neededBytes = Math.min(
-    DISK_FREE_SIZE_BYTES_MIN,
-    (diskTotalBytes ?? Number.POSITIVE_INFINITY) * DISK_FREE_SHARE_MIN,
-  );
+  const neededBytes = freeBytesNeeded(diskTotalBytes);
   return check('diskRoom', diskFreeBytes === null || diskFreeBytes >= neededBytes, {
     subject: nodeId,
     observed: diskFreeBytes === null ? 'not known' : `${sizeText(diskFreeBytes)} are free`,

@@ -19,6 +19,13 @@ export const SWAP_SIZE_BYTES_MAX = 64 * MIB;
 export const DISK_FREE_SIZE_BYTES_MIN = 1 * GIB;
 export const DISK_FREE_SHARE_MIN = 0.1;
 
+export function freeBytesNeeded(totalBytes: number | null): number {
+  return Math.min(
+    DISK_FREE_SIZE_BYTES_MIN,
+    (totalBytes ?? Number.POSITIVE_INFINITY) * DISK_FREE_SHARE_MIN,
+  );
+}
+
 /** A member that takes longer to report its health is listed as silent. */
 export const HEALTH_ASK_MS_MAX = 1_000;
 /** Time for one step of a change, from its entry to the end of the joint phase, including an election. */
@@ -65,6 +72,15 @@ export const REQUIREMENT_LOOK_MS = 500;
 
 /** How often the leader looks for members whose location is not recorded yet. */
 export const LOCATION_LOOK_MS = 1_000;
+
+/** Returning leadership to the zones that the group prefers. */
+export const LEADER_ZONES = {
+  lookPeriodMs: 1_000,
+  /** How long a preferred voter must be healthy, so that a zone that comes and goes causes few transfers. Also the pause after a transfer. */
+  fitMsMin: 30_000,
+  /** The same while the leader is in none of the zones, where every write is likely to be slow. */
+  fitMsMinOutside: 2_000,
+} as const;
 
 /** The actor in the audit trail for changes that the leader makes on its own. */
 export const OWN_ACTOR = 'mq-raft';

@@ -14,6 +14,7 @@ import {
 } from '../../../protocol/admin/admin.ts';
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
 import { locationOf } from '../../../protocol/requests/sites.ts';
+import { stallOf } from '../../../replica/two-site-stall.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { AdminOptions } from './admin-ports.ts';
@@ -53,7 +54,9 @@ export function questionHandlers(
 ): QuestionHandlers {
   const { replica, facts, mixedSubscriptions } = options;
   const { nodeId: self } = replica.status();
-  const fresh = <A>(answer: () => A): Promise<A> => freshAnswer(replica, answer, () => true);
+  // A leader that waits for a second site may not be able to confirm a read, and is asked why.
+  const fresh = async <A>(answer: () => A): Promise<A> =>
+    stallOf(replica.status()) === null ? freshAnswer(replica, answer, () => true) : answer();
   const features = async () =>
     ({ kind: 'features', report: featuresReport(replica, await observer.answers()) }) as const;
   return {
@@ -82,6 +85,7 @@ export function questionHandlers(
         const trouble = {
           mixed: mixedSubscriptions(),
           parkedCount,
+          stall: stallOf(replica.status()),
           catalogue: options.catalogueHealth?.(),
           usages: options.capacityUsage(),
         };

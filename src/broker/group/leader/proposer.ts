@@ -10,6 +10,7 @@ import type { Term } from '../../../base/units.ts';
 import { LEVEL_TOO_LOW } from '../../../protocol/broker-error.ts';
 import { UnstorableValue } from '../../../protocol/wire/protobuf-bytes.ts';
 import type { RefusalReason, Replica } from '../../../replica/replica.ts';
+import { stallOf } from '../../../replica/two-site-stall.ts';
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import { type Command, encodeCommandRecord } from '../../../store/state/features/commands.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -87,7 +88,11 @@ export class Proposer {
     const proposal = batch.proposal();
     const outcome = await this.#replica.propose(proposal, onQueued);
     if (outcome.kind === 'unknown') throw new LeadershipLost();
-    if (outcome.kind === 'rejected') throw rejection(outcome.why, proposal.records.length);
+    if (outcome.kind === 'rejected') {
+      const stall = outcome.why === 'busy' ? stallOf(this.#replica.status()) : null;
+      if (stall !== null) throw new BrokerError('busy', stall);
+      throw rejection(outcome.why, proposal.records.length);
+    }
     const [first, ...others] = outcome.results;
     assert(first !== undefined, 'a proposal has results');
     assert(outcome.results.length === batch.count, 'each record has one result', () => ({

@@ -1,18 +1,22 @@
 /** The overview page: replication health, nodes, and the consumer groups with the largest lag. */
+
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import type { GroupStatus, MemberStatus } from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
+import { type SitesStatus, sitesStatusOf } from '../../../../client/sites-status.ts';
 import type {
   BrokerGroupView,
   GroupRow,
   NodeRow,
   Overview,
+  SitesView,
   TopicRow,
 } from '../../../../page/api.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../../protocol/admin/admin-report.ts';
+import { covers } from '../../../../protocol/admin/survival.ts';
 import type { NodeReport } from '../../../common/broker-api.ts';
 import { askAdmin } from './ask-admin.ts';
 import type { PageSources } from './page-sources.ts';
@@ -94,8 +98,17 @@ function groupView(status: GroupStatus, members: MembersReport | null): BrokerGr
     needed: majority(voters.length),
     liveVoterCount: live?.length ?? 0,
     underWay: lock === null ? null : { action: lock.action, owner: lock.owner },
+    sites: sitesView(sitesStatusOf(status)),
     nodes: nodes.map((node) => nodeRow(node, report, members)),
   };
+}
+
+function sitesView(sites: SitesStatus | null): SitesView | null {
+  if (sites === null) return null;
+  const { policy, stall, survival } = sites;
+  const { survives: declared = null, lifted = null } = policy;
+  const unmet = covers(survival.survives, declared) ? null : declared;
+  return { survival, unmet, lifted, isStalled: stall !== undefined };
 }
 
 function nodeRow(
@@ -124,6 +137,7 @@ function nodeRow(
     certificateEndsAtMs:
       report?.certificate?.isEnding === true ? report.certificate.expiresAtMs : null,
     isDrained: member?.isDrained ?? false,
+    region: member?.region ?? '',
     zone: member?.zone ?? '',
     lag: lagOf(report, leader),
     syncMsP99: report?.disk.syncMsP99 ?? null,

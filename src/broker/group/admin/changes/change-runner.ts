@@ -18,6 +18,7 @@ import type { Pause } from '../../../../protocol/admin/pause.ts';
 import { securityText } from '../../../../protocol/requests/security.ts';
 import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
+import { stallOf } from '../../../../replica/two-site-stall.ts';
 import { PAUSE_FLAGS, pauseOperation } from '../../../../store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
 import type { NodeTasks } from '../admin-ports.ts';
@@ -33,11 +34,14 @@ import {
 } from '../plan/desired-membership.ts';
 import { bestSuccessor, nextStepOf, planOf } from '../plan/plan.ts';
 import { type RequireChange, requirementAfter, requireStep } from '../plan/requirement.ts';
+import { checkSiteNames, isSiteChange, type SiteChange } from '../plan/site-change.ts';
+import { stallCheck } from '../plan/site-checks.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
 import { type GroupView, memberOf } from '../view/group-view.ts';
 import type { AdminLog, Words } from './admin-log.ts';
 import type { MembershipRunner, Undertaking } from './membership-runner.ts';
 import type { NodeWork } from './node-work.ts';
+import type { SiteRunner } from './site-runner.ts';
 
 export interface ChangeRunnerOptions {
   readonly replica: Replica;
@@ -45,10 +49,11 @@ export interface ChangeRunnerOptions {
   readonly log: AdminLog;
   readonly members: MembershipRunner;
   readonly work: NodeWork;
+  readonly sites: SiteRunner;
   readonly rejoin: NodeTasks['rejoin'];
 }
 
-type OtherChange = Exclude<AdminChange, DesiredMembership>;
+type OtherChange = Exclude<AdminChange, DesiredMembership | SiteChange>;
 
 interface Decision {
   readonly view: GroupView;
@@ -72,6 +77,9 @@ export class ChangeRunner {
    * @throws BrokerError busy
    */
   run(change: AdminChange, options: ChangeOptions): Promise<AdminResponse> {
+    // These do not queue: an earlier change may be waiting for the lost site.
+    if (change.kind === 'lift' || stallOf(this.#options.replica.status()) !== null)
+      return this.#decide(change, options);
     const running = this.#last.then(() => this.#decide(change, options));
     // The caller gets the error; the next change only waits for this one to end.
     this.#last = running.then(
@@ -84,10 +92,14 @@ export class ChangeRunner {
   async #decide(change: AdminChange, options: ChangeOptions): Promise<AdminResponse> {
     checkOptions(options);
     checkNames(change);
-    const { observer } = this.#options;
+    const { observer, replica, sites } = this.#options;
     const operationId = `${actionOf(change)} by ${options.actor}`;
-    let view = await observer.look();
-    if (!options.dryRun && (await this.#sweepLock(view))) view = await observer.look();
+    const stall = stallOf(replica.status());
+    if (stall !== null && change.kind !== 'lift') {
+      const checks = [stallCheck(stall)];
+      return { kind: 'refused', plan: planOf(change, observer.glance()), checks };
+    }
+    const view = change.kind === 'lift' ? observer.glance() : await this.#look(options);
     const plan = planOf(change, view);
     const checks = checksOf(change, view, options, plan, operationId);
     const words = wordsOf(change, options, plan);
@@ -117,7 +129,14 @@ export class ChangeRunner {
     if (hasFailed(checks)) return { kind: 'refused', plan, checks };
     if (isDesiredMembership(change))
       return this.#changeMembers(change, options, operationId, decision);
+    if (isSiteChange(change)) return sites.run(change, options, decision);
     return this.#changeOther(change, decision);
+  }
+
+  async #look({ dryRun }: ChangeOptions): Promise<GroupView> {
+    const { observer } = this.#options;
+    const view = await observer.look();
+    return !dryRun && (await this.#sweepLock(view)) ? observer.look() : view;
   }
 
   /** True if nothing is left to do, not even to issue a new ticket or to release the lock. */
@@ -354,6 +373,7 @@ function checkOptions({ actor }: ChangeOptions): void {
 function checkNames(change: AdminChange): void {
   const reserved = Object.values(PAUSE_FLAGS).find((name) => Object.values(change).includes(name));
   if (reserved !== undefined) throw new AdminError('badRequest', `${reserved} is a reserved name.`);
+  if (isSiteChange(change)) checkSiteNames(change);
   if (!('nodeIds' in change)) return;
   const { length } = change.nodeIds;
   if (length >= 1 && length <= MEMBER_COUNT_MAX) return;

@@ -12,10 +12,10 @@ import {
   locationFlags,
   locationOf,
   locationText,
-  SITE_NAME,
   SITES_LEVEL,
 } from '../../../../protocol/requests/sites.ts';
 import type { Member, Membership } from '../../../../raft/membership.ts';
+import { SITE_NAME } from '../../../../raft/sites.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { AdminOutcome } from '../../../../store/state/tables/admin/admin-view.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';

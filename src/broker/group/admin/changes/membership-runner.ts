@@ -115,6 +115,7 @@ export class MembershipRunner {
       case 'features':
       case 'unlock':
       case 'require':
+      case 'sites':
       case 'resume':
         throw new InvariantError(`no step of a change of members: ${step.kind}`);
       default:

@@ -59,7 +59,15 @@ export function commonChecks(
     }),
   ];
   // A resumed operation finds its own entries, which must not block it.
-  if (isOurs) return checks;
+  return isOurs ? checks : [...checks, ...unmovedChecks(view, options, plan)];
+}
+
+export function unmovedChecks(
+  view: GroupView,
+  options: ChangeOptions,
+  plan: Plan,
+): readonly Check[] {
+  const checks: Check[] = [];
   if (options.ifConfig !== null) {
     checks.push(
       check('configUnmoved', options.ifConfig === view.configIndex, {

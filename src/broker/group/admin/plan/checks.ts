@@ -20,6 +20,7 @@ import {
   quorumCheck,
   repairCheck,
   settledChecks,
+  unmovedChecks,
 } from './check-builder.ts';
 import { soleCopyCheck } from './copy-checks.ts';
 import {
@@ -32,6 +33,7 @@ import {
 import { bestSuccessor } from './plan.ts';
 import { arithmeticOf, canDecide } from './quorum-arithmetic.ts';
 import { requireChecks } from './requirement.ts';
+import { leaderChecks, restartSiteChecks, siteChangeChecks, siteChecks } from './site-checks.ts';
 import { targetChecks } from './target-checks.ts';
 import { votersChecks } from './voters-checks.ts';
 import { zoneChecks } from './zone-checks.ts';
@@ -43,6 +45,8 @@ export function checksOf(
   plan: Plan,
   operationId: string,
 ): readonly Check[] {
+  // A lift waits for nothing: whatever is under way may be waiting for it.
+  if (change.kind === 'lift') return unmovedChecks(view, options, plan);
   const common = change.kind === 'unlock' ? [] : commonChecks(view, options, plan, operationId);
   if (isDesiredMembership(change)) return [...common, ...membershipChecks(change, view, options)];
   return [...common, ...otherChecks(change, view, options)];
@@ -81,6 +85,7 @@ function membershipChecks(
   const isOfVoters = course.votersAfter.join() !== course.votersNow.join();
   if (!isOfVoters) return checks;
   checks.push(...votersChecks(change, course, view, options));
+  checks.push(...siteChecks(course.votersAfter, view, options));
   checks.push(...zoneChecks(course.votersNow, course.votersAfter, view));
   // `replace` waits for a node that is not ready, instead of refusing.
   const mayWait = change.kind === 'replace';
@@ -211,7 +216,7 @@ function successorCheck(view: GroupView, except: readonly NodeId[]): Check {
   });
 }
 
-type OtherChange = Exclude<AdminChange, DesiredMembership>;
+type OtherChange = Exclude<AdminChange, DesiredMembership | { kind: 'lift' }>;
 
 function otherChecks(
   change: OtherChange,
@@ -222,7 +227,7 @@ function otherChecks(
     case 'transfer':
       return change.to === null
         ? [successorCheck(view, [view.self])]
-        : transferChecks(change.to, view);
+        : [...transferChecks(change.to, view), ...leaderChecks(change.to, view.membership)];
     case 'drain':
       return drainChecks(change.nodeId, view);
     case 'undrain':
@@ -241,7 +246,11 @@ function otherChecks(
     case 'require':
       return requireChecks(change, view);
     case 'rollingRestart':
-      return restartChecks(view);
+      return [...restartChecks(view), ...restartSiteChecks(view)];
+    case 'setSites':
+      return siteChangeChecks(change, view, options);
+    case 'locate':
+      return [knownCheck(change.nodeId, view), ...siteChangeChecks(change, view, options)];
     default:
       return unreachable(change);
   }

@@ -9,6 +9,7 @@ import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Pause } from '../../../../protocol/admin/pause.ts';
 import { isJoint, isMember, type MembershipStep } from '../../../../raft/membership.ts';
 import type { GroupView } from '../view/group-view.ts';
+import { siteAction } from './site-change.ts';
 
 export type DesiredMembership = Extract<
   AdminChange,
@@ -163,6 +164,10 @@ export function actionOf(change: AdminChange): string {
       return 'unlock';
     case 'require':
       return 'cluster require';
+    case 'setSites':
+    case 'locate':
+    case 'lift':
+      return siteAction(change);
     case 'resume':
       return change.keepsMessages ? 'resume --keep-messages' : 'resume';
     case 'rollingRestart':

@@ -11,7 +11,8 @@ import type {
   StepKind,
 } from '../../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../../raft/limits.ts';
-import { type GroupView, isWell, isWellIn, memberOf } from '../view/group-view.ts';
+import { type GroupView, isWell, isWellIn, type MemberView, memberOf } from '../view/group-view.ts';
+import { priorityOf } from '../view/leader-priority.ts';
 import {
   actionOf,
   type Course,
@@ -22,6 +23,7 @@ import {
 } from './desired-membership.ts';
 import { arithmeticOf } from './quorum-arithmetic.ts';
 import { requireStep } from './requirement.ts';
+import { siteDraft } from './site-change.ts';
 
 const HASH_DIGITS = 8;
 const RESUME_STEPS = {
@@ -105,6 +107,10 @@ function draftsOf(change: AdminChange, view: GroupView): readonly Draft[] {
     }
     case 'require':
       return [requireStep(change, view)];
+    case 'setSites':
+    case 'locate':
+    case 'lift':
+      return [siteDraft(change, view)];
     case 'resume':
       return resumedBy(change, view).map((pause) => oneDraft('resume', RESUME_STEPS[pause]));
     case 'rollingRestart':
@@ -252,13 +258,18 @@ function restartDrafts(view: GroupView): readonly Draft[] {
   });
 }
 
-/** The best next leader: healthy, not drained, with the most of the log. Ties go to the first by name. */
+/** The best next leader: healthy, not drained, in the best leader zone, with the most of the log. Ties go to the first by name. */
 export function bestSuccessor(view: GroupView, except: readonly NodeId[]): NodeId | null {
   const fit = view.membership.voters.flatMap((nodeId) => {
     const member = memberOf(view, nodeId);
     const isOut = except.includes(nodeId) || view.drained.includes(nodeId);
     return member === null || member.isSelf || isOut || !isWell(member) ? [] : [member];
   });
-  const [best] = fit.toSorted((a, b) => a.lagBytes - b.lagBytes || (a.nodeId < b.nodeId ? -1 : 1));
+  // The Raft core hands over to no node that lags further, however it is preferred.
+  const rankOf = ({ nodeId, lagBytes }: MemberView): number =>
+    lagBytes <= HANDOVER_LAG_BYTES_MAX ? priorityOf(view.membership, nodeId) : -1;
+  const [best] = fit.toSorted(
+    (a, b) => rankOf(b) - rankOf(a) || a.lagBytes - b.lagBytes || (a.nodeId < b.nodeId ? -1 : 1),
+  );
   return best?.nodeId ?? null;
 }

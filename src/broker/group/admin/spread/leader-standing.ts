@@ -2,6 +2,7 @@
  * What a leader tells the other broker groups about where it runs and where it could go. Recent changes are read from
  * the audit trail of the group, so a new leader knows them too.
  */
+
 import type { LeaderStanding } from '../../../../protocol/requests/machines.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { AuditEvent } from '../../../../store/state/tables/admin/admin-view.ts';
@@ -9,6 +10,7 @@ import type { GroupContext } from '../../context.ts';
 import { type Handlers, read } from '../../leader/handlers.ts';
 import { OWN_ACTOR, SPREADING } from '../limits.ts';
 import { type GroupView, isWell } from '../view/group-view.ts';
+import { priorityOf } from '../view/leader-priority.ts';
 import { viewOf } from '../view/view-of.ts';
 
 /** @param isOn the setting `leader-spreading` */
@@ -46,9 +48,9 @@ export function standingOf(
     !view.members.every(isWell) ||
     events.some((event) => isYounger(event, holdMsAfter(event)));
   const voters = membership.members.filter(({ nodeId }) => membership.voters.includes(nodeId));
-  const priority = Math.max(...voters.map((voter) => voter.priority));
-  // The Raft core itself moves leadership to a voter of the highest priority.
-  const preferred = voters.filter((voter) => voter.priority === priority);
+  const priority = Math.max(...voters.map(({ nodeId }) => priorityOf(membership, nodeId)));
+  // Leadership returns to a voter of the highest priority anyway, so it is spread only among those.
+  const preferred = voters.filter(({ nodeId }) => priorityOf(membership, nodeId) === priority);
   const mayMove = !isHeld && preferred.some(({ nodeId }) => nodeId === self);
   const own = membership.members.find(({ nodeId }) => nodeId === self);
   const machine = machineOf(own?.raftAddress ?? '');

@@ -10,6 +10,7 @@ import { locationOf } from '../../../../protocol/requests/sites.ts';
 import type { Member, Membership } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import { EVENTS_PER_ANSWER_MAX } from '../limits.ts';
+import { priorityOf } from './leader-priority.ts';
 import type { Answers } from './survey.ts';
 import { type Locations, zoneOf } from './view-of.ts';
 
@@ -19,6 +20,7 @@ export function membersReport(replica: Replica, reported: Locations): MembersRep
   const { voters, outgoing, learners, removed, members } = membership;
   const { admin, featureLevel } = replica.state;
   const { lock, drained } = admin;
+  const rule = membership.policy?.commitsInTwo;
   return {
     clusterId: status.clusterId,
     groupId: status.groupId,
@@ -35,6 +37,7 @@ export function membersReport(replica: Replica, reported: Locations): MembersRep
     lock,
     featureLevel,
     ...(admin.required !== null && { required: admin.required }),
+    ...(rule !== undefined && { commitsInTwo: rule }),
     members: members.map((member) => ({
       ...memberReport(member, status, membership),
       isDrained: drained.includes(member.nodeId),
@@ -49,7 +52,7 @@ function memberReport(
   status: ReplicaStatus,
   membership: Membership,
 ): Omit<MemberReport, 'isDrained' | 'zone'> {
-  const { nodeId, storeUuid, raftAddress, priority } = member;
+  const { nodeId, storeUuid, raftAddress } = member;
   const isSelf = nodeId === status.nodeId;
   const peer = status.peers.find((one) => one.nodeId === nodeId);
   const role = roleOf(member, membership);
@@ -58,7 +61,7 @@ function memberReport(
     nodeId,
     storeUuid,
     raftAddress,
-    priority,
+    priority: priorityOf(membership, nodeId),
     role,
     isJoining: role === 'learner' && storeUuid === null && peer?.addresses == null && !isSelf,
     isConnected: isSelf || peer?.connected === true,

@@ -1,0 +1,108 @@
+/** Writes the config entry of `site set`, `site locate` or `site lift`, and its lines in the audit trail. */
+import type { LogIndex } from '../../../../base/units.ts';
+import {
+  AdminError,
+  type AdminResponse,
+  type ChangeOptions,
+} from '../../../../protocol/admin/admin.ts';
+import type { Check, Plan } from '../../../../protocol/admin/admin-plan.ts';
+import { describesSame } from '../../../../raft/membership-change.ts';
+import type { Replica } from '../../../../replica/replica.ts';
+import { LeadershipLost } from '../../../common/leadership-lost.ts';
+import type { LeaderTime } from '../../leader/leader-time.ts';
+import { STEP_MS_MAX, STEP_POLL_MS } from '../limits.ts';
+import { checkOfProblem, isPassing } from '../plan/core-problems.ts';
+import {
+  membershipAfter,
+  type SiteChange,
+  siteOutcomeText,
+  siteSteps,
+} from '../plan/site-change.ts';
+import type { GroupObserver } from '../view/group-observer.ts';
+import type { GroupView } from '../view/group-view.ts';
+import type { AdminLog, Words } from './admin-log.ts';
+
+export interface SiteRunnerOptions {
+  readonly replica: Replica;
+  readonly observer: GroupObserver;
+  readonly log: AdminLog;
+  readonly time: LeaderTime;
+}
+
+interface Decided {
+  readonly view: GroupView;
+  readonly plan: Plan;
+  readonly checks: readonly Check[];
+  readonly words: Omit<Words, 'phase'>;
+}
+
+export class SiteRunner {
+  readonly #options: SiteRunnerOptions;
+
+  constructor(options: SiteRunnerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Requires that the checks have passed. A lift writes nothing before its config entry, which names the actor: until
+   * then nothing commits, and the leader may not be serving.
+   * @throws LeadershipLost repeat the request at the next leader
+   */
+  async run(
+    change: SiteChange,
+    { actor }: ChangeOptions,
+    decided: Decided,
+  ): Promise<AdminResponse> {
+    const { replica, log, time } = this.#options;
+    const { view, plan, checks, words } = decided;
+    const after = membershipAfter(change, view.membership, { actor, atMs: time.nowMs() });
+    const sentence = siteOutcomeText(change, after);
+    const note = (phase: string, text: string) => {
+      const details = [text, words.details].filter(Boolean).join(', ');
+      return log.write({ kind: 'note' }, { ...words, phase, details });
+    };
+    if (change.kind !== 'lift') await note('begun', plan.steps[0]?.sentence ?? '');
+    let { configIndex } = view;
+    // An earlier attempt may have appended the entry.
+    if (!describesSame(view.membership, after)) {
+      const outcome = await replica.changeMembership(siteSteps(change, after), configIndex);
+      if (outcome.kind === 'refused') {
+        const { problems } = outcome;
+        const isWorthRepeating = problems.every(
+          (one) => isPassing(one) || one.kind === 'notLeader',
+        );
+        if (isWorthRepeating) throw new LeadershipLost();
+        if (change.kind !== 'lift') await note('refused', '');
+        return { kind: 'refused', plan, checks: problems.map(checkOfProblem) };
+      }
+      configIndex = outcome.index;
+    }
+    await this.#untilServing(configIndex, view);
+    await note('done', sentence);
+    const warnings = checks.filter(({ verdict }) => verdict === 'warning');
+    const nothing = { phase: '', progress: null, ticket: null };
+    return {
+      kind: 'changed',
+      state: 'done',
+      sentence,
+      configIndex,
+      plan,
+      checks: warnings,
+      ...nothing,
+    };
+  }
+
+  async #untilServing(index: LogIndex, { term }: GroupView): Promise<void> {
+    const { replica, observer } = this.#options;
+    for (let waitedMs = 0; waitedMs < STEP_MS_MAX; waitedMs += STEP_POLL_MS) {
+      const status = replica.status();
+      if (status.role !== 'leader' || status.term !== term) throw new LeadershipLost();
+      if (status.commitIndex >= index && replica.leadership() !== null) return;
+      await observer.pause();
+    }
+    throw new AdminError(
+      'timeout',
+      `Config #${index} was not committed within ${STEP_MS_MAX} ms. Whether it will be is unknown: repeat the request.`,
+    );
+  }
+}

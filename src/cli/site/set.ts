@@ -1,0 +1,86 @@
+/** `mq-raft site set`: declares what a broker group must survive, where it commits and where it leads. */
+import { type Command, Option } from 'commander';
+import {
+  FAILURE_DOMAINS,
+  type PolicyChange,
+  policyFlags,
+  SITE_KINDS,
+} from '../../protocol/requests/sites.ts';
+import { addChangeOptions, type ChangeFlags } from '../change/change.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { type Invocation, parseCount } from '../invocation/invocation.ts';
+import { siteNameOf } from '../invocation/site-name.ts';
+import type { Verb } from '../invocation/verb.ts';
+
+interface SetOptions extends ChangeFlags {
+  readonly survives?: PolicyChange['survives'];
+  readonly commitInTwo?: PolicyChange['commitsInTwo'];
+  readonly leaderZones?: readonly string[];
+  readonly standbyLagMax?: number;
+}
+
+export const setVerb: Verb = {
+  name: 'set',
+  short: null,
+  description: 'declare what a group must survive, where it commits and leads',
+  help: `Applies to every broker group, unless --group names one. What is not given stays
+unchanged, and off removes it.
+
+Examples:
+  mq-raft site set --survives zone --leader-zones east-1,east-2 --dry-run
+  mq-raft site set --commit-in-two region --yes`,
+  build: (command, run) =>
+    void addChangeOptions(
+      command
+        .addOption(
+          new Option(
+            '--survives <what>',
+            'refuse changes after which its loss costs something',
+          ).choices([...FAILURE_DOMAINS, 'off']),
+        )
+        .option('--leader-zones <list>', 'zones for the leader, best first, or off', parseZones)
+        .addOption(
+          new Option(
+            '--commit-in-two <sites>',
+            'acknowledge a write only when two of them have it',
+          ).choices([...SITE_KINDS, 'off']),
+        )
+        .option(
+          '--standby-lag-max <n>',
+          'refuse sends when the standby lacks n messages, or off',
+          parseLag,
+        ),
+    ).action((options: SetOptions, self: Command) =>
+      run(self, (invocation) => set(invocation, options), 'change'),
+    ),
+};
+
+function set(invocation: Invocation, options: SetOptions): Promise<number> {
+  const { survives, commitInTwo: commitsInTwo, leaderZones: zones, standbyLagMax } = options;
+  const change = {
+    kind: 'setSites',
+    survives,
+    commitsInTwo,
+    leaders: zones && { zones },
+    standbyLagMaxMessages: standbyLagMax,
+  } as const;
+  if (policyFlags(change) === '') {
+    throw usageError(
+      'Nothing to set',
+      'give --survives, --leader-zones, --commit-in-two or --standby-lag-max',
+    );
+  }
+  // Both decide when sends stop, and what a disaster can cost.
+  const isWeighty = commitsInTwo !== undefined || standbyLagMax !== undefined;
+  return changeEachGroup(invocation, change, options, { confirm: isWeighty ? 'set' : null });
+}
+
+function parseZones(text: string): readonly string[] {
+  if (text === 'off') return [];
+  return text.split(',').map((name) => siteNameOf('--leader-zones', name));
+}
+
+function parseLag(text: string): number {
+  return text === 'off' ? 0 : parseCount('--standby-lag-max', 1, Number.MAX_SAFE_INTEGER)(text);
+}
