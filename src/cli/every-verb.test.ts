@@ -463,6 +463,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'log info': 'log/log',
   'log dump': 'log/log',
   'log verify': 'log/log',
+  'site reconcile': 'site/reconcile',
   recover: 'recover/recover',
   'unsafe-recover': 'recover/unsafe-recover',
 };

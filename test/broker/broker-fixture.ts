@@ -1,5 +1,6 @@
 /** A broker that leads a group of one, on a clock that the test moves. */
 
+import type { Term } from '../../src/base/units.ts';
 import { linkFront } from '../../src/broker/cluster/front-link.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type {
@@ -36,6 +37,7 @@ import type { Capacities } from '../../src/protocol/capacity.ts';
 import type { AnyMessage, MessageForm } from '../../src/protocol/requests/define-request.ts';
 import { clusterKeysOf } from '../../src/protocol/security/signature.ts';
 import { ByteReader, ByteWriter, SIZED } from '../../src/protocol/wire/protobuf-bytes.ts';
+import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
 import type { KvStore } from '../../src/store/state/kv/kv-store.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
@@ -103,6 +105,8 @@ export async function openBroker(
     readonly gate?: Partial<AccessGateOptions>;
     /** In force in the group; the highest by default. */
     readonly featureLevel?: number;
+    /** It was a standby that had these entries, and leads in this term. */
+    readonly survives?: { readonly entries: readonly CommittedEntry[]; readonly term: Term };
   } = {},
 ): Promise<Fixture> {
   const replica = await MemoryReplica.open(options.windowBounds, options.kv);
@@ -146,7 +150,8 @@ export async function openBroker(
   const link = linkFront(replica.state, gateway, (update) =>
     copy.take(overWire(stateUpdate, update)),
   );
-  replica.lead();
+  for (const entry of options.survives?.entries ?? []) replica.follow(entry);
+  replica.lead(options.survives?.term);
   await replica.raiseLevel(options.featureLevel ?? replica.state.featureLevelMax);
   const fixture: Fixture = {
     access,

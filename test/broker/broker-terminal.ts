@@ -5,7 +5,13 @@ import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { answered, failed, MemoryTerminal } from '../cli/memory-environment.ts';
 import type { Fixture } from './broker-fixture.ts';
 
-export async function runAt({ broker }: Pick<Fixture, 'broker'>, ...args: readonly string[]) {
+export async function runAt(fixture: Pick<Fixture, 'broker'>, ...args: readonly string[]) {
+  const terminal = terminalAt(fixture);
+  const exit = await terminal.run(...args);
+  return { exit, stdout: terminal.stdout.text, stderr: terminal.stderr.text };
+}
+
+export function terminalAt({ broker }: Pick<Fixture, 'broker'>): MemoryTerminal {
   const terminal = new MemoryTerminal(() => failed('internal', 'replaced below'));
   const context = { remainingMs: 60_000, signal: new AbortController().signal, isRetry: false };
   terminal.cluster.answer = async (asked) => {
@@ -21,6 +27,5 @@ export async function runAt({ broker }: Pick<Fixture, 'broker'>, ...args: readon
       return failed(error.code, error.message);
     }
   };
-  const exit = await terminal.run(...args);
-  return { exit, stdout: terminal.stdout.text, stderr: terminal.stderr.text };
+  return terminal;
 }

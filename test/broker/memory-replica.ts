@@ -3,8 +3,10 @@
  * proposals commit and who leads. Payloads are placed one after the other; nothing touches a disk.
  */
 import { assert } from '../../src/base/assert.ts';
+import { crc32 } from '../../src/base/crc32.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import type { StoredPause } from '../../src/protocol/admin/pause.ts';
+import { CHAIN_SEED, encodeEntry, headerCrcOf } from '../../src/protocol/log/entry-codec.ts';
 import { levelOfRecords } from '../../src/protocol/log/records.ts';
 import { patchPhysicalOffset } from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
@@ -21,6 +23,7 @@ import type {
   TransferOutcome,
 } from '../../src/replica/replica.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../../src/store/log/commit-log.ts';
+import { ORIGIN } from '../../src/store/log/segments/log-base.ts';
 import type {
   CommittedEntry,
   DerivedState,
@@ -45,6 +48,9 @@ interface Payload {
   readonly bytes: Uint8Array;
 }
 
+/** What its leader had applied when it placed the entry. */
+const leaderCommits = new WeakMap<CommittedEntry, LogIndex>();
+
 export class MemoryReplica implements Replica {
   readonly state: DerivedState;
   readonly log: CommitLog;
@@ -67,6 +73,8 @@ export class MemoryReplica implements Replica {
   readonly bootIds = new Map<NodeId, string>();
   readonly applied: CommittedEntry[] = [];
   readonly #payloads: Payload[] = [];
+  /** The first of `applied`, encoded when they are asked for. */
+  readonly #stored: StoredEntry[] = [];
   #open: OpenProposal[] = [];
   #end = PhysicalOffset(4096);
   #nextIndex = LogIndex(1);
@@ -102,7 +110,7 @@ export class MemoryReplica implements Replica {
     this.#term = term;
     this.#leader = this.nodeId;
     this.#tellRole();
-    this.#apply({ ...this.#place(new Uint8Array()), type: 'noop' });
+    this.#apply(this.#place(new Uint8Array(), 'noop'));
     this.#leadership = { term: this.#term };
     for (const listener of this.#onLeadership) listener(this.#leadership);
   }
@@ -168,6 +176,15 @@ export class MemoryReplica implements Replica {
   beRemoved(): void {
     this.#isRemoved = true;
     this.#tellRole();
+  }
+
+  /** The log as a disk would hold it in one segment, open proposals included. */
+  storedEntries(): readonly StoredEntry[] {
+    const all = this.#stored;
+    for (const entry of this.applied.slice(all.length)) all.push(storedOf(entry, all.at(-1)));
+    const open: StoredEntry[] = [];
+    for (const { entry } of this.#open) open.push(storedOf(entry, open.at(-1) ?? all.at(-1)));
+    return open.length === 0 ? all : [...all, ...open];
   }
 
   get openCount(): number {
@@ -304,12 +321,14 @@ export class MemoryReplica implements Replica {
     for (const listener of this.#onRoleChange) listener(status);
   }
 
-  #place(payload: Uint8Array): CommittedEntry {
+  #place(payload: Uint8Array, type: CommittedEntry['type'] = 'data'): CommittedEntry {
     const payloadOffset = advance(this.#end, ENTRY_HEADER_SIZE_BYTES);
     const index = this.#nextIndex;
     this.#end = advance(this.#end, entrySizeBytes(payload.length));
     this.#nextIndex = advance(index, 1);
-    return { index, term: this.#term, type: 'data', payloadOffset, payload };
+    const entry = { index, term: this.#term, type, payloadOffset, payload };
+    leaderCommits.set(entry, this.state.appliedIndex);
+    return entry;
   }
 
   #apply(entry: CommittedEntry): readonly RecordResult[] {
@@ -323,7 +342,11 @@ export class MemoryReplica implements Replica {
 
   /** What the broker uses of a log; the rest belongs to the replica's own driver. */
   #memoryLog(): CommitLog {
-    const log: Pick<CommitLog, 'readEntryAt' | 'readEntries' | 'readRecord' | 'diskStats'> = {
+    const log: Pick<
+      CommitLog,
+      'readEntryAt' | 'readEntries' | 'readRecord' | 'diskStats' | 'base'
+    > = {
+      base: ORIGIN,
       readEntryAt: async (offset) => {
         const found = this.#payloads.find(
           ({ at, bytes }) => at <= offset && offset < at + bytes.length,
@@ -331,9 +354,9 @@ export class MemoryReplica implements Replica {
         return found === undefined ? null : entryOf(found);
       },
       readEntries: async (from) => {
-        const found = this.#payloads.find(({ index }) => index === from);
-        assert(found !== undefined, 'the entry is applied');
-        return [entryOf(found)];
+        const found = this.storedEntries().find(({ desc }) => desc.index === from);
+        assert(found !== undefined, 'the entry is in the log');
+        return [found];
       },
       readRecord: async (at, sizeBytes) => {
         await this.beforeRead?.();
@@ -366,4 +389,20 @@ function entryOf({ index, at, bytes }: Payload): StoredEntry {
   const place = { index, term: Term(1), physicalOffset, sizeBytes };
   const desc = { ...place, type: 'data', payloadSizeBytes: bytes.length, payloadCrc: 0 } as const;
   return { desc, bytes: Buffer.concat([header, bytes]) };
+}
+
+function storedOf(entry: CommittedEntry, before: StoredEntry | undefined): StoredEntry {
+  const { index, term, type, payload, payloadOffset } = entry;
+  const desc = {
+    index,
+    term,
+    type,
+    physicalOffset: advance(payloadOffset, -ENTRY_HEADER_SIZE_BYTES),
+    sizeBytes: entrySizeBytes(payload.length),
+    payloadSizeBytes: payload.length,
+    payloadCrc: crc32(payload),
+  };
+  const leaderCommit = leaderCommits.get(entry) ?? LogIndex(0);
+  const prevHeaderCrc = before === undefined ? CHAIN_SEED : headerCrcOf(before.bytes);
+  return { desc, bytes: encodeEntry({ ...desc, leaderCommit, prevHeaderCrc }, payload) };
 }

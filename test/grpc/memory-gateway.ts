@@ -158,6 +158,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'spanList':
       case 'groupPrune':
       case 'spanStates':
+      case 'termHistory':
+      case 'lostResend':
       case 'spanReset':
       case 'queueSeal':
       case 'queueAdopt':

@@ -147,6 +147,8 @@ export class Model {
       case 'historyPut':
       case 'spanRelease':
       case 'spanReset':
+      case 'termRunsPut':
+      case 'resendAdvance':
       case 'nameInherit':
       case 'placementPut':
       case 'brokerGroupPut':

@@ -26,7 +26,7 @@ import type {
 import { type BrokerGroups, NO_BROKER_GROUPS } from '../common/broker-groups.ts';
 import { type BrokerCounters, newBrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
-import type { AskFront, FrontKind } from '../common/front-requests.ts';
+import type { AskFront } from '../common/front-requests.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
 import { Meters } from '../common/quota-meters.ts';
@@ -59,6 +59,7 @@ import { inboundHandlers } from './holds/inbound.ts';
 import { holdHandlers } from './holds/recall-message.ts';
 import { importHandlers } from './imports/handlers.ts';
 import { freshAnswer } from './leader/fresh-answer.ts';
+import { frontHandlers } from './leader/front-handlers.ts';
 import { GroupNodes } from './leader/group-nodes.ts';
 import { type AnyHandler, decided, type Handlers, type ServeContext } from './leader/handlers.ts';
 import { LeaderTime } from './leader/leader-time.ts';
@@ -89,6 +90,8 @@ import { LagWatch } from './query/lag-watch.ts';
 import { withListedBodies } from './query/listed-bodies.ts';
 import { storedVolumes } from './query/stored-volumes.ts';
 import { withQuotas } from './quotas/handlers.ts';
+import { reconcileHandlers } from './reconcile/handlers.ts';
+import { TermRecorder } from './reconcile/term-history.ts';
 import { rejoinHandlers } from './rejoin/handlers.ts';
 import { Rejoin } from './rejoin/rejoin.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
@@ -190,8 +193,6 @@ export class Broker {
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;
     this.#holding = new Holding(context);
-    const onParked = options.onTransactionParked ?? (() => undefined);
-    const checker = new TransactionChecker(context, onParked);
     const lite = new LiteTopics(context);
     const pulling = new Pulling(context, this.meters);
     this.#pulling = pulling;
@@ -204,10 +205,11 @@ export class Broker {
     const purger = new TopicPurger(context);
     const moves = new Moves(context);
     this.#tasks = [
+      new TermRecorder(context),
       renewer,
       retentionOf(context, purger, options),
       this.#holding,
-      checker,
+      new TransactionChecker(context, options.onTransactionParked ?? (() => undefined)),
       lite,
       ...(options.joinsCatalogue ? [catalogue, ...moves.tasks] : []),
     ];
@@ -231,6 +233,7 @@ export class Broker {
       ...rejoinHandlers(context),
       ...traceHandlers(context),
       ...importHandlers(context, pulling.offsets),
+      ...reconcileHandlers(context, lite),
       ...accessHandlers(context, options.keys ?? null),
       ...metadataHandlers(context),
       ...purger.handlers(),
@@ -369,21 +372,6 @@ export class Broker {
     }
     this.#holding.onApplied(results);
   }
-}
-
-/** Other nodes and tools ask these on the raft port; the front of this node has the answers. */
-function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
-  return {
-    transactionProducers: decided((request) => askFront(request)),
-    transactionCheck: decided((request) => askFront(request)),
-    nodeConsumers: decided((request) => askFront(request)),
-    liteLost: decided((request) => askFront(request)),
-    frontRelays: decided((request) => askFront(request)),
-    reply: decided((request) => askFront(request)),
-    receiptHeard: decided((request) => askFront(request)),
-    auditSearch: decided((request) => askFront(request)),
-    accessReport: decided((request) => askFront(request)),
-  };
 }
 
 function openContext(

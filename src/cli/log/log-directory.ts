@@ -22,6 +22,8 @@ export async function openStoreDirectory(
   { environment, note }: Invocation,
   name: string,
   isLive: boolean,
+  /** The advice if a process uses it. */
+  todo = 'stop the broker, or read while it runs with --live',
 ): Promise<StoreDirectory> {
   const directory = directoryOf(name);
   const { stores } = environment;
@@ -29,7 +31,7 @@ export async function openStoreDirectory(
     if (!(await isStore(stores.disk, directory))) throw await noStore(stores.disk, directory);
     const holder = await stores.lockHolder(directory);
     if (holder === null) return { directory, stillUnused };
-    if (!isLive) throw inUse(directory, holder, 'is in use');
+    if (!isLive) throw inUse(directory, holder, 'is in use', todo);
     note(`${whoText(holder)} uses ${directory}: its newest entries may be half written`);
     return { directory, stillUnused: async () => {} };
   } catch (error) {
@@ -38,7 +40,7 @@ export async function openStoreDirectory(
 
   async function stillUnused(): Promise<void> {
     const holder = await stores.lockHolder(directory);
-    if (holder !== null) throw inUse(directory, holder, 'was opened while it was read');
+    if (holder !== null) throw inUse(directory, holder, 'was opened while it was read', todo);
   }
 }
 
@@ -86,12 +88,12 @@ async function isStoreBelow(disk: StoreDisk, path: string): Promise<boolean> {
   }
 }
 
-function inUse(directory: string, holder: LockHolder, what: string): CliError {
+function inUse(directory: string, holder: LockHolder, what: string, todo: string): CliError {
   return new CliError({
     exit: CLI_EXIT.refused,
     what: `${directory} ${what}`,
     why: `${whoText(holder)} holds its lock`,
-    todo: 'stop the broker, or read while it runs with --live',
+    todo,
   });
 }
 

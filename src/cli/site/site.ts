@@ -5,10 +5,11 @@ import type { Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { liftVerb } from './lift.ts';
 import { locateVerb } from './locate.ts';
+import { reconcileVerb } from './reconcile.ts';
 import { setVerb } from './set.ts';
 import { showVerb } from './show.ts';
 
-const VERBS: readonly Verb[] = [showVerb, setVerb, locateVerb, liftVerb];
+const VERBS: readonly Verb[] = [showVerb, setVerb, locateVerb, liftVerb, reconcileVerb];
 
 export function addSiteCommand(program: Command, run: Run): readonly Command[] {
   const description = 'manage zones and regions, and what a group survives';

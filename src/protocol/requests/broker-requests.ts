@@ -79,6 +79,7 @@ import {
   subscribe,
 } from './pull.ts';
 import { quotaList, quotaPut } from './quotas.ts';
+import { lostResend, termHistory } from './reconcile.ts';
 import { historyPut, spanList } from './rejoin.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
@@ -195,6 +196,8 @@ const REQUESTS = [
   importMessages,
   importProgress,
   importOffsets,
+  termHistory,
+  lostResend,
   groupLags,
   lagHistory,
   nodeConsumers,

@@ -21,6 +21,7 @@ import * as compressedModule from '../../../src/protocol/compression/compressed-
 import * as framesModule from '../../../src/protocol/compression/frame-sequence.ts';
 import * as zstdModule from '../../../src/protocol/compression/zstd-frame.ts';
 import * as remotingModule from '../../../src/protocol/remoting/limits.ts';
+import * as reconcileModule from '../../../src/protocol/requests/reconcile.ts';
 import * as unusedModule from '../../../src/protocol/requests/unused-groups.ts';
 import * as tokenModule from '../../../src/protocol/security/access-token.ts';
 import * as signatureModule from '../../../src/protocol/security/signature.ts';
@@ -74,6 +75,7 @@ export const compressed = recording('protocol/compression/compressed-body.ts ', 
 export const frames = recording('protocol/compression/frame-sequence.ts ', framesModule);
 export const zstd = recording('protocol/compression/zstd-frame.ts ', zstdModule);
 export const remoting = recording('protocol/remoting/limits.ts ', remotingModule);
+export const reconcile = recording('protocol/requests/reconcile.ts ', reconcileModule);
 export const unused = recording('protocol/requests/unused-groups.ts ', unusedModule);
 export const token = recording('protocol/security/access-token.ts ', tokenModule);
 export const signature = recording('protocol/security/signature.ts ', signatureModule);

@@ -15,6 +15,7 @@ import {
   namesrv,
   quota,
   raft,
+  reconcile,
   replica,
   settings,
   signature,
@@ -31,6 +32,7 @@ const { ACCESS_LIMITS: ACCESS } = access;
 const { API_LIMITS: API, SESSION_LIMITS: SESSION } = http;
 const { AUDIT_LIMITS: AUDIT } = audit;
 const { QUOTA_LIMITS: QUOTA } = quota;
+const { RECONCILE_LIMITS: RECONCILE } = reconcile;
 const { TRACE_LIMITS: TRACE } = trace;
 
 export const OPERATOR_SECTIONS: readonly Section[] = [
@@ -191,6 +193,21 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'One import request',
         `${count(IMPORT.messagesMax)} messages; a source name of ${count(IMPORT.sourceLengthMax)} characters`,
         'refused',
+      ],
+      [
+        'One request of `site reconcile`',
+        `${count(RECONCILE.messagesMax)} messages, ${size(RECONCILE.sizeBytesMax)}`,
+        'the command makes several',
+      ],
+      [
+        'Terms before a fail-over that `site reconcile` can tell apart',
+        count(RECONCILE.termsMax),
+        'entries of earlier terms count as kept',
+      ],
+      [
+        'Messages with its id that a lost one is compared with',
+        count(RECONCILE.sameIdMax),
+        'it is stored again',
       ],
       ['`--unused-for`', `at least ${time(unused.UNUSED_MS_MIN)}`, 'refused'],
       [

@@ -80,7 +80,7 @@ export function termAt({ terms }: Pick<DirectoryLog, 'terms'>, index: LogIndex):
 }
 
 /** Damaged segment headers do not count: they are rebuilt from the entries. */
-function isOfEntry({ kind }: Damage): boolean {
+export function isOfEntry({ kind }: Damage): boolean {
   return kind !== 'segmentHeader' && kind !== 'segmentHeaderCopy';
 }
 
@@ -95,7 +95,7 @@ function* membershipIn({ header: { desc }, body }: WalkedEntry): Generator<Logge
   if (decoded.kind === 'membership') yield { index: desc.index, membership: decoded.membership };
 }
 
-function durableIndexOf({ note, superblock, begin }: StoreView): LogIndex {
+export function durableIndexOf({ note, superblock, begin }: StoreView): LogIndex {
   const { commitHint = 0, cleanEnd = null } = superblock.newest ?? {};
   return LogIndex(Math.max(begin.index, note?.index ?? 0, commitHint, cleanEnd?.index ?? 0));
 }

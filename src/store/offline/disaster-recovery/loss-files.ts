@@ -32,9 +32,22 @@ export function givenUpRange({ snapshot, keptFrom, lastIndex }: LossPlan): Entry
   return { from: snapshot.info.logStart.index, to };
 }
 
-/** Replaces the file atomically; durable when it resolves. */
-export async function writeGivenUp(options: GivenUpOptions): Promise<void> {
+export function writeGivenUp(options: GivenUpOptions): Promise<void> {
   const { disk, plan, path, lineOf, lostLineOf, signal } = options;
+  return writeLines(disk, path, (add) =>
+    plan.union.read({ disk, signal }, givenUpRange(plan), {
+      onEntry: (entry, directory) => add(lineOf(entry, directory)),
+      onLost: (range) => add(lostLineOf(range)),
+    }),
+  );
+}
+
+/** Replaces the file atomically; durable when it resolves. */
+export async function writeLines(
+  disk: Disk,
+  path: string,
+  produce: (add: (line: string | null) => Promise<void>) => Promise<void>,
+): Promise<void> {
   const part = `${path}.part`;
   await disk.remove(part);
   let position = 0;
@@ -53,10 +66,7 @@ export async function writeGivenUp(options: GivenUpOptions): Promise<void> {
     gatheredBytes += line.length;
     if (gatheredBytes >= PIECE_SIZE_BYTES) await flush();
   };
-  await plan.union.read({ disk, signal }, givenUpRange(plan), {
-    onEntry: (entry, directory) => add(lineOf(entry, directory)),
-    onLost: (range) => add(lostLineOf(range)),
-  });
+  await produce(add);
   await flush();
   await disk.publish(part, path);
 }

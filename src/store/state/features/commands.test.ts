@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { aReconcileCommand } from '../../../../test/store/reconcile-commands.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
@@ -506,6 +507,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
+  aReconcileCommand,
   fc.record(
     { kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName },
     PLAIN,

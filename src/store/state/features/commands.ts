@@ -41,6 +41,8 @@ import { placementPut } from './placement/placements.ts';
 import { retirementPut, topicMoveEnd, topicMovePut } from './placement/planned-moves.ts';
 import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
+import { resendAdvance } from './reconcile/resent-ranges.ts';
+import { termRunsPut } from './reconcile/term-runs.ts';
 import {
   priorityBegin,
   topicDelete,
@@ -92,6 +94,8 @@ const DECLARATIONS = [
   topicMaxRetentionPut,
   quotaPut,
   importAdvance,
+  termRunsPut,
+  resendAdvance,
   userPut,
   userSecretPut,
   userSecretRotate,

@@ -40,6 +40,8 @@ import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
 import { queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
 import { spanReleases } from './placement/span-releases.ts';
+import { resentRanges } from './reconcile/resent-ranges.ts';
+import { termRuns } from './reconcile/term-runs.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
 
@@ -293,6 +295,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   catalogueHead,
   catalogueItems,
   catalogueJournal,
+  termRuns,
+  resentRanges,
   histories,
   incarnationEnds,
   queueEnds,

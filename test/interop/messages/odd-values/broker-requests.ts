@@ -23,6 +23,11 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   moveBegin: MOVE,
   moveProgress: MOVE,
   moveCancel: MOVE,
+  lostResend: {
+    messages: [
+      { record: Buffer.from('r'), coveredFrom: 1, form: 'plain', dueMs: 1, hasEquals: false },
+    ],
+  },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },

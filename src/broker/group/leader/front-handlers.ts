@@ -1,0 +1,17 @@
+/** Other nodes and tools ask these on the raft port; the front of this node has the answers. */
+import type { AskFront, FrontKind } from '../../common/front-requests.ts';
+import { decided, type Handlers } from './handlers.ts';
+
+export function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
+  return {
+    transactionProducers: decided((request) => askFront(request)),
+    transactionCheck: decided((request) => askFront(request)),
+    nodeConsumers: decided((request) => askFront(request)),
+    liteLost: decided((request) => askFront(request)),
+    frontRelays: decided((request) => askFront(request)),
+    reply: decided((request) => askFront(request)),
+    receiptHeard: decided((request) => askFront(request)),
+    auditSearch: decided((request) => askFront(request)),
+    accessReport: decided((request) => askFront(request)),
+  };
+}

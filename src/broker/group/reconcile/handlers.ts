@@ -1,0 +1,22 @@
+/** The requests of `mq-raft site reconcile`. */
+import type { GroupContext } from '../context.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import type { LiteTopics } from '../lite/lite-topics.ts';
+import { resendLost } from './resend.ts';
+import { termRunsOf } from './term-history.ts';
+
+export function reconcileHandlers(
+  context: GroupContext,
+  lite: LiteTopics,
+): Handlers<'termHistory' | 'lostResend'> {
+  return {
+    termHistory: read(async () => {
+      const { clusterId, groupId } = context.replica.status();
+      return { kind: 'termHistory', clusterId, groupId, runs: await termRunsOf(context) };
+    }),
+    lostResend: read(async (request) => ({
+      kind: 'lostResent',
+      outcomes: await resendLost(context, lite, request),
+    })),
+  };
+}

@@ -1,0 +1,268 @@
+/**
+ * Stores the messages of a log that a fail-over lost. A message keeps its id, born time and properties, so a later retry
+ * of its producer is recognised. A delayed one keeps its due time; an undecided one is checked with its producer again.
+ *
+ * Invariant: each is stored once, because `resendAdvance` is in the same entry, and one request runs at a time.
+ */
+import { CorruptionError } from '../../../base/errors.ts';
+import type { Term } from '../../../base/units.ts';
+import { queueOfGroup } from '../../../protocol/message/message-group.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
+import {
+  RECONCILE_LIMITS as LIMITS,
+  type LostResendRequest,
+  type ResendOutcome,
+  type ResentMessage,
+} from '../../../protocol/requests/reconcile.ts';
+import { fixedQueueOf, isFixed } from '../../../protocol/topic-layout.ts';
+import { incarnationOf } from '../../../raft/incarnation.ts';
+import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import { isResent, resentRanges } from '../../../store/state/features/reconcile/resent-ranges.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
+import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
+import { contentsOf, type QueuePlace } from '../../common/message-contents.ts';
+import { isLiteHome, topicOfLiteHome } from '../../common/names.ts';
+import { recordProblemOf } from '../../common/request-bounds.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
+import type { LiteTopics } from '../lite/lite-topics.ts';
+import { deliveredAt, heldAt, holdRecordsOf, queueOfHeld } from '../messages/hold-records.ts';
+import { chosenQueueOf, nearQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { pendingSendOf } from '../produce/pending-send.ts';
+import { allEnded } from '../produce/proposed-sends.ts';
+import { checkWritable } from '../produce/send-message.ts';
+import { SendRights } from '../produce/send-rights.ts';
+import { hasPresentCopy } from './present-copy.ts';
+
+interface Lost extends ResentMessage {
+  readonly message: StoredMessage;
+  readonly contents: OutgoingMessage;
+  readonly note: EncodedRecord;
+}
+
+/** @throws BrokerError */
+export function resendLost(
+  context: GroupContext,
+  lite: LiteTopics,
+  request: LostResendRequest,
+): Promise<readonly ResendOutcome[]> {
+  // No lock of a message or a hold has a name without a blank.
+  return context.locks.withLock('resend', () => new Resend(context, lite, request).run());
+}
+
+class Resend {
+  readonly #context: GroupContext;
+  readonly #lite: LiteTopics;
+  readonly #request: LostResendRequest;
+  readonly #term: Term;
+  /** Proposals that are not awaited one by one, so that they share entries. */
+  readonly #open: Promise<void>[] = [];
+  readonly #outcomes: ResendOutcome[] = [];
+  #hasFailed = false;
+
+  constructor(context: GroupContext, lite: LiteTopics, request: LostResendRequest) {
+    this.#context = context;
+    this.#lite = lite;
+    this.#request = request;
+    this.#term = context.proposer.requireTerm();
+  }
+
+  async run(): Promise<readonly ResendOutcome[]> {
+    const all = lostOf(this.#request, this.#term);
+    if (!this.#request.isDryRun) this.#context.gate.requireRoom();
+    try {
+      for (const [at, lost] of all.entries()) {
+        // Later messages would overtake the one that failed.
+        if (this.#hasFailed) break;
+        await this.#take(at, lost).catch((error: unknown) => this.#refuse(at, error));
+      }
+    } finally {
+      await allEnded(this.#open);
+    }
+    return this.#outcomes;
+  }
+
+  async #take(at: number, lost: Lost): Promise<void> {
+    const { proposer, state } = this.#context;
+    const { forkOffset, isDryRun, lostTerm } = this.#request;
+    const { contents, message } = lost;
+    const end = (outcome: ResendOutcome['outcome']): void => {
+      this.#outcomes[at] = { outcome, reason: '' };
+    };
+    if (isResent(state.rows(resentRanges), lostTerm, message.physicalOffset)) {
+      return end('resentBefore');
+    }
+    if (await hasPresentCopy(this.#context, message, lost, forkOffset)) {
+      end('present');
+      // Recorded, because retention will remove that copy.
+      if (!isDryRun) this.#watch(at, proposer.propose(this.#term, [lost.note]));
+      return;
+    }
+    this.#check(lost);
+    end(isDryRun ? 'lacking' : 'resent');
+    if (isDryRun) return;
+    if (isLiteHome(message.topic)) {
+      await this.#lite.send({ messages: [contents] }, () => this.#store(lost));
+      return;
+    }
+    await this.#prepareQueue(contents);
+    this.#watch(at, this.#store(lost));
+  }
+
+  #watch(at: number, proposal: Promise<unknown>): void {
+    const watched = proposal.then(
+      () => undefined,
+      (error: unknown) => this.#refuse(at, error),
+    );
+    // `run` awaits it later, and throws the error.
+    watched.catch(() => {
+      this.#hasFailed = true;
+    });
+    this.#open.push(watched);
+  }
+
+  /** @throws the error if the whole request should be repeated */
+  #refuse(at: number, error: unknown): void {
+    if (!(error instanceof BrokerError) || error.code === 'busy') throw error;
+    this.#outcomes[at] = { outcome: 'refused', reason: error.message };
+  }
+
+  /** @throws BrokerError */
+  #check({ contents, message, note }: Lost): void {
+    const { state } = this.#context;
+    const { allowsNewTopics, forkOffset } = this.#request;
+    const { topic } = contents;
+    const found = state.tables.topics.get(topic);
+    if (found === null) {
+      throw new BrokerError('topicNotFound', `Topic "${topic}" does not exist. Create it first.`);
+    }
+    if (found.createdOffset >= forkOffset && !allowsNewTopics) {
+      throw new BrokerError(
+        'forbidden',
+        `Topic "${topic}" was created after the fail-over, and may not be the one that had the message. If it is, add --into-new-topics.`,
+      );
+    }
+    checkWritable(found.config);
+    const problem = recordProblemOf(message);
+    if (problem !== null) throw new BrokerError('badRequest', `The message has ${problem}.`);
+    const send = pendingSendOf({ messages: [contents] }, note);
+    const refusal = new SendRights(this.#context).refusalOf(send, state.layout(topic));
+    if (refusal !== null) throw refusal;
+  }
+
+  /** The fail-over may have lost the commands that the first such message needed. */
+  async #prepareQueue({ messageGroup, priority = 0, topic }: OutgoingMessage): Promise<void> {
+    const { metadata, state } = this.#context;
+    if (messageGroup !== undefined) {
+      if (state.orderedQueueCount(topic) === null) await metadata.beginOrder(topic);
+    } else if (priority > 0 && queueOfPriority(this.#configOf(topic), priority) === null) {
+      await metadata.beginPriority(topic, priority);
+    }
+  }
+
+  async #store(lost: Lost): Promise<void> {
+    const { appender, storeHost, time, transactions } = this.#context;
+    const { form, note, record } = lost;
+    const message = this.#withOrderKey(lost);
+    const config = this.#configOf(message.topic);
+    const job = { term: this.#term, sizeBytes: record.length };
+    if (form === 'plain' || form === 'committed') {
+      const messages = [(place: QueuePlace) => deliveredAt(message, place, storeHost)];
+      const queued = { ...job, messages, commands: [note], whenMoved: 'passOn' } as const;
+      await appender.append(message.topic, this.#queueOf(config, lost), queued);
+      return;
+    }
+    const nowMs = time.nowMs();
+    const held = { ...message, ...heldAt(nowMs, queueOfHeld(config, message)), storeHost };
+    const records =
+      form === 'delayed'
+        ? holdRecordsOf(held, HOLD_KIND.delivery, lost.dueMs)
+        : holdRecordsOf(held, HOLD_KIND.transaction, nowMs + transactions.firstCheckMs);
+    const commands = [...records, note];
+    await appender.append(message.topic, 0, {
+      ...job,
+      messages: [],
+      commands,
+      whenMoved: 'ignore',
+    });
+  }
+
+  /** The queue that it had, as far as the topic still allows: producers order messages by it. */
+  #queueOf(config: TopicConfig, { contents, form, message }: Lost): number {
+    const { state } = this.#context;
+    const { messageGroup, messageId, priority = 0 } = contents;
+    const layout = state.layout(config.topic);
+    if (form === 'committed') {
+      return queueOfHeld(config, message) ?? nearQueueOf(config, layout, message.bornTimestampMs);
+    }
+    if (isFixed(layout)) {
+      const queueId = messageGroup === undefined ? message.queueId : undefined;
+      return fixedQueueOf(layout, { queueId, messageGroup, messageId });
+    }
+    const orderedCount = state.orderedQueueCount(config.topic);
+    if (messageGroup !== undefined && orderedCount !== null) {
+      return queueOfGroup(messageGroup, orderedCount);
+    }
+    return queueOfPriority(config, priority) ?? chosenQueueOf(config, message.queueId);
+  }
+
+  /** A lite topic may have another number here. */
+  #withOrderKey({ contents: { liteTopic }, message }: Lost): StoredMessage {
+    if (liteTopic === undefined || !isLiteHome(message.topic)) return message;
+    const { state } = this.#context;
+    const topicNumber = state.topicNumber(message.topic);
+    const row = state.rows(liteTopics).get({ topicNumber, liteTopic });
+    if (row === null) throw topicNotFound(message.topic);
+    const properties = new Map(message.properties);
+    properties.set(MESSAGE_PROPERTY.liteOrderKey, String(row.orderKey));
+    return { ...message, properties };
+  }
+
+  #configOf(topic: string): TopicConfig {
+    const config = this.#context.state.topic(topic);
+    if (config === null) throw topicNotFound(topic);
+    return config;
+  }
+}
+
+/** @throws BrokerError badRequest */
+function lostOf({ lostTerm, messages }: LostResendRequest, term: Term): readonly Lost[] {
+  const refusal = (why: string) =>
+    new BrokerError('badRequest', `These are not messages of a lost log: ${why}.`);
+  if (incarnationOf(lostTerm) >= incarnationOf(term)) {
+    throw refusal(`the group has not failed over since term ${lostTerm}`);
+  }
+  if (messages.length > LIMITS.messagesMax) throw refusal(`more than ${LIMITS.messagesMax}`);
+  let lastOffset = -1;
+  return messages.map((each) => {
+    const stored = decodedOrNull(each.record);
+    if (stored === null) throw refusal('a record cannot be read');
+    const [from, to] = [each.coveredFrom, stored.physicalOffset];
+    if (from <= lastOffset || from > to) throw refusal('their offsets do not ascend');
+    lastOffset = to;
+    const contents = {
+      ...contentsOf(stored),
+      topic: topicOfLiteHome(stored.topic) ?? stored.topic,
+    };
+    if (isLiteHome(stored.topic) && (contents.liteTopic === undefined || each.form !== 'plain')) {
+      throw refusal('one is among lite topics, but is no lite message');
+    }
+    const note = commandRecord({ kind: 'resendAdvance', lostTerm, from, to });
+    return { ...each, message: stored, contents, note };
+  });
+}
+
+function decodedOrNull(record: Uint8Array): StoredMessage | null {
+  try {
+    return decodeMessageRecord(record);
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    return null;
+  }
+}

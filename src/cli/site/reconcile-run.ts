@@ -1,0 +1,107 @@
+/** Lists the branches of a loss, asks the survivors what became of each message, and has them store those that they lack. */
+import {
+  RECONCILE_LIMITS as LIMITS,
+  type LostResendRequest,
+  type ResendOutcome,
+  type ResentMessage,
+} from '../../protocol/requests/reconcile.ts';
+import { type ListOptions, listLoss } from '../../store/offline/reconcile/list-loss.ts';
+import type { LostBranch } from '../../store/offline/reconcile/lost-branches.ts';
+import type { LostItem, LostMessage } from '../../store/offline/reconcile/lost-items.ts';
+
+/** Items that wait for the answer about an earlier message, so that the list keeps its order. */
+const WAITING_ITEMS_MAX = 4_096;
+
+/**
+ * `withdrawn`: its producer rolled it back or recalled it. `imported`: `mq-raft import` copies it again by itself.
+ * Neither is sent again.
+ */
+export type MessageState = ResendOutcome['outcome'] | 'withdrawn' | 'imported';
+
+export interface JudgedMessage extends LostMessage {
+  readonly state: MessageState;
+  /** Why it is refused. */
+  readonly reason: string;
+}
+
+export type JudgedItem = Exclude<LostItem, LostMessage> | JudgedMessage;
+
+export interface RunOptions extends Omit<ListOptions, 'onItem'> {
+  readonly isResending: boolean;
+  readonly allowsNewTopics: boolean;
+  readonly ask: (request: LostResendRequest) => Promise<readonly ResendOutcome[]>;
+  readonly onItem: (item: JudgedItem) => Promise<void>;
+}
+
+export async function reconcileBranches(
+  branches: readonly LostBranch[],
+  options: RunOptions,
+): Promise<void> {
+  for (const branch of branches) {
+    const batch = new Batch(options);
+    await listLoss(branch, { ...options, onItem: (item) => batch.add(item) });
+    await batch.flush();
+  }
+}
+
+class Batch {
+  readonly #options: RunOptions;
+  #items: LostItem[] = [];
+  #asked: LostMessage[] = [];
+  #sizeBytes = 0;
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+  }
+
+  async add(item: LostItem): Promise<void> {
+    const sizeBytes = item.kind === 'message' ? item.record.length : 0;
+    const isAsked = item.kind === 'message' && ownStateOf(item) === null;
+    const isFull =
+      this.#items.length === WAITING_ITEMS_MAX ||
+      this.#asked.length === LIMITS.messagesMax ||
+      this.#sizeBytes + sizeBytes > LIMITS.sizeBytesMax;
+    if (isFull || (isAsked && item.term !== (this.#asked[0] ?? item).term)) await this.flush();
+    this.#items.push(item);
+    this.#sizeBytes += sizeBytes;
+    if (isAsked) this.#asked.push(item);
+  }
+
+  async flush(): Promise<void> {
+    const { allowsNewTopics, ask, isResending, onItem } = this.#options;
+    const [items, asked] = [this.#items, this.#asked];
+    [this.#items, this.#asked, this.#sizeBytes] = [[], [], 0];
+    const [first] = asked;
+    const outcomes =
+      first === undefined
+        ? []
+        : await ask({
+            kind: 'lostResend',
+            lostTerm: first.term,
+            forkOffset: first.forkOffset,
+            messages: asked.map(resentOf),
+            isDryRun: !isResending,
+            allowsNewTopics,
+          });
+    let next = 0;
+    for (const item of items) {
+      if (item.kind !== 'message') await onItem(item);
+      else {
+        const own = ownStateOf(item);
+        const { outcome, reason } = own === null ? outcomes[next++]! : { outcome: own, reason: '' }; // one for each
+        await onItem({ ...item, state: outcome, reason });
+      }
+    }
+  }
+}
+
+/** null: the survivors decide. */
+function ownStateOf({ found, outcome }: LostMessage): MessageState | null {
+  if (found.role === 'imported') return 'imported';
+  return outcome === 'rolled back' || outcome === 'recalled' ? 'withdrawn' : null;
+}
+
+function resentOf({ coveredFrom, found, hasEquals, outcome, record }: LostMessage): ResentMessage {
+  const form = outcome === 'committed' ? outcome : found.form;
+  return { record, coveredFrom, form, dueMs: found.dueMs, hasEquals };
+}

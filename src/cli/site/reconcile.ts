@@ -1,0 +1,188 @@
+/** `mq-raft site reconcile`: compares directories of a lost site with the broker group that survived it. */
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { DiskError } from '../../io/disk.ts';
+import { writeLines } from '../../store/offline/disaster-recovery/loss-files.ts';
+import { viewStore } from '../../store/offline/inspect/store-view.ts';
+import { lostBranchesOf, missingVotersOf } from '../../store/offline/reconcile/lost-branches.ts';
+import { type OldLog, readOldLog } from '../../store/offline/reconcile/old-log.ts';
+import {
+  NotReconcilable,
+  SurvivingHistory,
+} from '../../store/offline/reconcile/surviving-history.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { Progress } from '../invocation/progress.ts';
+import type { Verb } from '../invocation/verb.ts';
+import { openStoreDirectory, readingTrouble, type StoreDirectory } from '../log/log-directory.ts';
+import {
+  directoryJson,
+  directoryText,
+  itemJson,
+  itemText,
+  summaryJson,
+  summaryText,
+  Tally,
+} from './reconcile-output.ts';
+import { type JudgedItem, reconcileBranches } from './reconcile-run.ts';
+
+/** The leader may read many old entries for one answer. */
+const CALL_TIMEOUT_MS = 60_000;
+
+interface ReconcileOptions {
+  readonly export?: string;
+  readonly resend?: true;
+  readonly intoNewTopics?: true;
+}
+
+export const reconcileVerb: Verb = {
+  name: 'reconcile',
+  short: null,
+  description: 'list what a fail-over has lost, from directories of the old site',
+  help: `The directories belong to one broker group, and are only read. Give all that you
+have. --resend stores each message once, however often you run it.
+
+Examples:
+  mq-raft site reconcile /mnt/old/n1 /mnt/old/n2 --export lost.jsonl
+  mq-raft site reconcile /mnt/old/n1 /mnt/old/n2 --resend`,
+  build: (command, run) => {
+    command
+      .argument('<directory...>', 'data directories of stopped nodes')
+      .option('--export <file>', 'also write the list as JSON lines, with the bodies')
+      .option('--resend', 'store the messages that the survivors lack')
+      .option('--into-new-topics', 'also in topics that were created after the fail-over')
+      .action((names: string[], options: ReconcileOptions, self: Command) =>
+        run(
+          self,
+          (invocation) => reconcile(invocation, names, options),
+          options.resend ? 'change' : 'none',
+        ),
+      );
+  },
+};
+
+async function reconcile(
+  invocation: Invocation,
+  names: readonly string[],
+  options: ReconcileOptions,
+): Promise<CliExit> {
+  const { environment, output, print } = invocation;
+  const stores: StoreDirectory[] = [];
+  for (const name of names) stores.push(await openStoreDirectory(invocation, name, false, STOP));
+  const directories = stores.map(({ directory }) => directory);
+  checkExportPath(options.export, directories);
+  const tally = new Tally();
+  const text = () =>
+    `${tally.counts.message.committed + tally.counts.message.unknown} messages ...`;
+  const progress = new Progress(environment.stderr, environment.clock, text);
+  const show = (lines: string): Promise<void> => {
+    progress.erase();
+    print(lines);
+    return environment.stdout.drained();
+  };
+  try {
+    const history = await historyOf(invocation, directories[0] ?? '');
+    const logs: OldLog[] = [];
+    for (const directory of directories) logs.push(await read(invocation, directory, history));
+    for (const { stillUnused } of stores) await stillUnused();
+    await show(logs.map(output === 'json' ? directoryJson : directoryText).join(''));
+    await list(invocation, { history, logs, options }, (item) => {
+      tally.add(item);
+      return show(output === 'json' ? itemJson(item, false) : itemText(item));
+    });
+    for (const { stillUnused } of stores) await stillUnused();
+    const summary = output === 'json' ? summaryJson : summaryText;
+    await show(summary(tally, missingVotersOf(logs, history)));
+  } finally {
+    progress.stop();
+  }
+  if (tally.states.lacking > 0) invocation.note('Add --resend to store the lacking messages.');
+  if (options.resend && tally.states.refused > 0) return CLI_EXIT.failure;
+  return tally.unreadableCount > 0 ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+}
+
+const STOP = 'stop the broker: a node of the old site must not run';
+
+function checkExportPath(path: string | undefined, directories: readonly string[]): void {
+  const within = directories.find((each) => resolve(path ?? '/').startsWith(`${resolve(each)}/`));
+  if (within === undefined) return;
+  throw usageError(`--export names a file in ${within}`, 'write it outside the old directories');
+}
+
+async function historyOf(invocation: Invocation, directory: string): Promise<SurvivingHistory> {
+  const { names } = await viewStore(invocation.environment.stores.disk, directory).catch(
+    (error: unknown) => Promise.reject(readingTrouble(error, directory)),
+  );
+  const brokerGroup = invocation.brokerGroup.brokerGroup ?? names?.groupId;
+  if (brokerGroup === undefined) throw refusal(`${directory} has no valid superblock`);
+  const answer = await invocation
+    .client()
+    .askGroup(brokerGroup, { kind: 'termHistory' }, callOptionsOf(invocation));
+  const history = new SurvivingHistory(answer);
+  if (history.incarnation > 0) return history;
+  throw refusal(`broker group ${brokerGroup} of ${history.clusterId} has never failed over`);
+}
+
+async function read(
+  { environment, signal }: Invocation,
+  directory: string,
+  history: SurvivingHistory,
+): Promise<OldLog> {
+  try {
+    return await readOldLog({ disk: environment.stores.disk, directory, signal }, history);
+  } catch (error) {
+    throw error instanceof NotReconcilable
+      ? refusal(error.message)
+      : readingTrouble(error, directory);
+  }
+}
+
+interface Comparison {
+  readonly history: SurvivingHistory;
+  readonly logs: readonly OldLog[];
+  readonly options: ReconcileOptions;
+}
+
+async function list(
+  invocation: Invocation,
+  { history, logs, options }: Comparison,
+  show: (item: JudgedItem) => Promise<void>,
+): Promise<void> {
+  const { environment, signal } = invocation;
+  const { disk, scratch, writable } = environment.stores;
+  const run = (onItem: typeof show) =>
+    scratch((store) =>
+      reconcileBranches(lostBranchesOf(logs, history), {
+        disk,
+        signal,
+        scratch: store,
+        isResending: options.resend === true,
+        allowsNewTopics: options.intoNewTopics === true,
+        ask: async (request) =>
+          (await invocation.client().askGroup(history.groupId, request, callOptionsOf(invocation)))
+            .outcomes,
+        onItem,
+      }),
+    );
+  try {
+    if (options.export === undefined) return await run(show);
+    await writeLines(writable, resolve(options.export), (add) =>
+      run((item) => add(itemJson(item, true)).then(() => show(item))),
+    );
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    const todo = 'rerun the command: no message is stored twice';
+    const trouble = { exit: CLI_EXIT.failure, what: 'site reconcile', why: error.message, todo };
+    throw new CliError(trouble, { cause: error });
+  }
+}
+
+function callOptionsOf({ hasTimeout, signal, timeoutMs }: Invocation) {
+  return { signal, timeoutMs: hasTimeout ? timeoutMs : CALL_TIMEOUT_MS };
+}
+
+function refusal(why: string): CliError {
+  const what = 'site reconcile: refused, nothing was changed';
+  return new CliError({ exit: CLI_EXIT.refused, what, why, todo: null });
+}

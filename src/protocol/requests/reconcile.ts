@@ -1,0 +1,99 @@
+/** What `mq-raft site reconcile` asks the broker group that survived a fail-over. */
+import { MIB } from '../../base/sizes.ts';
+import {
+  field,
+  fixed32,
+  flag,
+  list,
+  logIndex,
+  physicalOffset,
+  text,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import { body, term, word } from './call-fields.ts';
+import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
+
+export const RECONCILE_LEVEL = 3;
+
+export const RECONCILE_LIMITS = {
+  /** Terms before a fail-over whose extent is recorded. An old directory parts from the survivors in one of the last. */
+  termsMax: 64,
+  messagesMax: 256,
+  /** For the records of one request together, unless it has only one. */
+  sizeBytesMax: MIB,
+  /** Stored messages with the id of a lost one that are compared with it. */
+  sameIdMax: 16,
+} as const;
+
+/** The entries of one term, as far as the log had them when it was read. */
+export const termRun = {
+  term: field(1, term),
+  firstIndex: field(2, logIndex),
+  lastIndex: field(3, logIndex),
+  /** Header CRCs of those two entries. */
+  firstCrc: field(4, fixed32),
+  lastCrc: field(5, fixed32),
+  /** What the last entry proves committed. */
+  committedIndex: field(6, logIndex),
+};
+
+export const termHistory = defineRequest('termHistory', 1095, {
+  needs: 'operator',
+  since: RECONCILE_LEVEL,
+  fields: {},
+  answer: answer('termHistory', 1095, {
+    clusterId: field(1, text),
+    groupId: field(2, text),
+    /** Ascending. Retention may have left gaps between them. Empty: the group has never failed over. */
+    runs: field(3, list(termRun)),
+  }),
+  routeBy: 'namedGroup',
+});
+
+const lostMessage = {
+  /** As the lost log has it. */
+  record: field(1, body),
+  /** The lost log has no other message of a producer from this offset up to the record. */
+  coveredFrom: field(2, physicalOffset),
+  /** `committed`: a half message whose commit was lost too. */
+  form: field(3, word(['plain', 'delayed', 'half', 'committed'])),
+  /** When a delayed message falls due. */
+  dueMs: field(4, u64),
+  /** The lost log has the same message more than once, so one copy here cannot stand for it. */
+  hasEquals: field(5, flag),
+};
+
+/** Stores messages of a lost log, each in one entry with the record that it was stored. So it may be repeated. */
+export const lostResend = defineRequest('lostResend', 1096, {
+  needs: 'operator',
+  since: RECONCILE_LEVEL,
+  fields: {
+    /** The term of the entries that held the messages. */
+    lostTerm: field(1, term),
+    /** Where the lost log parts from this one. */
+    forkOffset: field(2, physicalOffset),
+    /** In the order of the lost log. */
+    messages: field(3, list(lostMessage)),
+    isDryRun: field(4, flag),
+    /** Allows topics that were created after the fork. */
+    allowsNewTopics: field(5, flag),
+  },
+  answer: answer('lostResent', 1096, {
+    /** One for each message. `present`: the group has an equal one. `lacking`: only in a dry run. */
+    outcomes: field(
+      1,
+      list({
+        outcome: field(1, word(['lacking', 'resent', 'resentBefore', 'present', 'refused'])),
+        reason: field(2, text),
+      }),
+    ),
+  }),
+  routeBy: 'namedGroup',
+});
+
+export type TermRun = ValueOf<typeof termRun>;
+export type TermHistory = AnswerOf<typeof termHistory>;
+export type LostResendRequest = RequestOf<typeof lostResend>;
+export type ResentMessage = ValueOf<typeof lostMessage>;
+export type ResendOutcome = AnswerOf<typeof lostResend>['outcomes'][number];

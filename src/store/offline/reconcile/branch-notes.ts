@@ -1,0 +1,141 @@
+/**
+ * What one record of a lost branch needs to know about others: the message that an acknowledgement or a decision names,
+ * how a hold ended, and whether a message has equals. It is kept in a scratch database, so memory does not grow.
+ */
+import { createHash } from 'node:crypto';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import {
+  keysOf,
+  messageIdOf,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
+import { binaryOf } from '../../state/kv/key-codec.ts';
+import type { KvStore } from '../../state/kv/kv-store.ts';
+import type { FoundMessage } from './record-roles.ts';
+
+const PENDING_SIZE_BYTES_MAX = 1 << 20;
+
+export interface MessageFacts {
+  readonly messageId: string | null;
+  readonly keys: readonly string[];
+  readonly storedAtMs: number;
+}
+
+/** A message by its place in a queue, or by its hold. */
+export type MessageName =
+  | { readonly topic: string; readonly queueId: number; readonly queueOffset: number }
+  | { readonly holdId: number };
+
+/** `round`: it was found in that round of the search before the fork. Without facts it is still wanted. */
+interface Known {
+  readonly facts?: MessageFacts;
+  readonly round?: number;
+}
+
+export function factsOf(message: StoredMessage): MessageFacts {
+  const storedAtMs = message.storeTimestampMs;
+  return { messageId: messageIdOf(message), keys: keysOf(message), storedAtMs };
+}
+
+export class BranchNotes {
+  /** Names of messages before the fork that are not found yet. */
+  wantedCount = 0;
+  readonly #store: KvStore;
+  readonly #pending = new Map<string, Uint8Array>();
+  #pendingSizeBytes = 0;
+  /** By topic: how often the branch has deleted it so far. Its offsets begin again each time. */
+  readonly #deletions = new Map<string, number>();
+
+  /** @param store empty */
+  constructor(store: KvStore) {
+    this.#store = store;
+  }
+
+  /** Call it before each pass, and before the search in the entries before the fork. */
+  rewind(): void {
+    this.#deletions.clear();
+  }
+
+  topicDeleted(topic: string): void {
+    this.#deletions.set(topic, (this.#deletions.get(topic) ?? 0) + 1);
+  }
+
+  add(found: FoundMessage): void {
+    const key = this.#keyOf(nameOf(found));
+    // A hold that was carried on keeps the time of its first record.
+    if (this.#get(key) === null) this.#put(key, { facts: factsOf(found.message) });
+    if (found.role !== 'sent') return;
+    const print = printOf(found.message);
+    this.#put(print, this.#get(print) !== null);
+  }
+
+  want(name: MessageName): void {
+    const key = this.#keyOf(name);
+    if (this.#get(key) !== null) return;
+    this.#put(key, {});
+    this.wantedCount++;
+  }
+
+  /** Rounds go back in the log, and each reads forward. So the last find of the first round that has one counts. */
+  offer(found: FoundMessage, round: number): void {
+    const key = this.#keyOf(nameOf(found));
+    const known = this.#get<Known>(key);
+    if (known === null || (known.facts !== undefined && known.round !== round)) return;
+    if (known.facts === undefined) this.wantedCount--;
+    this.#put(key, { facts: factsOf(found.message), round });
+  }
+
+  /** null: no directory has the message any more. */
+  facts(name: MessageName): MessageFacts | null {
+    return this.#get<Known>(this.#keyOf(name))?.facts ?? null;
+  }
+
+  holdEnded(holdId: number, outcome: string): void {
+    if (this.outcomeOf(holdId) === null) this.#put(`o ${holdId}`, outcome);
+  }
+
+  outcomeOf(holdId: number): string | null {
+    return this.#get<string>(`o ${holdId}`);
+  }
+
+  hasEquals(message: StoredMessage): boolean {
+    return this.#get<boolean>(printOf(message)) === true;
+  }
+
+  /** Call it after each entry. */
+  async settle(): Promise<void> {
+    if (this.#pendingSizeBytes < PENDING_SIZE_BYTES_MAX) return;
+    await this.#store.commit(this.#pending);
+    this.#pending.clear();
+    this.#pendingSizeBytes = 0;
+  }
+
+  #keyOf(name: MessageName): string {
+    if ('holdId' in name) return `h ${name.holdId}`;
+    const { topic, queueId, queueOffset } = name;
+    return binaryOf(`q ${topic} ${this.#deletions.get(topic) ?? 0} ${queueId} ${queueOffset}`);
+  }
+
+  #get<Value>(key: string): Value | null {
+    const bytes = this.#pending.get(key) ?? this.#store.get(key);
+    return bytes === null ? null : JSON.parse(Buffer.from(bytes).toString());
+  }
+
+  #put(key: string, value: Known | string | boolean): void {
+    const bytes = Buffer.from(JSON.stringify(value));
+    this.#pending.set(key, bytes);
+    this.#pendingSizeBytes += key.length + bytes.length;
+  }
+}
+
+function nameOf({ holdId, message }: FoundMessage): MessageName {
+  return holdId === null ? message : { holdId };
+}
+
+/** Equal for all messages that a broker may take for repetitions of each other. */
+function printOf(message: StoredMessage): string {
+  const { body, properties, topic } = message;
+  const sender = properties.get(MESSAGE_PROPERTY.sender);
+  const hash = createHash('sha256').update(JSON.stringify([topic, messageIdOf(message), sender]));
+  return `p ${hash.update(body).digest('base64')}`;
+}

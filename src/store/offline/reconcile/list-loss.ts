@@ -1,0 +1,227 @@
+/**
+ * Lists what a lost branch holds, in its order. A first pass notes what later records say about earlier ones, a search
+ * before the fork finds the messages that were acknowledged or decided after it, and a second pass lists.
+ */
+import { CorruptionError } from '../../../base/errors.ts';
+import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
+import type { EntryDesc } from '../../../raft/entry.ts';
+import type { Command } from '../../state/features/commands.ts';
+import { PASSED_ON } from '../../state/features/holds/outbound.ts';
+import type { KvStore } from '../../state/kv/kv-store.ts';
+import { dumpLog } from '../inspect/dump-log.ts';
+import type { ReadDisk } from '../inspect/read-disk.ts';
+import { BranchNotes, factsOf } from './branch-notes.ts';
+import type { LostBranch } from './lost-branches.ts';
+import { changeOf, type LostEntry, type LostItem } from './lost-items.ts';
+import { type FoundMessage, type FoundRecord, foundRecordsOf } from './record-roles.ts';
+
+/** The outcomes of holds that a client or an operator chose. */
+const DECISIONS: readonly string[] = ['committed', 'rolled back', 'recalled'];
+
+export interface ListOptions {
+  readonly disk: ReadDisk;
+  /** Emptied first. */
+  readonly scratch: KvStore;
+  readonly signal: AbortSignal;
+  readonly onItem: (item: LostItem) => Promise<void>;
+}
+
+interface ReadEntry {
+  readonly desc: EntryDesc;
+  readonly payload: Uint8Array;
+  /** null: they cannot be decoded. */
+  readonly records: readonly FoundRecord[] | null;
+}
+
+export async function listLoss(branch: LostBranch, options: ListOptions): Promise<void> {
+  await options.scratch.clear();
+  await new Lister(branch, options).run();
+}
+
+class Lister {
+  readonly #branch: LostBranch;
+  readonly #options: ListOptions;
+  readonly #notes: BranchNotes;
+  #forkOffset: PhysicalOffset | null = null;
+  /** The last message of a producer, while no entry since was skipped. */
+  #lastSent: { readonly term: Term; readonly offset: PhysicalOffset } | null = null;
+
+  constructor(branch: LostBranch, options: ListOptions) {
+    this.#branch = branch;
+    this.#options = options;
+    this.#notes = new BranchNotes(options.scratch);
+  }
+
+  async run(): Promise<void> {
+    const { firstOwnIndex, pieces, unreadable } = this.#branch;
+    const { onItem } = this.#options;
+    for (const { directory, firstIndex, lastIndex } of pieces) {
+      await this.#read(directory, firstIndex, lastIndex, (entry) => this.#note(entry));
+    }
+    this.#notes.rewind();
+    await this.#searchBeforeFork();
+    for (const range of unreadable) await onItem({ kind: 'unreadable', ...range });
+    for (const { directory, firstIndex, lastIndex } of pieces) {
+      this.#lastSent = null;
+      await this.#read(directory, firstIndex, lastIndex, async (entry) => {
+        const items = this.#itemsOf(entry);
+        if (entry.desc.index < firstOwnIndex) return;
+        for (const item of items) await onItem(item);
+      });
+    }
+  }
+
+  async #note({ desc, records }: ReadEntry): Promise<void> {
+    const notes = this.#notes;
+    this.#forkOffset ??= desc.physicalOffset;
+    for (const record of records ?? []) {
+      if (record.kind === 'message') {
+        notes.add(record);
+        continue;
+      }
+      const { command } = record;
+      if (command.kind === 'topicDelete') notes.topicDeleted(command.topic);
+      if (command.kind === 'acknowledge') {
+        for (const each of command.deliveries) notes.want({ topic: command.topic, ...each });
+      }
+      if (command.kind !== 'holdEnd' || command.outcome === '') continue;
+      for (const hold of command.holds) {
+        notes.holdEnded(hold.holdId, command.outcome);
+        if (DECISIONS.includes(command.outcome)) notes.want(hold);
+      }
+    }
+    await notes.settle();
+  }
+
+  /** Goes back one segment at a time, so it reads as much as consumers were behind. */
+  async #searchBeforeFork(): Promise<void> {
+    const notes = this.#notes;
+    let round = 0;
+    for (const { log, agreedIndex } of this.#branch.sources) {
+      let to = Math.min(agreedIndex, this.#branch.sharedIndex);
+      for (const from of log.segmentStarts.toReversed()) {
+        if (from > to || notes.wantedCount === 0) continue;
+        round++;
+        await this.#read(log.directory, from, to, ({ records }) => {
+          for (const each of records ?? []) if (each.kind === 'message') notes.offer(each, round);
+          return notes.settle();
+        });
+        to = from - 1;
+      }
+    }
+  }
+
+  #itemsOf({ desc: { index, term, type }, payload, records }: ReadEntry): readonly LostItem[] {
+    const entry = { index, term, isCommitted: index <= this.#branch.provenCommitIndex };
+    if (records === null) {
+      this.#lastSent = null;
+      return [{ kind: 'unreadable', from: index, to: index }];
+    }
+    if (type === 'config') {
+      return [{ kind: 'change', ...entry, change: 'membership', subject: {}, ...NOTHING_MORE }];
+    }
+    return records.flatMap((record, at) => {
+      if (record.kind === 'message') return this.#ofMessage(entry, record, payload);
+      // The broker acknowledges a message that it moves to the dead letters, in the record next to the letter.
+      const isOfLetter = [records[at - 1], records[at + 1]].some(
+        (each) => each?.kind === 'message' && isLetterOf(each, record.command),
+      );
+      return isOfLetter ? [] : this.#ofCommand(entry, record.command);
+    });
+  }
+
+  #ofMessage(entry: LostEntry, found: FoundMessage, payload: Uint8Array): readonly LostItem[] {
+    const { message, role, holdId, at, sizeBytes } = found;
+    if (role === 'copy') return [];
+    if (role === 'deadLetter' || role === 'retry') {
+      const [subject, about] = [{ topic: message.topic }, factsOf(message)];
+      return [{ kind: 'change', ...entry, change: role, subject, atMs: about.storedAtMs, about }];
+    }
+    const last = this.#lastSent;
+    const offset = message.physicalOffset;
+    this.#lastSent = { term: entry.term, offset };
+    const outcome = holdId === null ? null : this.#notes.outcomeOf(holdId);
+    if (outcome === PASSED_ON) return [];
+    return [
+      {
+        kind: 'message',
+        ...entry,
+        found,
+        record: payload.subarray(at, at + sizeBytes),
+        outcome,
+        forkOffset: this.#forkOffset ?? offset,
+        coveredFrom: last?.term === entry.term ? advance(last.offset, 1) : offset,
+        hasEquals: this.#notes.hasEquals(message),
+      },
+    ];
+  }
+
+  #ofCommand(entry: LostEntry, command: Command): readonly LostItem[] {
+    const notes = this.#notes;
+    if (command.kind === 'acknowledge') {
+      const { group, topic } = command;
+      return command.deliveries.map(({ queueId, queueOffset }) => {
+        const place = { topic, queueId, queueOffset };
+        const [atMs, about] = [command.atMs || null, notes.facts(place)];
+        return { kind: 'acknowledgement', ...entry, group, ...place, atMs, about };
+      });
+    }
+    if (command.kind === 'holdEnd') {
+      const { topic, outcome } = command;
+      return (DECISIONS.includes(outcome) ? command.holds : []).map((hold) => {
+        const isOfLostMessage = hold.holdId >= (this.#forkOffset ?? 0);
+        const about = notes.facts(hold);
+        return { kind: 'decision', ...entry, topic, outcome, about, isOfLostMessage };
+      });
+    }
+    if (command.kind === 'topicDelete') notes.topicDeleted(command.topic);
+    const change = changeOf(command);
+    return change === null ? [] : [{ kind: 'change', ...entry, ...change, about: null }];
+  }
+
+  async #read(
+    directory: string,
+    from: number,
+    to: number,
+    onEntry: (entry: ReadEntry) => Promise<void>,
+  ): Promise<void> {
+    const { disk, signal } = this.#options;
+    await dumpLog({
+      disk,
+      signal,
+      directory,
+      from: LogIndex(from),
+      isLive: false,
+      onEntry: async ({ header: { desc }, body }) => {
+        // A copy, because items outlive the window of the walk.
+        const payload = Uint8Array.from(body.payload ?? []);
+        const records = body.kind === 'good' ? recordsIn(desc, payload) : null;
+        if (desc.index <= to) await onEntry({ desc, payload, records });
+        return desc.index >= to ? 'stop' : 'goOn';
+      },
+      onDamage: () => {},
+    });
+  }
+}
+
+const NOTHING_MORE = { atMs: null, about: null };
+
+function recordsIn({ type }: EntryDesc, payload: Uint8Array): readonly FoundRecord[] | null {
+  try {
+    return type === 'data' ? foundRecordsOf(payload) : [];
+  } catch (error) {
+    if (!(error instanceof CorruptionError || error instanceof NewerRecord)) throw error;
+    return null;
+  }
+}
+
+/** The cause of a dead letter begins with the delivery that it ended (broker/common/death.ts). */
+function isLetterOf({ message }: FoundMessage, command: Command): boolean {
+  if (command.kind !== 'acknowledge' || command.deliveries.length !== 1) return false;
+  const death = message.properties.get(MESSAGE_PROPERTY.death) ?? '';
+  return command.deliveries.some(({ queueId, queueOffset }) =>
+    death.startsWith(`${command.group} ${command.topic} ${queueId} ${queueOffset} `),
+  );
+}

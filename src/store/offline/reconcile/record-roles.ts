@@ -1,0 +1,105 @@
+/**
+ * Tells the messages of producers from the copies that a broker makes. It looks at one entry only, so every directory
+ * that has the entry gives the same answer. The order of records is that of broker/group/leader/queue-appender.ts: the
+ * messages of a job, then its commands, then the outbound holds that stand for its messages if their queue has moved.
+ */
+import type { PhysicalOffset } from '../../../base/units.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import type { Command } from '../../state/features/commands.ts';
+import { type LogRecord, recordsOf } from '../../state/features/records.ts';
+import { HOLD_KIND } from '../../state/tables/holds/hold-table.ts';
+
+/** The outcomes of `holdEnd` that come with the message for the queue. */
+const RELEASING: readonly string[] = ['delivered', 'committed'];
+const RETRY_PREFIX = '%RETRY%';
+
+/** `copy`: a held message that was carried on or released, or a dead letter that was replayed. */
+export type MessageRole = 'sent' | 'imported' | 'deadLetter' | 'retry' | 'copy';
+
+export interface FoundMessage extends Extract<LogRecord, { readonly kind: 'message' }> {
+  role: MessageRole;
+  readonly form: 'plain' | 'delayed' | 'half';
+  /** null: it is in a queue. */
+  readonly holdId: PhysicalOffset | null;
+  readonly dueMs: number;
+}
+
+export type FoundRecord = FoundMessage | Extract<LogRecord, { readonly kind: 'command' }>;
+
+/** Leaves out the commands that only announce a held message. @throws CorruptionError, NewerRecord */
+export function foundRecordsOf(payload: Uint8Array): readonly FoundRecord[] {
+  const records = [...recordsOf(payload)];
+  const found: FoundRecord[] = [];
+  /** The messages since `lastCommand`. */
+  let open: FoundMessage[] = [];
+  let lastCommand: Command | null = null;
+  for (const [at, record] of records.entries()) {
+    if (record.kind === 'message') {
+      const message = messageOf(record, commandOf(records[at - 1]), lastCommand);
+      found.push(message);
+      open.push(message);
+      continue;
+    }
+    const { command } = record;
+    if (['hold', 'holdMove', 'holdOutbound'].includes(command.kind)) continue;
+    if (commandOf(records[at + 1])?.kind !== 'holdOutbound') claim(command, open);
+    found.push(record);
+    [open, lastCommand] = [[], command];
+  }
+  return found;
+}
+
+function commandOf(record: LogRecord | undefined): Command | null {
+  return record?.kind === 'command' ? record.command : null;
+}
+
+function messageOf(
+  record: Extract<LogRecord, { readonly kind: 'message' }>,
+  before: Command | null,
+  lastCommand: Command | null,
+): FoundMessage {
+  const { message } = record;
+  const plain = { ...record, role: roleOf(message), form: 'plain', dueMs: 0 } as const;
+  const holdId = message.physicalOffset;
+  switch (before?.kind) {
+    case 'hold': {
+      const form = before.holdKind === HOLD_KIND.transaction ? 'half' : 'delayed';
+      return { ...plain, form, holdId, dueMs: before.dueMs };
+    }
+    case 'holdMove':
+      return { ...plain, role: 'copy', holdId: before.holdId };
+    case 'holdOutbound': {
+      const isOnlyCopy =
+        lastCommand?.kind === 'inboundAdvance' || lastCommand?.kind === 'resendAdvance';
+      const role = plain.role === 'deadLetter' ? 'deadLetter' : 'copy';
+      return { ...plain, role: isOnlyCopy ? 'sent' : role, holdId };
+    }
+    default:
+      return { ...plain, holdId: null };
+  }
+}
+
+/** Producers cannot set these properties. */
+function roleOf({ properties, topic }: StoredMessage): MessageRole {
+  if (topic.startsWith(RETRY_PREFIX) && properties.has(MESSAGE_PROPERTY.retryTopic)) return 'retry';
+  return properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic) ? 'deadLetter' : 'sent';
+}
+
+/** Gives the messages that the command follows the role that it shows. */
+function claim(command: Command, open: readonly FoundMessage[]): void {
+  const give = (role: MessageRole, count: number): void => {
+    for (const message of open.slice(Math.max(0, open.length - count))) message.role = role;
+  };
+  if (command.kind === 'holdEnd' && RELEASING.includes(command.outcome)) {
+    give('copy', command.holds.length);
+  } else if (command.kind === 'deadLetterCopied') give('copy', 1);
+  else if (command.kind === 'importAdvance') give('imported', command.count);
+  else if (command.kind === 'inboundAdvance') {
+    // The broker group that passed them on has forgotten them, even if they are dead letters.
+    give(
+      'sent',
+      open.length - 1 - open.findLastIndex(({ message }) => message.topic !== command.topic),
+    );
+  }
+}

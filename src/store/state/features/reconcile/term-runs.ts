@@ -1,0 +1,40 @@
+/**
+ * Where the terms around each fail-over begin and end. An old directory may return after retention has removed those
+ * entries, and only this tells which of its own the group has kept.
+ */
+import { RECONCILE_LEVEL, termRun } from '../../../../protocol/requests/reconcile.ts';
+import { field, list } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
+import { defineCommand } from '../define-command.ts';
+
+export const termRuns = defineTable({
+  letter: '<',
+  name: 'term runs',
+  since: RECONCILE_LEVEL,
+  topicAt: null,
+  keyColumns: { term: u64Column },
+  valueColumns: {
+    firstIndex: u64Column,
+    lastIndex: u64Column,
+    firstCrc: u32Column,
+    lastCrc: u32Column,
+    committedIndex: u64Column,
+  },
+});
+
+const termRunsPutFormat = commandFormat(
+  'termRunsPut',
+  237,
+  { runs: field(1, list(termRun)) },
+  { since: RECONCILE_LEVEL },
+);
+
+export const termRunsPut = defineCommand(termRunsPutFormat, {
+  summary: 'records the first and last entry of the terms around a fail-over',
+  apply: (tables, { runs }) => {
+    for (const run of runs) tables.of(termRuns).put(run);
+    return { kind: 'termRunsPut' } as const;
+  },
+  digest: (words) => words.u32(237),
+});

@@ -1,0 +1,50 @@
+/** A broker group that fails over to a standby which lacks its last entries, and the command line that reconciles them. */
+import { Term } from '../../src/base/units.ts';
+import { firstTermOf, incarnationOf } from '../../src/raft/incarnation.ts';
+import type { StoredEntry } from '../../src/store/log/commit-log.ts';
+import { ManualClock } from '../memory/manual-clock.ts';
+import { writeOldDirectory } from '../store/old-directory.ts';
+import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
+import { terminalAt } from './broker-terminal.ts';
+
+const NAMES = { clusterId: 'pay', groupId: 'broker-a' };
+
+export async function openMainSite(): Promise<Fixture> {
+  const main = await openBroker(NAMES);
+  await main.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 2 }, 'topicPut');
+  return main;
+}
+
+/** @returns where a standby stands that has everything so far */
+export function keptCountOf({ replica }: Fixture): number {
+  return replica.applied.length;
+}
+
+export async function failOver(main: Fixture, keptCount: number): Promise<Fixture> {
+  const clock = new ManualClock();
+  clock.advance(main.clock.monotonicMs());
+  const term = Term(firstTermOf(incarnationOf(main.replica.term()) + 1) + 1);
+  const entries = main.replica.applied.slice(0, keptCount);
+  main.broker.close();
+  const survivor = await openBroker({ ...NAMES, clock, survives: { entries, term } });
+  await clock.advanceSettling(0);
+  return survivor;
+}
+
+export function diskOf({ replica }: Fixture): readonly StoredEntry[] {
+  return [...replica.storedEntries()];
+}
+
+/** @param disks become /old/n1, /old/n2 and so on */
+export async function reconcilingTerminal(
+  survivor: Fixture,
+  disks: readonly (readonly StoredEntry[])[],
+) {
+  const terminal = terminalAt(survivor);
+  const directories = disks.map((_, at) => `/old/n${at + 1}`);
+  for (const [at, entries] of disks.entries()) {
+    const [directory, nodeId] = [directories[at]!, `n${at + 1}`];
+    await writeOldDirectory(terminal.writable, { ...NAMES, directory, nodeId, entries });
+  }
+  return { terminal, words: ['site', 'reconcile', ...directories] };
+}
