@@ -74,6 +74,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'node undrain': change(DONE, 'n1'),
   'node snapshot': change(DONE, 'n1'),
   'node scrub': change(DONE, 'n1'),
+  'site switch-over': change(DONE, '--to', 'west', '--yes'),
   'site show': { args: [], table: /has no locations/, kind: 'sites', leaderless: ANSWERS_ALONE },
   'site set': change(DONE, '--survives', 'zone', '--leader-zones', 'a,b'),
   'site locate': change(DONE, 'n3', '--zone', 'b'),

@@ -19,7 +19,7 @@ import {
 export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
 export const LIFT_ACTOR_LENGTH_MAX = 128;
 
-const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';
+export const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';
 
 /** Whether a program that knows nothing of sites would misread the membership. It then takes feature level 3. */
 export function usesSites({ members, outgoing, learners, ...rest }: Membership): boolean {

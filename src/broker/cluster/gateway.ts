@@ -51,6 +51,7 @@ import {
   tooOld,
 } from './gateway-errors.ts';
 import { JOINT_ACKS, JOINT_DRAFTS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
+import { liveNodesOf } from './live-nodes.ts';
 
 /** This node's share of its broker group: group/broker.ts. */
 export interface LocalBroker {
@@ -157,18 +158,8 @@ class GroupGateway implements Gateway {
     this.local = {
       topic: (name) => options.broker.describeTopic(name),
       group: (name) => replica.state.group(name),
-      liveNodes: () => [
-        {
-          nodeId: this.#nodeId,
-          grpcAddress: ownAddresses.grpc,
-          isLeaving: this.local.isLeaving(),
-        },
-        ...replica.status().peers.flatMap(({ nodeId, isReachable, addresses }) => {
-          if (!isReachable || addresses === null || nodeId === this.#nodeId) return [];
-          const isLeaving = replica.state.admin.drained.includes(nodeId);
-          return [{ nodeId, grpcAddress: addresses.grpc, isLeaving }];
-        }),
-      ],
+      liveNodes: () =>
+        liveNodesOf(replica, { grpcAddress: ownAddresses.grpc, isLeaving: this.local.isLeaving() }),
       isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(this.#nodeId),
       hasLeader: () => replica.leader() !== null,
       takesDrafts: (withAllFields) =>

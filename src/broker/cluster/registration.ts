@@ -23,6 +23,7 @@ import {
   type Unregistration,
 } from '../../protocol/nodes/name-server.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
+import { servesClients } from '../../raft/standbys.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import { classicListing } from './classic-listing.ts';
 
@@ -100,7 +101,12 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   };
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
-  replica.onApplied((_entry, results) => {
+  let wasStandby = standsBy(replica);
+  replica.onApplied((entry, results) => {
+    if (entry.type === 'config' && standsBy(replica) !== wasStandby) {
+      wasStandby = !wasStandby;
+      tellAll();
+    }
     if (results.some(({ kind }) => kind === 'historyPut' || kind === 'brokerGroupPut')) tellAll();
     if (results.some(({ kind }) => TOPIC_RESULTS.includes(kind))) {
       for (const link of links) link.tellTopics();
@@ -119,6 +125,11 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
       return closing;
     },
   };
+}
+
+function standsBy(replica: RegistrationOptions['replica']): boolean {
+  const { membership, nodeId } = replica.status();
+  return !servesClients(membership.membership, nodeId);
 }
 
 function conflictOf(links: readonly Link[]): NameConflict | undefined {
@@ -288,7 +299,9 @@ class Link {
   }
 
   #registration(): Registration {
-    const { replica, addresses, classic = null } = this.#options;
+    const { replica, addresses } = this.#options;
+    // Without a classic port a node is in no route, and the command line still finds it.
+    const classic = standsBy(replica) ? null : (this.#options.classic ?? null);
     const isWaiting = this.#options.awaitsCatalogue?.() ?? false;
     const topics = isWaiting ? [] : replica.state.topics();
     const leadership = replica.leadership();

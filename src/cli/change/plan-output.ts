@@ -2,6 +2,7 @@
 import { remainingText } from '../../base/task-progress.ts';
 import type { ChangedResponse, JoinTicket } from '../../protocol/admin/admin.ts';
 import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin/admin-plan.ts';
+import { isLocated, locationFlags } from '../../protocol/requests/sites.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled, sizeText } from '../output/log-words.ts';
 import {
@@ -237,6 +238,7 @@ export function ticketText(
     `    --join ${joinAddresses.join(',')} \\`,
     `    --token ${token} \\`,
     `    --raft 0.0.0.0:${port} --advertise-raft ${raftAddress} \\`,
+    ...(isLocated(ticket) ? [`    ${locationFlags(ticket)} \\`] : []),
     `    ${serving.listen} \\`,
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),
     ...(serving.nameServers === null ? [] : [`    ${serving.nameServers} \\`]),

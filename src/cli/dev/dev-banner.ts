@@ -8,8 +8,8 @@ import {
   type Column,
   cell,
   durationText,
+  fittingTable,
   type Paint,
-  tableLines,
   wrap,
 } from '../output/text.ts';
 
@@ -49,7 +49,7 @@ export function devBanner(view: DevView, columns: number, paint: Paint): string 
   const lines = [
     title,
     '',
-    ...nodeTable(view, columns >= WIDE_COLUMNS, paint),
+    ...nodeTable(view, columns, paint),
     '',
     ...facts(view, columns, paint),
     '',
@@ -67,13 +67,16 @@ export function devBanner(view: DevView, columns: number, paint: Paint): string 
 }
 
 const GROUP_COLUMN: Column = { title: 'group', align: 'left' };
+const REGION_COLUMN: Column = { title: 'region', align: 'left' };
 
-function nodeTable(view: DevView, isWide: boolean, paint: Paint): readonly string[] {
+function nodeTable(view: DevView, width: number, paint: Paint): readonly string[] {
+  const isWide = width >= WIDE_COLUMNS;
   const shown = (address: string): string => (isWide ? address : portOf(address));
   const align = isWide ? 'left' : 'right';
   const columns: readonly Column[] = [
     ...(view.nodes[0]?.group === undefined ? [] : [GROUP_COLUMN]),
     { title: 'node', align: 'left' },
+    ...(view.nodes[0]?.region === undefined ? [] : [REGION_COLUMN]),
     { title: 'role', align: 'left' },
     { title: 'pid', align: 'right' },
     { title: 'gRPC', align },
@@ -90,6 +93,7 @@ function nodeTable(view: DevView, isWide: boolean, paint: Paint): readonly strin
     return [
       ...(node.group === undefined ? [] : [cell(node.group)]),
       cell(node.id),
+      ...(node.region === undefined ? [] : [cell(node.region)]),
       roleCell(member),
       cell(node.pid),
       cell(shown(node.grpc)),
@@ -99,11 +103,13 @@ function nodeTable(view: DevView, isWide: boolean, paint: Paint): readonly strin
       cell(state, state === 'ready' ? 'good' : 'bad'),
     ];
   });
-  return tableLines(columns, rows, paint);
+  return fittingTable(columns, rows, { dispensable: ['fsync p99'] }, width, paint);
 }
 
 function facts(view: DevView, columns: number, paint: Paint): readonly string[] {
   const first = view.nodes[0];
+  const { group, region } = leaderOf(view) ?? first ?? {};
+  const voters = view.nodes.filter((node) => node.group === group && node.region === region);
   const topics = view.autoCreateTopics
     ? 'created by the first client that asks for them'
     : 'must be created before use';
@@ -115,7 +121,7 @@ function facts(view: DevView, columns: number, paint: Paint): readonly string[] 
     ['Metrics', `http://${first?.http}/metrics, one for each node`],
     ['Topics', topics],
     ['Logs', `${view.directory}/logs`],
-    ['Durability', promiseFor(view.nodes.filter(({ group }) => group === first?.group).length)],
+    ['Durability', promiseFor(voters.length)],
   ];
   return rows.flatMap(([label, text]) => {
     const wrapped = wrap(text, columns - LABEL_WIDTH - 2);
@@ -136,9 +142,13 @@ function promiseFor(nodeCount: number): string {
   return `a SEND_OK is on the disks of a majority: it survives the loss of ${few} and a power cut of all ${nodeCount}`;
 }
 
+function leaderOf({ nodes, status }: DevView): DevNode | undefined {
+  return nodes.find(({ id }) => id === status.groups[0]?.leader);
+}
+
 function tries(view: DevView): readonly string[] {
   const addresses = view.nameServers.map(({ address }) => address).join(',');
-  const leader = view.nodes.find(({ id }) => id === view.status.groups[0]?.leader);
+  const leader = leaderOf(view);
   const commands = [
     ...(view.isDefaultDirectory ? [] : [`export MQ_RAFT_NAMESRV=${addresses}`]),
     `${view.program} topic create orders`,
@@ -146,7 +156,14 @@ function tries(view: DevView): readonly string[] {
     `${view.program} consume orders --group demo --max 1`,
     `${view.program} status`,
   ];
-  if (leader !== undefined && view.nodes.length > 1) {
+  if (leader?.region !== undefined) {
+    const other = leader.region === 'main' ? 'standby' : 'main';
+    commands.push(`${view.program} site switch-over --to ${other}`);
+  }
+  if (
+    leader !== undefined &&
+    view.nodes.filter(({ region }) => region === leader.region).length > 1
+  ) {
     commands.push(`kill -9 ${leader.pid}    # the leader: watch another one take over`);
   }
   return commands.map((command) => `  ${command}`);
@@ -159,6 +176,7 @@ export function devJson(view: DevView): string {
       id: node.id,
       pid: node.pid,
       ...(node.group !== undefined && { group: node.group }),
+      ...(node.region !== undefined && { region: node.region }),
       role: roleOf(view.status, node.id),
       grpc: node.grpc,
       remoting: node.remoting ?? null,

@@ -8,6 +8,8 @@ const PORT_MAX = 65_535;
 const GROUP_COUNT_MAX = 3;
 /** Three groups of five nodes with four ports each, and two name servers. */
 const PORT_COUNT_MAX = 62;
+/** The same with five standbys in each group. */
+const PORT_COUNT_WITH_STANDBYS_MAX = 122;
 const SEGMENT_SIZE_BYTES_DEFAULT = 64 * 1024 * 1024;
 const SEGMENT_SIZE_BYTES_MIN = 64 * 1024;
 const SEGMENT_SIZE_BYTES_MAX = 1024 * 1024 * 1024;
@@ -16,6 +18,7 @@ interface RawOptions {
   readonly dir: string;
   readonly nodes?: 1 | 3 | 5;
   readonly groups?: number;
+  readonly standby?: 1 | 3 | 5;
   readonly basePort?: number;
   readonly json?: true;
   readonly autoCreateTopics: boolean;
@@ -30,7 +33,16 @@ export function addDevCommand(program: Command, run: Run): Command {
     .command('dev')
     .description('run a real cluster on this machine until Ctrl-C')
     .option('--dir <directory>', 'data directory', './.mq-raft')
-    .option('--nodes <count>', '1, 3 or 5 (default: 3, or what the directory has)', parseNodeCount)
+    .option(
+      '--nodes <count>',
+      '1, 3 or 5 (default: 3, or what the directory has)',
+      parseNodeCount('--nodes'),
+    )
+    .option(
+      '--standby <count>',
+      '1, 3 or 5 standbys in a second region',
+      parseNodeCount('--standby'),
+    )
     .option(
       '--groups <count>',
       'number of broker groups (default: 1, or what the directory has)',
@@ -55,10 +67,14 @@ export function addDevCommand(program: Command, run: Run): Command {
     .action((options: RawOptions, command: Command) =>
       run(command, async ({ environment, output }) => {
         const { dir, nodes, groups, basePort, autoCreateTopics, segmentSizeBytes } = options;
+        const basePortMax = PORT_MAX - PORT_COUNT_WITH_STANDBYS_MAX;
+        if (options.standby !== undefined && (basePort ?? 0) > basePortMax)
+          throw usageError(`--base-port is at most ${basePortMax} with --standby`);
         return environment.runDev({
           directory: dir,
           nodeCount: nodes ?? null,
           groupCount: groups ?? null,
+          standbyCount: options.standby ?? null,
           basePort: basePort ?? null,
           json: options.json === true || output === 'json',
           autoCreateTopics,
@@ -71,14 +87,16 @@ export function addDevCommand(program: Command, run: Run): Command {
     );
 }
 
-function parseNodeCount(text: string): 1 | 3 | 5 {
-  if (text === '1' || text === '3' || text === '5') return Number(text) as 1 | 3 | 5;
-  throw new CliError({
-    exit: CLI_EXIT.usage,
-    what: `--nodes '${text}' is not 1, 3 or 5`,
-    why: 'an even number of nodes survives no more failures than one node fewer',
-    todo: null,
-  });
+function parseNodeCount(flag: string) {
+  return (text: string): 1 | 3 | 5 => {
+    if (text === '1' || text === '3' || text === '5') return Number(text) as 1 | 3 | 5;
+    throw new CliError({
+      exit: CLI_EXIT.usage,
+      what: `${flag} '${text}' is not 1, 3 or 5`,
+      why: 'an even number of nodes survives no more failures than one node fewer',
+      todo: null,
+    });
+  };
 }
 
 function parseSegmentSize(text: string): number {
@@ -102,5 +120,6 @@ set MQ_RAFT_NAMESRV as the banner says, or give --namesrv.
 Examples:
   mq-raft dev
   mq-raft dev --groups 2 --dir ./two
+  mq-raft dev --standby 3 --dir ./sites
   mq-raft dev --nodes 1 --dir /tmp/one --base-port 20000
   mq-raft dev --wipe --yes --json`;

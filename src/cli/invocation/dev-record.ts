@@ -14,6 +14,8 @@ export interface DevNodeRecord {
   readonly dir: string;
   /** Absent if the cluster has one broker group. */
   readonly group?: string;
+  /** Absent if the cluster has no standbys. The nodes of `main` found their group, and the others join it. */
+  readonly region?: 'main' | 'standby';
 }
 
 export interface DevRecord {

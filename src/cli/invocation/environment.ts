@@ -123,6 +123,8 @@ export interface DevOptions {
   /** In each group. */
   readonly nodeCount: 1 | 3 | 5 | null;
   readonly groupCount: number | null;
+  /** In each group. */
+  readonly standbyCount: 1 | 3 | 5 | null;
   /** null: the well-known ports. */
   readonly basePort: number | null;
   readonly json: boolean;

@@ -32,8 +32,14 @@ Examples:
     ),
 };
 
-interface AddOptions extends ChangeFlags, ProductionFlags {
+interface JoinFlags extends ChangeFlags, ProductionFlags {
+  readonly region?: string;
+  readonly zone?: string;
+}
+
+interface AddOptions extends JoinFlags {
   readonly addr: string;
+  readonly standby?: true;
 }
 
 const add: Verb = {
@@ -41,25 +47,35 @@ const add: Verb = {
   short: 'add',
   description: 'add a learner; prints the line to run on the new machine',
   help: `A learner holds the log and does not vote. When it has caught up, promote it.
+A standby is a learner in another region, for the loss of this one.
 
 Examples:
   mq-raft member add n4 --addr 10.0.0.4:10912 --dry-run
-  mq-raft member add n4 --addr 10.0.0.4:10912`,
+  mq-raft member add n4 --addr 10.0.0.4:10912
+  mq-raft member add s1 --addr 10.1.0.1:10912 --standby --region west`,
   build: (command, run) =>
     void addJoinOptions(
-      nodeArgument(command, 'name of the new node, never used before').requiredOption(
-        '--addr <host:port>',
-        'advertised raft address of the new node',
-      ),
+      nodeArgument(command, 'name of the new node, never used before')
+        .requiredOption('--addr <host:port>', 'advertised raft address of the new node')
+        .option('--standby', 'keep it for the loss of a site: in no route; needs --region'),
     ).action((name: string, options: AddOptions, self: Command) =>
       run(
         self,
         (invocation) => {
           const raftAddress = addressOf(options.addr);
-          const change = { kind: 'add' as const, nodeId: nodeIdOf(name), raftAddress };
-          const typed = `add ${name} --addr ${options.addr}${typedFlags(options)}`;
+          const change = {
+            kind: 'add' as const,
+            nodeId: nodeIdOf(name),
+            raftAddress,
+            ...locationOf(options),
+            ...(options.standby && { isStandby: true }),
+          };
+          const role = options.standby ? ' --standby' : '';
+          const typed = `add ${name} --addr ${options.addr}${role}${typedFlags(options)}`;
           const where = groupFlag(invocation) + invocation.targetFlags;
-          const next = `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
+          const next = options.standby
+            ? `\`mq-raft status${where}\` shows how far ${name} is behind`
+            : `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
           const writeFolder = joinerFolder(invocation, options, change);
           return runChange(invocation, change, options, {
             confirm: null,
@@ -158,7 +174,7 @@ Examples:
     ),
 };
 
-interface ReplaceOptions extends ChangeFlags, ProductionFlags {
+interface ReplaceOptions extends JoinFlags {
   readonly addr?: string;
   readonly planned?: true;
   readonly allowSlowDisk?: true;
@@ -191,6 +207,7 @@ Examples:
             oldNodeId: nodeIdOf(old),
             newNodeId: nodeIdOf(name),
             raftAddress: options.addr === undefined ? '' : addressOf(options.addr),
+            ...locationOf(options),
           };
           const allow = allowances({
             planned: options.planned,
@@ -285,13 +302,21 @@ async function showCatchup(
 }
 
 function addJoinOptions(command: Command): Command {
+  command
+    .option('--region <name>', 'region of the new node')
+    .option('--zone <name>', 'zone of the new node');
   return addChangeOptions(addProductionOptions(command, ' (default: the one with the --ca file)'));
 }
 
-function typedFlags({ clusterDir, dataDir }: ProductionFlags): string {
+function locationOf({ region, zone }: JoinFlags) {
+  return { ...(region !== undefined && { region }), ...(zone !== undefined && { zone }) };
+}
+
+function typedFlags({ region, zone, clusterDir, dataDir }: JoinFlags): string {
   const flag = (name: string, value?: string) =>
     value === undefined ? '' : ` ${name} ${shellWord(value)}`;
-  return flag('--cluster-dir', clusterDir) + flag('--data-dir', dataDir);
+  const location = flag('--region', region) + flag('--zone', zone);
+  return location + flag('--cluster-dir', clusterDir) + flag('--data-dir', dataDir);
 }
 
 function nodesArgument(command: Command, what: string): Command {

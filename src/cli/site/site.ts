@@ -8,8 +8,16 @@ import { locateVerb } from './locate.ts';
 import { reconcileVerb } from './reconcile.ts';
 import { setVerb } from './set.ts';
 import { showVerb } from './show.ts';
+import { switchOverVerb } from './switch-over.ts';
 
-const VERBS: readonly Verb[] = [showVerb, setVerb, locateVerb, liftVerb, reconcileVerb];
+const VERBS: readonly Verb[] = [
+  showVerb,
+  setVerb,
+  locateVerb,
+  liftVerb,
+  switchOverVerb,
+  reconcileVerb,
+];
 
 export function addSiteCommand(program: Command, run: Run): readonly Command[] {
   const description = 'manage zones and regions, and what a group survives';

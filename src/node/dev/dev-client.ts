@@ -1,5 +1,6 @@
 /** Queries a local cluster at its known addresses. */
 
+import { AdminClient, createAdminCallClient } from '../../client/admin-client.ts';
 import { createBrokerCallClient } from '../../client/broker-call-client.ts';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
 import { MqClient } from '../../client/mq-client.ts';
@@ -13,6 +14,12 @@ export function openDevClient(endpoints: readonly KnownNode[], clock: Clock): Mq
   const directory = new NodeDirectory({ nameServers: [], endpoints, clock });
   const timeoutMs = TIMEOUT_MS;
   return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
+}
+
+export function openDevAdmin(endpoints: readonly KnownNode[], clock: Clock): AdminClient {
+  const directory = new NodeDirectory({ nameServers: [], endpoints, clock });
+  const connect = createAdminCallClient;
+  return new AdminClient({ directory, connect, clock, timeoutMs: TIMEOUT_MS, group: null });
 }
 
 /** Queries the nodes of one broker group over temporary connections. */

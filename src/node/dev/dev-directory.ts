@@ -22,7 +22,7 @@ import {
 } from '../../cli/invocation/dev-record.ts';
 
 const LOGS = 'logs';
-const NODE_FOLDER = /^n[1-9]\d?$/;
+const NODE_FOLDER = /^[ns][1-9]\d?$/;
 /** Errors that another directory would avoid. */
 const UNUSABLE = [
   'EACCES',

@@ -55,19 +55,22 @@ export class LocalCluster {
     this.#options = options;
   }
 
-  /** Resolves when all listen. @throws ChildFailed */
-  async start(): Promise<void> {
+  /** Resolves when all listen. @param except nodes that are started later @throws ChildFailed */
+  async start(except: readonly string[] = []): Promise<void> {
     const { plan } = this.#options;
     const names = plan.nameServers.map((address, i) => this.#startNameServer(address, i));
-    const nodes = plan.nodes.map(({ id }) => this.startNode(id));
+    const nodes = plan.nodes.flatMap(({ id }) => (except.includes(id) ? [] : this.startNode(id)));
     await Promise.all([...names, ...nodes]);
   }
 
-  async startNode(id: string): Promise<void> {
+  /** @param token for a node that has yet to join its group */
+  async startNode(id: string, token?: string): Promise<void> {
     const { plan } = this.#options;
     const node = plan.nodes.find((each) => each.id === id);
     if (node === undefined || this.#isStopping) return;
-    const line = await this.#start(id, 'broker.js', brokerArgs(plan, node, this.#options));
+    const args = brokerArgs(plan, node, this.#options);
+    const secrets = token === undefined ? {} : { MQ_RAFT_BROKER_TOKEN: token };
+    const line = await this.#start(id, 'broker.js', args, secrets);
     const syncMsP99 = syncMsP99In(line);
     if (syncMsP99 !== null) this.#syncMsP99.set(id, syncMsP99);
   }
@@ -126,10 +129,15 @@ export class LocalCluster {
   }
 
   /** @returns the child's ready line */
-  async #start(name: string, script: string, args: readonly string[]): Promise<string> {
+  async #start(
+    name: string,
+    script: string,
+    args: readonly string[],
+    secrets: NodeJS.ProcessEnv = {},
+  ): Promise<string> {
     const logPath = join(this.#options.logFolder, `${name}.log`);
     const plan = { name, script: join(binFolder, script), args, logPath };
-    const child = await startChild({ ...plan, variables: childVariables() });
+    const child = await startChild({ ...plan, variables: { ...childVariables(), ...secrets } });
     this.#children.set(name, child);
     if (this.#isStopping) child.kill('SIGTERM');
     const line = await child.readyLine;

@@ -34,6 +34,8 @@ export interface PlanOptions {
   /** In each group. */
   readonly nodeCount: number;
   readonly groupCount: number;
+  /** In each group. Default: none. */
+  readonly standbyCount?: number;
   readonly basePort: number | null;
   readonly record: DevRecord | null;
   readonly choosePorts: (preferred: readonly number[]) => Promise<readonly number[]>;
@@ -47,21 +49,32 @@ export async function planDev(options: PlanOptions): Promise<DevPlan> {
     const to = ports[i] ?? port;
     return to === port ? [] : [{ what, from: port, to }];
   });
-  const { nodeCount, groupCount } = options;
-  const ids = nodeIds(nodeCount * groupCount);
-  const nodes = ids.map((id, i) => {
+  const seats = seatsOf(options);
+  const nodes = seats.map(({ id, ...seat }, i) => {
     const first = NAME_SERVER_COUNT + 3 * i;
-    const remoting = at(NAME_SERVER_COUNT + 3 * ids.length + i);
+    const remoting = at(NAME_SERVER_COUNT + 3 * seats.length + i);
     const dir = join(options.directory, id);
-    const group = groupCount === 1 ? {} : { group: GROUP_IDS[Math.floor(i / nodeCount)]! };
     const [grpc, raft, http] = [at(first), at(first + 1), at(first + 2)];
-    return { id, grpc, raft, http, remoting, dir, ...group };
+    return { id, grpc, raft, http, remoting, dir, ...seat };
   });
   return { nodes, nameServers: [at(0), at(1)], moves };
 }
 
-export function nodeIds(count: number): readonly string[] {
-  return Array.from({ length: count }, (_, i) => `n${i + 1}`);
+type Seat = Pick<DevNodeRecord, 'id' | 'group' | 'region'>;
+
+/** n1, n2 and so on, then the standbys s1, s2 and so on. */
+function seatsOf({ nodeCount, groupCount, standbyCount = 0 }: PlanOptions): readonly Seat[] {
+  const seats = (prefix: string, count: number, region: 'main' | 'standby') =>
+    Array.from({ length: count * groupCount }, (_, i) => ({
+      id: `${prefix}${i + 1}`,
+      ...(groupCount > 1 && { group: GROUP_IDS[Math.floor(i / count)]! }),
+      ...(standbyCount > 0 && { region }),
+    }));
+  return [...seats('n', nodeCount, 'main'), ...seats('s', standbyCount, 'standby')];
+}
+
+export function isFounder({ region }: DevNodeRecord): boolean {
+  return region !== 'standby';
 }
 
 export function brokerArgs(
@@ -69,8 +82,10 @@ export function brokerArgs(
   node: DevNodeRecord,
   { segmentSizeBytes, autoCreateTopics }: { segmentSizeBytes: number; autoCreateTopics: boolean },
 ): readonly string[] {
-  const own = plan.nodes.filter(({ group }) => group === node.group);
-  const members = own.map(({ id, raft }) => `${id}=${raft}`).join(',');
+  const own = plan.nodes.filter(({ group }) => group === node.group).filter(isFounder);
+  const origin = isFounder(node)
+    ? ['--members', own.map(({ id, raft }) => `${id}=${raft}`).join(',')]
+    : ['--join', own.map(({ raft }) => raft).join(',')];
   return [
     '--node-id',
     node.id,
@@ -78,8 +93,8 @@ export function brokerArgs(
     CLUSTER_ID,
     '--group-id',
     node.group ?? GROUP_IDS[0],
-    '--members',
-    members,
+    ...origin,
+    ...(node.region === undefined ? [] : ['--region', node.region]),
     '--dir',
     node.dir,
     '--grpc',
@@ -110,18 +125,14 @@ interface PreferredPort {
   readonly port: number;
 }
 
-function preferredPorts({
-  nodeCount,
-  groupCount,
-  basePort,
-  record,
-}: PlanOptions): readonly PreferredPort[] {
+function preferredPorts(options: PlanOptions): readonly PreferredPort[] {
+  const { basePort, record } = options;
   const kept = basePort === null ? record : null;
   const names = Array.from({ length: NAME_SERVER_COUNT }, (_, i) => ({
     what: `name server ${i + 1}`,
     port: portOf(kept?.nameServers[i]) ?? (basePort ?? WELL_KNOWN.nameServer) + i,
   }));
-  const ids = nodeIds(nodeCount * groupCount);
+  const ids = seatsOf(options).map(({ id }) => id);
   const nodes = ids.flatMap((id, i) => {
     const old = kept?.nodes.find((node) => node.id === id);
     const base = basePort === null ? null : basePort + NAME_SERVER_COUNT + 3 * i;

@@ -23,6 +23,7 @@ const options: DevOptions = {
   directory: '.mq-raft',
   nodeCount: null,
   groupCount: null,
+  standbyCount: null,
   basePort: null,
   json: false,
   autoCreateTopics: true,
@@ -65,6 +66,9 @@ function aWorld(t: TestContext, record: DevRecord, answer: boolean | null = null
     interrupted: new AbortController().signal,
     interruptedAgain: new AbortController().signal,
     openClient: () => {
+      throw new Error('No process may be started');
+    },
+    openAdmin: () => {
       throw new Error('No process may be started');
     },
     ask: async (question) => {

@@ -9,8 +9,13 @@ import { CliError } from '../../cli/invocation/cli-error.ts';
 import type { DevOptions, Output } from '../../cli/invocation/environment.ts';
 import { CLI_EXIT, exitCodeMeaning } from '../../cli/invocation/exit-codes.ts';
 import { Progress } from '../../cli/invocation/progress.ts';
-import { paintFor, plural } from '../../cli/output/text.ts';
-import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.ts';
+import { paintFor } from '../../cli/output/text.ts';
+import type { AdminClient } from '../../client/admin-client.ts';
+import {
+  type ClusterStatus,
+  clusterStatus,
+  type GroupStatus,
+} from '../../client/cluster-status.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { KnownNode } from '../../client/node-directory.ts';
 import { stateOf } from '../../client/node-state.ts';
@@ -20,15 +25,10 @@ import { choosePorts } from '../../io/node/ports.ts';
 import type { Child, ChildExit } from '../../io/node/process/child-processes.ts';
 import { isSettled } from './dev-client.ts';
 import { DevDirectory, runningSupervisor } from './dev-directory.ts';
+import { sizeOf } from './dev-size.ts';
+import { addStandby, signAsOperator, standbysToJoin } from './dev-standbys.ts';
 import { ChildFailed, LocalCluster } from './local-cluster.ts';
-import {
-  CLUSTER_ID,
-  type DevPlan,
-  HOST,
-  NODE_COUNT_DEFAULT,
-  planDev,
-  shownDirectory,
-} from './plan.ts';
+import { CLUSTER_ID, type DevPlan, HOST, isFounder, planDev, shownDirectory } from './plan.ts';
 
 /** Begins anew whenever a long task of a node advances. */
 const READY_TIMEOUT_MS = 60_000;
@@ -50,6 +50,7 @@ export interface DevWorld {
   readonly interrupted: AbortSignal;
   readonly interruptedAgain: AbortSignal;
   openClient(nodes: readonly KnownNode[]): MqClient;
+  openAdmin(nodes: readonly KnownNode[]): AdminClient;
   /** Whether the user confirms; null without a terminal. */
   ask(question: string): Promise<boolean | null>;
   /** Calls the listener for each Enter. @returns a function that removes it; null without a terminal */
@@ -60,6 +61,7 @@ export async function runDev(options: DevOptions, world: DevWorld): Promise<numb
   const directory = new DevDirectory(resolve(world.workingDirectory, options.directory));
   const prepared = await prepare(directory, options, world);
   if (prepared === null) return CLI_EXIT.declined;
+  signAsOperator(world.variables, world.clock);
   const dev = new Dev(directory, prepared, options, world);
   try {
     return await dev.run();
@@ -95,31 +97,11 @@ async function prepare(
   }
   if (options.wipe && !(await wipe(directory, shown, options, world))) return null;
   const record = directory.record();
-  const presentGroups = new Set(record?.nodes.map(({ group }) => group)).size || 1;
-  const presentCount = (record?.nodes.length ?? directory.nodeFolders().length) / presentGroups;
-  const groupCount = options.groupCount ?? presentGroups;
-  const wanted = options.nodeCount ?? (presentCount > 0 ? presentCount : NODE_COUNT_DEFAULT);
-  if (presentCount > 0 && wanted !== presentCount) {
-    throw new CliError({
-      exit: CLI_EXIT.refused,
-      what: `${shown} holds a cluster of ${presentCount}, not of ${wanted}`,
-      why: 'the members of a group are fixed when it is made',
-      todo: `--nodes ${presentCount}, or another --dir, or --wipe to delete what it holds`,
-    });
-  }
-  if (presentCount > 0 && groupCount !== presentGroups) {
-    throw new CliError({
-      exit: CLI_EXIT.refused,
-      what: `${shown} holds ${plural(presentGroups, 'broker group')}, not ${groupCount}`,
-      why: 'the groups of a local cluster are fixed when it is made',
-      todo: `--groups ${presentGroups}, or another --dir, or --wipe to delete what it holds`,
-    });
-  }
+  const size = sizeOf(directory, options, shown);
   const { basePort } = options;
   const plan = await planDev({
     directory: directory.path,
-    nodeCount: wanted,
-    groupCount,
+    ...size,
     basePort,
     record,
     choosePorts: (preferred) => choosePorts(HOST, preferred),
@@ -213,7 +195,14 @@ class Dev {
     const { stderr, clock, interrupted } = this.#world;
     const waiting = new Progress(stderr, clock, () => 'starting the cluster ...');
     try {
-      await this.#cluster.start();
+      const joiners = await standbysToJoin(this.#plan);
+      await this.#cluster.start(joiners.map(({ id }) => id));
+      if (joiners.length > 0 && (await this.#ready()) === null) return null;
+      for (const node of joiners) {
+        const token = await addStandby(node, this.#plan, this.#world);
+        if (token === null) return null;
+        await this.#cluster.startNode(node.id, token);
+      }
       return await this.#ready();
     } catch (error) {
       waiting.stop();
@@ -233,7 +222,7 @@ class Dev {
     let deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
     while (!interrupted.aborted) {
       const status = await this.#status();
-      if (status.groups.every(isSettled)) return status;
+      if (status.groups.every((group) => isSettled(this.#running(group)))) return status;
       const nodes = status.groups.flatMap((group) => group.nodes);
       if (watch.hasAdvanced(nodes)) deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
       if (clock.monotonicMs() > deadlineAtMs) {
@@ -245,6 +234,13 @@ class Dev {
       await this.#delay(READY_POLL_MS);
     }
     return null;
+  }
+
+  /** With two regions, standbys start last, and the nodes of a region that was failed over do not run again. */
+  #running(group: GroupStatus): GroupStatus {
+    if (this.#plan.nodes.every(isFounder)) return group;
+    const stopped = this.#cluster.stoppedNodes();
+    return { ...group, nodes: group.nodes.filter(({ nodeId }) => !stopped.includes(nodeId)) };
   }
 
   #show(status: ClusterStatus): void {

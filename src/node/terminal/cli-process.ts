@@ -43,7 +43,7 @@ import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
 import { setNodeCredentials, setNodeSigner } from '../../io/node-channel.ts';
 import { signedHeaders } from '../../protocol/security/signature.ts';
 import type { KvStore } from '../../store/state/kv/kv-store.ts';
-import { openDevClient } from '../dev/dev-client.ts';
+import { openDevAdmin, openDevClient } from '../dev/dev-client.ts';
 import type { DevWorld } from '../dev/run-dev.ts';
 import { saveCodeCache } from '../process/code-cache.ts';
 import { VERSION } from '../process/version.ts';
@@ -217,6 +217,7 @@ function environmentOf(
     interrupted: first.signal,
     interruptedAgain: second.signal,
     openClient: (nodes) => openDevClient(nodes, clock),
+    openAdmin: (nodes) => openDevAdmin(nodes, clock),
     ask,
     onEnter,
   });

@@ -154,6 +154,12 @@ export const CHECK_IDS = [
   // About the settings `topics-max` and `consumer-groups-max`.
   'topicCount',
   'consumerGroupCount',
+  // About standbys.
+  'locationValid',
+  'standbyRegion',
+  'wayBack',
+  'lastStandby',
+  'standbyLag',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

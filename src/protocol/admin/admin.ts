@@ -53,6 +53,12 @@ const aboutNodes = {
   nodeIds: field(2, listOf(nodeId)),
 };
 
+/** Where a new node will run. */
+const newLocation = {
+  region: field(10, optional(text), { since: 3 }),
+  zone: field(11, optional(text), { since: 3 }),
+};
+
 const members = defineRequest('members', 10, {
   needs: 'anyUser',
   fields: {},
@@ -108,6 +114,8 @@ const ticket = {
   adminFrom: field(8, optional(text)),
   /** The leader's, if it has a cluster key or a certificate: the new node should be as strict. */
   security: field(9, optional(message(securityReport))),
+  region: field(10, optional(text)),
+  zone: field(11, optional(text)),
 };
 
 export const CHANGE_STATES = ['done', 'alreadySo', 'pending'] as const;
@@ -143,7 +151,12 @@ const outcomes: readonly MessageForm<Outcome>[] = [dryRun, refused, changed];
  */
 const add = defineRequest('add', 20, {
   needs: changes,
-  fields: { nodeId: field(1, nodeId), raftAddress: field(2, text) },
+  fields: {
+    nodeId: field(1, nodeId),
+    raftAddress: field(2, text),
+    ...newLocation,
+    isStandby: field(12, optional(flag), { since: 3 }),
+  },
   answer: outcomes,
   routeBy: 'namedGroup',
 });
@@ -168,7 +181,16 @@ const replace = defineRequest('replace', 23, {
     newNodeId: field(2, nodeId),
     /** Empty: the new node was added before. */
     raftAddress: field(3, text),
+    ...newLocation,
   },
+  answer: outcomes,
+  routeBy: 'namedGroup',
+});
+/** In one joint change, the standbys of the region become voters, and the voters of other regions standbys. */
+const switchOver = defineRequest('switchOver', 1085, {
+  needs: changes,
+  since: 3,
+  fields: { region: field(1, text) },
   answer: outcomes,
   routeBy: 'namedGroup',
 });
@@ -278,6 +300,7 @@ const CHANGES = [
   promote,
   remove,
   replace,
+  switchOver,
   transfer,
   drain,
   undrain,

@@ -21,6 +21,8 @@ export interface DevLine {
   readonly nodes: readonly {
     readonly id: string;
     readonly pid: number;
+    readonly group?: string;
+    readonly region?: string;
     readonly role: string;
     readonly grpc: string;
     readonly remoting: string | null;
@@ -69,8 +71,9 @@ export class CommandProcess {
     cwd: string,
     args: readonly string[],
     [file, ...before]: Launcher = DIRECTLY,
+    variables: Readonly<Record<string, string>> = {},
   ) {
-    const env = { PATH: process.env['PATH'], NODE_OPTIONS: handleGuardOption() };
+    const env = { PATH: process.env['PATH'], NODE_OPTIONS: handleGuardOption(), ...variables };
     this.#child = spawn(file, [...before, ...args], {
       cwd,
       env: file === DIRECTLY[0] ? env : { ...env, npm_execpath: 'npm' },

@@ -76,6 +76,10 @@ const TABLE: Table = {
     [{ kind: 'replace', oldNodeId: N1, newNodeId: N1, raftAddress: '' }, ['refused']],
     [{ kind: 'replace', oldNodeId: N9, newNodeId: N9, raftAddress: '' }, ['refused']],
   ],
+  switchOver: [
+    [{ kind: 'switchOver', region: 'west' }, ['refused']],
+    [{ kind: 'switchOver', region: '' }, ['badRequest']],
+  ],
   transfer: [
     [{ kind: 'transfer', to: N9 }, ['refused']],
     [{ kind: 'transfer', to: N1 }, ['changed']],

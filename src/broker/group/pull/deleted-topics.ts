@@ -7,6 +7,7 @@
  * Until then the group's pending reset (former-queues.ts) brings back every member that reads elsewhere.
  */
 import type { NodeId } from '../../../base/units.ts';
+import { servingPeersOf } from '../../../replica/replica-status.ts';
 import type { QueueOfGroup } from '../../../store/state/tables/values.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -68,7 +69,7 @@ export class DeletedTopics {
     return { index: state.appliedIndex, atMs: clock.monotonicMs(), peers: this.#recentMembers() };
   }
 
-  /** A node that was removed while it was cut off does not know that, and serves until its time is over. */
+  /** A node that was removed or became a standby while it was cut off does not know that, and serves until its time is over. */
   #recentMembers(): readonly NodeId[] {
     const { clock, followerReads, replica } = this.#context;
     const nowMs = clock.monotonicMs();
@@ -76,7 +77,8 @@ export class DeletedTopics {
       if (nowMs - untilMs >= followerReads.unconfirmedMsMax) this.#memberUntilMs.delete(nodeId);
       else this.#memberUntilMs.set(nodeId, Math.min(untilMs, nowMs));
     }
-    for (const { nodeId } of replica.status().peers) this.#memberUntilMs.set(nodeId, Infinity);
+    for (const { nodeId } of servingPeersOf(replica.status()))
+      this.#memberUntilMs.set(nodeId, Infinity);
     return [...this.#memberUntilMs.keys()];
   }
 }

@@ -1,6 +1,7 @@
 /** Decides which pulls a follower may serve, and when a consumer is sent to one (ADR-22). */
 import type { QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
+import { servingPeersOf } from '../../../replica/replica-status.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../common/names.ts';
 import { type Meters, RECEIVING } from '../../common/quota-meters.ts';
@@ -73,7 +74,7 @@ export class PullPlaces {
     const { followerReads, replica, state } = this.#context;
     if (state.featureLevel < FOLLOWER_READS_LEVEL || state.admin.drained.length > 0)
       return undefined;
-    const { peers } = replica.status();
+    const peers = servingPeersOf(replica.status());
     const areCurrent = peers.every(
       ({ isActive, isDiskStalled, lagBytes }) =>
         isActive === true &&

@@ -17,6 +17,7 @@ import type { Departure } from '../../../../protocol/admin/admin-report.ts';
 import type { Pause } from '../../../../protocol/admin/pause.ts';
 import { securityText } from '../../../../protocol/requests/security.ts';
 import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
+import { SITE_NAME, SITE_NAME_RULE } from '../../../../raft/sites.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { stallOf } from '../../../../replica/two-site-stall.ts';
 import { PAUSE_FLAGS, pauseOperation } from '../../../../store/state/tables/admin/admin-table.ts';
@@ -39,7 +40,7 @@ import { stallCheck } from '../plan/site-checks.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
 import { type GroupView, memberOf } from '../view/group-view.ts';
 import type { AdminLog, Words } from './admin-log.ts';
-import type { MembershipRunner, Undertaking } from './membership-runner.ts';
+import { doneSentence, type MembershipRunner, type Undertaking } from './membership-runner.ts';
 import type { NodeWork } from './node-work.ts';
 import type { SiteRunner } from './site-runner.ts';
 
@@ -99,6 +100,7 @@ export class ChangeRunner {
       const checks = [stallCheck(stall)];
       return { kind: 'refused', plan: planOf(change, observer.glance()), checks };
     }
+    const wasOurs = replica.state.admin.lock?.operationId === operationId;
     const view = change.kind === 'lift' ? observer.glance() : await this.#look(options);
     const plan = planOf(change, view);
     const checks = checksOf(change, view, options, plan, operationId);
@@ -114,6 +116,9 @@ export class ChangeRunner {
           { kind: 'releaseLock', operationId },
           { ...words, phase: 'done' },
         );
+      // A switch-over always ends at another leader than the one that began it.
+      if (change.kind === 'switchOver' && wasOurs)
+        return done(decision, doneSentence(change, options));
       return alreadySo(decision, change);
     }
     if (change.kind === 'rollingRestart') {
@@ -374,6 +379,8 @@ function checkNames(change: AdminChange): void {
   const reserved = Object.values(PAUSE_FLAGS).find((name) => Object.values(change).includes(name));
   if (reserved !== undefined) throw new AdminError('badRequest', `${reserved} is a reserved name.`);
   if (isSiteChange(change)) checkSiteNames(change);
+  if (change.kind === 'switchOver' && !SITE_NAME.test(change.region))
+    throw new AdminError('badRequest', `A region has ${SITE_NAME_RULE}.`);
   if (!('nodeIds' in change)) return;
   const { length } = change.nodeIds;
   if (length >= 1 && length <= MEMBER_COUNT_MAX) return;

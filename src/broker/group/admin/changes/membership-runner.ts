@@ -15,6 +15,7 @@ import type {
 } from '../../../../protocol/admin/admin.ts';
 import type { Check, Plan, PlanStep } from '../../../../protocol/admin/admin-plan.ts';
 import type { CatchupReport } from '../../../../protocol/admin/admin-report.ts';
+import { locationOf } from '../../../../protocol/requests/sites.ts';
 import type { MembershipStep } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
@@ -128,7 +129,15 @@ export class MembershipRunner {
     assert(change.kind === 'add' || change.kind === 'replace', 'somebody new is added');
     const nodeId = change.kind === 'add' ? change.nodeId : change.newNodeId;
     const { raftAddress } = change;
-    const member = { nodeId, raftAddress, storeUuid: null, priority: 0 };
+    const role = change.kind === 'add' && change.isStandby && ({ isStandby: true } as const);
+    const member = {
+      nodeId,
+      raftAddress,
+      storeUuid: null,
+      priority: 0,
+      ...locationOf(change),
+      ...role,
+    };
     const refusal = await this.#ask([{ kind: 'addLearner', member }], undertaking, view);
     if (refusal !== null) return refusal;
     undertaking.ticket = await this.issueTicket(change, undertaking.words, view);
@@ -149,7 +158,10 @@ export class MembershipRunner {
     const raftAddress = memberOf(view, nodeId)?.raftAddress ?? change.raftAddress;
     const joinAddresses = view.members.filter((one) => one.isActive).map((one) => one.raftAddress);
     const adminFrom = this.#options.adminFrom.join(',');
-    const ticket = { clusterId, groupId, nodeId, raftAddress, joinAddresses, ...issued };
+    const place = locationOf(
+      view.membership.members.find((one) => one.nodeId === nodeId) ?? change,
+    );
+    const ticket = { clusterId, groupId, nodeId, raftAddress, joinAddresses, ...issued, ...place };
     const security = this.#options.security?.();
     const isSecured = security !== undefined && (security.keyId !== '' || security.hasCertificate);
     return { ...ticket, ...(adminFrom !== '' && { adminFrom }), ...(isSecured && { security }) };
@@ -233,7 +245,7 @@ export class MembershipRunner {
     }
     const isOnlyBehind = problems.every((one) => isPassing(one) || one.kind === 'learnerBehind');
     // The node had caught up at the last check. A busy group is briefly ahead again, which is no reason to refuse.
-    if (undertaking.change.kind === 'replace' && isOnlyBehind) {
+    if (['replace', 'switchOver'].includes(undertaking.change.kind) && isOnlyBehind) {
       return this.#pending('catchUp', undertaking, view);
     }
     const plan = planOf(undertaking.change, view);
@@ -301,11 +313,13 @@ function sentenceOf({ nodeId, state, lagBytes }: CatchupReport): string {
   }
 }
 
-function doneSentence(change: DesiredMembership, { actor }: ChangeOptions): string {
+export function doneSentence(change: DesiredMembership, { actor }: ChangeOptions): string {
   const by = actor === '' ? '' : `, asked by ${actor}`;
   switch (change.kind) {
     case 'add':
-      return `${change.nodeId} is a learner${by}`;
+      return `${change.nodeId} is a ${change.isStandby ? 'standby' : 'learner'}${by}`;
+    case 'switchOver':
+      return `region ${change.region} votes and leads${by}`;
     case 'promote':
       return `${manyAre(change.nodeIds, 'a voter', 'voters')}${by}`;
     case 'remove':

@@ -5,6 +5,7 @@
 import { PhysicalOffset } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import type { MemberHealth } from '../../../../protocol/admin/admin-report.ts';
+import { servingPeersOf } from '../../../../replica/replica-status.ts';
 import { CLOCKS } from '../../../common/limits.ts';
 import type { LeaderTime } from '../../leader/leader-time.ts';
 import type { OriginMs } from '../../leader/steady-clock.ts';
@@ -83,7 +84,8 @@ export class ClockKeeper {
 
   async #askPeers(): Promise<readonly OriginMs[]> {
     const { clock, replica } = this.#options;
-    const reachable = replica.status().peers.filter(({ isReachable }) => isReachable);
+    // The clocks of another site must not outvote those of the voters.
+    const reachable = servingPeersOf(replica.status()).filter(({ isReachable }) => isReachable);
     // Skews are measured against the monotonic clock, since the wall clock may jump meanwhile.
     const monotonicMs = () => clock.monotonicMs();
     const ruler = { monotonicMs, wallMs: monotonicMs, setTimer: clock.setTimer.bind(clock) };

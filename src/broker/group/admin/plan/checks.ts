@@ -10,7 +10,7 @@ import type { NodeId } from '../../../../base/units.ts';
 import type { AdminChange, ChangeOptions } from '../../../../protocol/admin/admin.ts';
 import type { Check, Plan } from '../../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../../raft/limits.ts';
-import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
+import { isStandby, MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import { ADDRESS_LENGTH_MAX } from '../limits.ts';
 import { type GroupView, isWell, isWellIn, type MemberView, memberOf } from '../view/group-view.ts';
 import {
@@ -34,6 +34,7 @@ import { bestSuccessor } from './plan.ts';
 import { arithmeticOf, canDecide } from './quorum-arithmetic.ts';
 import { requireChecks } from './requirement.ts';
 import { leaderChecks, restartSiteChecks, siteChangeChecks, siteChecks } from './site-checks.ts';
+import { lastStandbyChecks, locationChecks, switchOverChecks } from './standby-checks.ts';
 import { targetChecks } from './target-checks.ts';
 import { votersChecks } from './voters-checks.ts';
 import { zoneChecks } from './zone-checks.ts';
@@ -72,25 +73,34 @@ function membershipChecks(
     // The node is a learner already, so only its ticket is requested.
     if (course.isReached) return checks;
     checks.push(...newcomerChecks(change.nodeId, change.raftAddress, view));
-    return checks;
+    return [...checks, ...locationChecks(change, view)];
+  }
+  if (change.kind === 'switchOver') {
+    const own = switchOverChecks(change.region, course, view);
+    checks.push(...own);
+    if (hasFailed(own)) return checks;
   }
   if (change.kind === 'replace' && !isKnown(view, change.newNodeId)) {
     checks.push(...newcomerChecks(change.newNodeId, change.raftAddress, view));
+    checks.push(...locationChecks(change, view));
   }
   if (change.kind === 'replace') checks.push(replacedCheck(change, view));
   if (change.kind === 'remove' || change.kind === 'promote') {
     checks.push(...namedOf(change, course, view).map((nodeId) => knownCheck(nodeId, view)));
   }
   if (course.leavers.length > 0) checks.push(soleCopyCheck(course, view));
+  checks.push(...lastStandbyChecks(course, view));
   const isOfVoters = course.votersAfter.join() !== course.votersNow.join();
   if (!isOfVoters) return checks;
   checks.push(...votersChecks(change, course, view, options));
   checks.push(...siteChecks(course.votersAfter, view, options));
   checks.push(...zoneChecks(course.votersNow, course.votersAfter, view));
-  // `replace` waits for a node that is not ready, instead of refusing.
-  const mayWait = change.kind === 'replace';
+  // `replace` waits for a node that is not ready, instead of refusing, and a switch-over for one that is behind.
   for (const nodeId of course.newcomers) {
-    checks.push(...targetChecks(memberOf(view, nodeId), nodeId, view, mayWait, options));
+    const member = memberOf(view, nodeId);
+    const mayWait =
+      change.kind === 'replace' || (change.kind === 'switchOver' && member?.isActive === true);
+    checks.push(...targetChecks(member, nodeId, view, mayWait, options));
   }
   if (course.leavers.includes(view.self)) checks.push(successorCheck(view, course.leavers));
   return checks;
@@ -138,7 +148,7 @@ function replacedCheck(
     limit: 'a voter, and another node in its place',
     remedy: isSame
       ? 'choose a new id: a wiped directory has forgotten what it promised under the old one'
-      : `use \`mq-raft remove ${oldNodeId}\` and \`mq-raft add ${newNodeId}\``,
+      : `use \`mq-raft remove ${oldNodeId}\` and \`mq-raft add ${newNodeId}\`${isStandby(view.membership, oldNodeId) ? ' with --standby' : ''}`,
   });
 }
 
@@ -156,7 +166,7 @@ function newcomerChecks(nodeId: NodeId, raftAddress: string, view: GroupView): r
       observed: isUsed
         ? `${nodeId} was a member once, and was removed`
         : isMember
-          ? `${nodeId} is a member already, at another address`
+          ? `${nodeId} is a member already, at another address or in another role`
           : `${nodeId} was never used`,
       limit: 'a node id is used once, for ever',
       remedy: isUsed

@@ -7,14 +7,16 @@ import { unreachable } from '../../../../base/assert.ts';
 import { NodeId } from '../../../../base/units.ts';
 import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Pause } from '../../../../protocol/admin/pause.ts';
-import { isJoint, isMember, type MembershipStep } from '../../../../raft/membership.ts';
+import { isJoint, isMember, isVoter, type MembershipStep } from '../../../../raft/membership.ts';
 import type { GroupView } from '../view/group-view.ts';
 import { siteAction } from './site-change.ts';
 
 export type DesiredMembership = Extract<
   AdminChange,
-  { kind: 'add' | 'promote' | 'remove' | 'replace' }
+  { kind: 'add' | 'promote' | 'remove' | 'replace' | 'switchOver' }
 >;
+
+const SWITCH_OVER = 'site switch-over --to ';
 
 export interface Course {
   /** The current voters; in a joint phase, those of the new set. */
@@ -26,6 +28,8 @@ export interface Course {
   readonly newcomers: readonly NodeId[];
   /** Nodes that are to be removed, including those that already are. */
   readonly leavers: readonly NodeId[];
+  /** Voters that are to be standbys. */
+  readonly demoted: readonly NodeId[];
   /** The group is in the joint phase of this change. */
   readonly isInJoint: boolean;
   /** Nothing is left to do. */
@@ -33,24 +37,26 @@ export interface Course {
 }
 
 export function isDesiredMembership(change: AdminChange): change is DesiredMembership {
-  const { kind } = change;
-  return kind === 'add' || kind === 'promote' || kind === 'remove' || kind === 'replace';
+  return ['add', 'promote', 'remove', 'replace', 'switchOver'].includes(change.kind);
 }
 
 export function courseOf(change: DesiredMembership, view: GroupView): Course {
   const { voters, removed } = view.membership;
-  const [joiners, leavers] = [joinersOf(change), leaversOf(change)];
+  const [joiners, leavers] = [joinersOf(change, view), leaversOf(change)];
+  const demoted = demotedOf(change, view);
+  const goers = [...leavers, ...demoted];
   const newcomers = joiners.filter((id) => !voters.includes(id));
   const isSettled = !isJoint(view.membership) && view.isCommitted;
-  const hasLeft = leavers.every((id) => removed.includes(id));
-  const isAdded = change.kind !== 'add' || isAt(view, change.nodeId, change.raftAddress);
+  const hasLeft = demoted.length === 0 && leavers.every((id) => removed.includes(id));
+  const isAdded = change.kind !== 'add' || isAsAdded(view, change);
   return {
     votersNow: voters,
-    votersAfter: votersWith(voters, joiners, leavers),
+    votersAfter: votersWith(voters, joiners, goers),
     joiners,
     newcomers,
     leavers,
-    isInJoint: isInJoint(joiners, leavers, view),
+    demoted,
+    isInJoint: isInJoint(joiners, goers, view),
     isReached: isSettled && newcomers.length === 0 && hasLeft && isAdded,
   };
 }
@@ -74,8 +80,13 @@ function isInJoint(
   return voters.join() === votersWith(outgoing, joiners, leavers).join();
 }
 
-function joinersOf(change: DesiredMembership): readonly NodeId[] {
+function joinersOf(change: DesiredMembership, { membership }: GroupView): readonly NodeId[] {
   switch (change.kind) {
+    case 'switchOver':
+      return membership.members
+        .filter(({ region }) => region === change.region)
+        .filter(({ nodeId, isStandby }) => isStandby || membership.voters.includes(nodeId))
+        .map(({ nodeId }) => nodeId);
     case 'promote':
       return ascending(change.nodeIds);
     case 'replace':
@@ -96,10 +107,18 @@ function leaversOf(change: DesiredMembership): readonly NodeId[] {
       return [change.oldNodeId];
     case 'add':
     case 'promote':
+    case 'switchOver':
       return [];
     default:
       return unreachable(change);
   }
+}
+
+function demotedOf(change: DesiredMembership, { membership }: GroupView): readonly NodeId[] {
+  if (change.kind !== 'switchOver') return [];
+  return membership.members
+    .filter(({ nodeId, region }) => region !== change.region && isVoter(membership, nodeId))
+    .map(({ nodeId }) => nodeId);
 }
 
 /** Sorted and without duplicates, so that the order of the arguments does not matter. */
@@ -109,11 +128,16 @@ function ascending(ids: readonly NodeId[]): readonly NodeId[] {
 
 /** What the Raft core must do in the one step that changes the voters or drops learners. */
 export function coreSteps(
-  { joiners, leavers }: Course,
+  { joiners, leavers, demoted }: Course,
   view: GroupView,
 ): readonly MembershipStep[] {
-  const { learners } = view.membership;
-  const steps = (kind: 'promote' | 'remove', nodeIds: readonly NodeId[]) =>
+  const { learners, members } = view.membership;
+  const flags = members.flatMap(({ isStandby, ...member }): readonly MembershipStep[] => {
+    if (demoted.includes(member.nodeId))
+      return [{ kind: 'describe', member: { ...member, isStandby: true } }];
+    return isStandby && joiners.includes(member.nodeId) ? [{ kind: 'describe', member }] : [];
+  });
+  const steps = (kind: 'promote' | 'demote' | 'remove', nodeIds: readonly NodeId[]) =>
     nodeIds.map((nodeId): MembershipStep => ({ kind, nodeId }));
   return [
     ...steps(
@@ -124,6 +148,8 @@ export function coreSteps(
       'remove',
       leavers.filter((id) => isKnown(view, id)),
     ),
+    ...steps('demote', demoted),
+    ...flags,
   ];
 }
 
@@ -134,6 +160,8 @@ export function coreSteps(
 export function desiredMembershipOf(
   action: string,
 ): Exclude<DesiredMembership, { kind: 'add' }> | null {
+  if (action.startsWith(SWITCH_OVER))
+    return { kind: 'switchOver', region: action.slice(SWITCH_OVER.length) };
   const [kind, ...names] = action.split(' ');
   const nodeIds = names.map(NodeId);
   if (kind === 'promote' || kind === 'remove') return { kind, nodeIds };
@@ -156,6 +184,8 @@ export function actionOf(change: AdminChange): string {
       return `${change.kind} ${change.nodeId}`;
     case 'replace':
       return `replace ${change.oldNodeId} ${change.newNodeId}`;
+    case 'switchOver':
+      return SWITCH_OVER + change.region;
     case 'transfer':
       return change.to === null ? 'transfer' : `transfer ${change.to}`;
     case 'finalizeFeatures':
@@ -185,9 +215,14 @@ export function resumedBy(
   return paused.filter((pause) => pause !== 'deletion' || !keepsMessages);
 }
 
-function isAt({ membership }: GroupView, nodeId: NodeId, raftAddress: string): boolean {
-  const member = membership.members.find((one) => one.nodeId === nodeId);
-  return member !== undefined && (raftAddress === '' || member.raftAddress === raftAddress);
+/** What the request leaves out may be anything, so that the node id alone gets a new ticket. */
+function isAsAdded({ membership }: GroupView, add: Extract<AdminChange, { kind: 'add' }>): boolean {
+  const member = membership.members.find((one) => one.nodeId === add.nodeId);
+  if (member === undefined) return false;
+  const { raftAddress, region = member.region, zone = member.zone } = add;
+  const isThere = region === member.region && zone === member.zone;
+  const hasRole = add.isStandby !== true || member.isStandby === true;
+  return isThere && hasRole && (raftAddress === '' || member.raftAddress === raftAddress);
 }
 
 export function isKnown(view: GroupView, nodeId: NodeId): boolean {

@@ -24,6 +24,7 @@ import {
 import { arithmeticOf } from './quorum-arithmetic.ts';
 import { requireStep } from './requirement.ts';
 import { siteDraft } from './site-change.ts';
+import { promotionLagMax } from './target-checks.ts';
 
 const HASH_DIGITS = 8;
 const RESUME_STEPS = {
@@ -69,7 +70,11 @@ function hashOf(action: string, { configIndex }: GroupView, steps: readonly Plan
 function draftsOf(change: AdminChange, view: GroupView): readonly Draft[] {
   switch (change.kind) {
     case 'add':
-      return [{ ...addDraft(change.nodeId, view), isDone: courseOf(change, view).isReached }];
+      return [
+        { ...addDraft(change.nodeId, view, change), isDone: courseOf(change, view).isReached },
+      ];
+    case 'switchOver':
+      return switchOverDrafts(change.region, courseOf(change, view), view);
     case 'promote':
     case 'remove':
     case 'replace':
@@ -128,8 +133,13 @@ function quorumNow(view: GroupView): readonly QuorumArithmetic[] {
   return [arithmeticOf(view.membership.voters, isWellIn(view))];
 }
 
-function addDraft(nodeId: NodeId, view: GroupView): Draft {
-  const sentence = `add ${nodeId} as learner`;
+function addDraft(
+  nodeId: NodeId,
+  view: GroupView,
+  { isStandby, region }: Pick<Extract<AdminChange, { kind: 'add' }>, 'isStandby' | 'region'>,
+): Draft {
+  const where = region === undefined ? '' : ` in region ${region}`;
+  const sentence = `add ${nodeId} as ${isStandby ? 'standby' : 'learner'}${where}`;
   return { kind: 'addLearner', sentence, isDone: isKnown(view, nodeId), quorums: quorumNow(view) };
 }
 
@@ -137,7 +147,7 @@ function membershipDrafts(change: DesiredMembership, view: GroupView): readonly 
   const course = courseOf(change, view);
   const { joiners, leavers } = course;
   const drafts: Draft[] = [];
-  if (change.kind === 'replace') drafts.push(addDraft(change.newNodeId, view));
+  if (change.kind === 'replace') drafts.push(addDraft(change.newNodeId, view, change));
   drafts.push(...joiners.flatMap((joiner) => arrivalDrafts(joiner, view)));
   const learners = leavers.filter((id) => view.membership.learners.includes(id));
   if (learners.length > 0 && isOfLearnersOnly(course)) {
@@ -158,6 +168,17 @@ function membershipDrafts(change: DesiredMembership, view: GroupView): readonly 
     drafts.push({ kind: 'tombstone', sentence, isDone: course.isReached });
   }
   return drafts;
+}
+
+/** The Raft core passes leadership on as the joint phase ends. */
+function switchOverDrafts(region: string, course: Course, view: GroupView): readonly Draft[] {
+  const arrivals = course.joiners.flatMap((joiner) => arrivalDrafts(joiner, view));
+  const others = course.demoted.length === 0 ? '' : `; ${course.demoted.join(', ')} stand by`;
+  return [
+    ...arrivals.filter(({ kind, isDone }) => kind === 'catchUp' || !isDone),
+    ...jointDrafts(course, view),
+    { kind: 'handOver', sentence: `a voter in ${region} leads${others}`, isDone: course.isReached },
+  ];
 }
 
 /** No voter joins or leaves. */
@@ -187,7 +208,7 @@ function arrivalDrafts(joiner: NodeId, view: GroupView): readonly Draft[] {
       kind: 'catchUp',
       sentence: `${joiner} copies the log`,
       // Stricter than `isWell`: the Raft core promotes no node that lags further.
-      isDone: isVoter || (isHere && isWell(member) && lagBytes <= HANDOVER_LAG_BYTES_MAX),
+      isDone: isVoter || (isHere && isWell(member) && lagBytes <= promotionLagMax(joiner, view)),
       bytes: isVoter ? 0 : lagBytes,
     },
   ];

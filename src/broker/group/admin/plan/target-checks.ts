@@ -3,7 +3,8 @@ import { sizeText } from '../../../../base/size-text.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
-import { HANDOVER_LAG_BYTES_MAX } from '../../../../raft/limits.ts';
+import { HANDOVER_LAG_BYTES_MAX, INFLIGHT_SIZE_BYTES_MAX } from '../../../../raft/limits.ts';
+import { isStandby } from '../../../../raft/membership.ts';
 import { DISK_ROOM_FACTOR, SYNC_MS_P99_MAX } from '../limits.ts';
 import { type GroupView, isUnderRepair, type MemberView } from '../view/group-view.ts';
 import { check, checkOf } from './check-builder.ts';
@@ -30,6 +31,11 @@ export function targetChecks(
   ];
 }
 
+/** In bytes. A standby is always behind by what is on the way to it. */
+export function promotionLagMax(nodeId: NodeId, { membership }: GroupView): number {
+  return isStandby(membership, nodeId) ? INFLIGHT_SIZE_BYTES_MAX : HANDOVER_LAG_BYTES_MAX;
+}
+
 function later(one: Check, mayWait: boolean): Check {
   const isLater = mayWait && one.verdict === 'failed';
   return isLater ? { ...one, verdict: 'warning', remedy: 'the operation waits for it' } : one;
@@ -38,12 +44,13 @@ function later(one: Check, mayWait: boolean): Check {
 function arrivalChecks(
   member: MemberView | null,
   nodeId: NodeId,
-  { logSizeBytes }: GroupView,
+  view: GroupView,
 ): readonly Check[] {
   const hasJoined = member !== null && (member.storeUuid !== null || member.isMet);
   const isLive = member?.isActive === true;
-  const lagBytes = member?.lagBytes ?? logSizeBytes;
-  const isClose = member !== null && (member.isSelf || lagBytes <= HANDOVER_LAG_BYTES_MAX);
+  const lagBytes = member?.lagBytes ?? view.logSizeBytes;
+  const lagBytesMax = promotionLagMax(nodeId, view);
+  const isClose = member !== null && (member.isSelf || lagBytes <= lagBytesMax);
   return [
     check('targetJoined', hasJoined, {
       subject: nodeId,
@@ -60,7 +67,7 @@ function arrivalChecks(
     check('targetCaughtUp', isClose && isLive, {
       subject: nodeId,
       observed: `${nodeId} lacks ${sizeText(lagBytes)} of the log`,
-      limit: `at most ${sizeText(HANDOVER_LAG_BYTES_MAX)}`,
+      limit: `at most ${sizeText(lagBytesMax)}`,
       remedy: `wait: \`mq-raft catchup ${nodeId}\` shows how long`,
     }),
   ];

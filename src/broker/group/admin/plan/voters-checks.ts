@@ -17,12 +17,13 @@ const VOTERS_MIN = 3;
 
 /**
  * A new voter counts as down, since it may be the very machine that fails. A group of one voter could never grow by
- * that rule, so there it counts as observed.
+ * that rule, and no group could switch over, so there it counts as observed.
  */
 export function countsAsLive(course: Course, view: GroupView): (nodeId: NodeId) => boolean {
   const isLive = isWellIn(view);
   const isFirstGrowth = course.votersNow.length === 1 && course.leavers.length === 0;
-  return (nodeId) => (course.newcomers.includes(nodeId) && !isFirstGrowth ? false : isLive(nodeId));
+  if (isFirstGrowth || course.demoted.length > 0) return isLive;
+  return (nodeId) => !course.newcomers.includes(nodeId) && isLive(nodeId);
 }
 
 export function votersChecks(

@@ -4,6 +4,7 @@
  */
 
 import type { LeaderStanding } from '../../../../protocol/requests/machines.ts';
+import { isStandby } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { AuditEvent } from '../../../../store/state/tables/admin/admin-view.ts';
 import type { GroupContext } from '../../context.ts';
@@ -45,7 +46,7 @@ export function standingOf(
     view.lock !== null ||
     !view.isCommitted ||
     drained.length > 0 ||
-    !view.members.every(isWell) ||
+    !view.members.every((member) => isWell(member) || isStandby(membership, member.nodeId)) ||
     events.some((event) => isYounger(event, holdMsAfter(event)));
   const voters = membership.members.filter(({ nodeId }) => membership.voters.includes(nodeId));
   const priority = Math.max(...voters.map(({ nodeId }) => priorityOf(membership, nodeId)));

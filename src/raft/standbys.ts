@@ -1,0 +1,13 @@
+/** The members that are kept for the loss of a site. One that still votes in a joint phase is not among them yet. */
+import type { NodeId } from '../base/units.ts';
+import { isMember, isStandby, isVoter, type Member, type Membership } from './membership.ts';
+
+export function standbysOf(membership: Membership): readonly Member[] {
+  return membership.members.filter((each) => each.isStandby && !isVoter(membership, each.nodeId));
+}
+
+/** Whether clients may be sent to the node. One that still copies the log does not know its role, and may be a standby. */
+export function servesClients(membership: Membership, nodeId: NodeId): boolean {
+  if (isVoter(membership, nodeId)) return true;
+  return isMember(membership, nodeId) && !isStandby(membership, nodeId);
+}

@@ -1,0 +1,106 @@
+/** `mq-raft dev --standby 3` for tests: n1 to n3 in region `main` and s1 to s3 in `standby`, for each broker group. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DevDirectory } from '../../../src/node/dev/dev-directory.ts';
+import { CLUSTER_ID, planDev } from '../../../src/node/dev/plan.ts';
+import {
+  aWorkingDirectory,
+  type CommandEnd,
+  CommandProcess,
+  type DevLine,
+  DevProcess,
+  gone,
+  killIfAlive,
+} from './dev-process.ts';
+import type { Owner } from './owner.ts';
+import { reservePorts } from './port-block.ts';
+
+/** Twelve brokers start one after another on a busy machine. */
+const START_TIMEOUT_MS = 240_000;
+const CLUSTER_KEY = 'the-key-of-two-regions-0123456789abcdef';
+
+export interface TwoRegionsOptions {
+  readonly groupCount?: 1 | 2;
+  /** Access control is enforced, and commands use the cluster key. */
+  readonly isSecured?: boolean;
+  /** For the brokers, such as MQ_RAFT_BROKER_RETENTION_HOURS. */
+  readonly variables?: Readonly<Record<string, string>>;
+}
+
+export class TwoRegions {
+  readonly #owner: Owner;
+  readonly #variables: Readonly<Record<string, string>>;
+  /** Commands run here, and find the cluster in `.mq-raft`. */
+  readonly cwd: string;
+  dev: DevProcess;
+
+  static async start(owner: Owner, options: TwoRegionsOptions = {}): Promise<TwoRegions> {
+    const { groupCount = 1, isSecured = false } = options;
+    const cwd = aWorkingDirectory(owner);
+    const directory = new DevDirectory(join(cwd, '.mq-raft'));
+    // `dev` keeps the ports of its record. Two groups need more than one block.
+    const ports = [...(await reservePorts()), ...(await reservePorts())];
+    const { nodes, nameServers } = await planDev({
+      ...{ directory: directory.path, nodeCount: 3, groupCount, standbyCount: 3 },
+      ...{ basePort: null, record: null, choosePorts: async () => ports },
+    });
+    directory.save({ clusterId: CLUSTER_ID, pid: null, nodes, nameServers });
+    const keyPath = join(cwd, 'access.key');
+    writeFileSync(keyPath, CLUSTER_KEY);
+    const variables = {
+      ...options.variables,
+      ...(isSecured && {
+        MQ_RAFT_BROKER_ACCESS_MODE: 'enforce',
+        MQ_RAFT_BROKER_ACCESS_KEY_FILE: keyPath,
+        MQ_RAFT_CREDENTIALS: keyPath,
+      }),
+    };
+    return new TwoRegions(owner, cwd, variables, await startDev(owner, cwd, variables));
+  }
+
+  private constructor(
+    owner: Owner,
+    cwd: string,
+    variables: Readonly<Record<string, string>>,
+    dev: DevProcess,
+  ) {
+    this.#owner = owner;
+    this.#variables = variables;
+    this.cwd = cwd;
+    this.dev = dev;
+  }
+
+  /** As they were when `dev` was ready. */
+  nodesIn(region: 'main' | 'standby'): DevLine['nodes'] {
+    return this.dev.line.nodes.filter((node) => node.region === region);
+  }
+
+  /** Begins a command of `mq-raft`. */
+  begin(...args: readonly string[]): CommandProcess {
+    return new CommandProcess(this.#owner, this.cwd, args, undefined, this.#variables);
+  }
+
+  run(...args: readonly string[]): Promise<CommandEnd> {
+    return this.begin(...args).end();
+  }
+
+  /** As `kill -9` does it. They stay down until `restart`. */
+  async kill(nodes: readonly { readonly pid: number }[]): Promise<void> {
+    const pids = nodes.map(({ pid }) => pid);
+    for (const pid of pids) killIfAlive(pid);
+    await gone(pids);
+  }
+
+  /** Stops `dev`, and starts it again with the same ports. */
+  async restart(): Promise<void> {
+    await this.dev.stopped('SIGTERM');
+    this.dev = await startDev(this.#owner, this.cwd, this.#variables);
+  }
+}
+
+async function startDev(owner: Owner, cwd: string, variables: Readonly<Record<string, string>>) {
+  const args = ['dev', '--json', '--standby', '3', '--segment-size-bytes', String(9 * 2 ** 20)];
+  const command = new CommandProcess(owner, cwd, args, undefined, variables);
+  await command.written('stdout', /\n$/, START_TIMEOUT_MS);
+  return DevProcess.of(owner, command);
+}
