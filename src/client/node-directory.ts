@@ -2,8 +2,10 @@
  * Finds the nodes: from a fixed list, or by merging the routes of all reachable name servers. Name servers do not share
  * state, and one that has just started may lack nodes, so all are asked. The leader claim with the highest term wins.
  */
+
 import type { Clock } from '../io/clock.ts';
 import type { GroupRoute } from '../protocol/nodes/name-server.ts';
+import { incarnationOf, isBefore } from '../protocol/nodes/name-server.ts';
 import { NAME_SERVER_TIMEOUT_MS, ROUTES_AGE_MS_MAX } from './limits.ts';
 import { type NameServer, NameServerUnavailable } from './name-server-client.ts';
 
@@ -186,7 +188,9 @@ function mergedGroups(routes: readonly GroupRoute[]): readonly KnownGroup[] {
     const highest = views.reduce((a, b) => (b.claimTerm > a.claimTerm ? b : a));
     const ofHighest = views.filter(({ claimTerm }) => claimTerm === highest.claimTerm);
     const nodes = new Map<string, { readonly node: KnownNode; readonly silentMs: number }>();
-    for (const { nodeId, addresses, silentMs } of views.flatMap((view) => view.nodes)) {
+    for (const { nodeId, addresses, silentMs, term } of views.flatMap((view) => view.nodes)) {
+      // A name server of the old site may not have heard of a fail-over.
+      if (isBefore(term, incarnationOf(highest.claimTerm))) continue;
       if (addresses.raft === '' || (nodes.get(nodeId)?.silentMs ?? Infinity) <= silentMs) continue;
       const { raft, grpc, http } = addresses;
       const node = { nodeId, raft, grpc: grpc || null, http: http || null };

@@ -26,6 +26,7 @@ import { bind, type RpcCall, rpcService } from '../rpc/server.ts';
 import { ClassicPort, isClassic } from './classic-port.ts';
 import type { RouteOptions } from './classic-routes.ts';
 import { Histories, type HistoryVerdict } from './histories.ts';
+import { Incarnations } from './incarnations.ts';
 import {
   CLOSE_GRACE_MS,
   KEEPALIVE_TIME_MS,
@@ -65,7 +66,11 @@ export type NameServerEvent =
   | { readonly kind: 'historyRefused'; readonly node: NodeName; readonly served: string | null }
   | { readonly kind: 'historyChanged'; readonly node: NodeName; readonly displaced: string }
   | { readonly kind: 'nodeJoined'; readonly node: NodeName }
-  | { readonly kind: 'nodeLeft'; readonly node: NodeName; readonly why: 'unregistered' | 'silent' }
+  | {
+      readonly kind: 'nodeLeft';
+      readonly node: NodeName;
+      readonly why: 'unregistered' | 'silent' | 'superseded';
+    }
   | {
       readonly kind: 'masterChanged';
       readonly cluster: string;
@@ -137,6 +142,7 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
 /** Each request is handled synchronously. */
 class NameServerService {
   readonly #table = new RouteTable();
+  readonly #incarnations = new Incarnations(this.#table);
   readonly #histories: Histories;
   readonly #masters = new Map<string, NodeId | null>();
   readonly #clock: Clock;
@@ -168,6 +174,10 @@ class NameServerService {
     const { displaced } = verdict;
     if (displaced !== null)
       this.#onEvent({ kind: 'historyChanged', node: nameOf(registration), displaced });
+    const standing = this.#incarnations.admit(registration);
+    if (standing.kind === 'superseded') return standing;
+    for (const node of standing.dropped)
+      this.#onEvent({ kind: 'nodeLeft', node: nameOf(node), why: 'superseded' });
     const outcome = this.#table.register(registration, this.#clock.monotonicMs());
     if (isNew) this.#onEvent({ kind: 'nodeJoined', node: nameOf(registration) });
     if (outcome.kind === 'claimRefused') {

@@ -82,6 +82,15 @@ export class RouteTable {
     this.#groups.delete(keyOf(name));
   }
 
+  /** Takes some nodes of the group out of the routes. @returns their names */
+  dropNodes(name: GroupName, isDropped: (node: Registration) => boolean): readonly NodeName[] {
+    const group = this.#groups.get(keyOf(name));
+    if (group === undefined) return [];
+    const dropped = [...group.nodes.values()].map((node) => node.registration).filter(isDropped);
+    for (const { nodeId } of dropped) this.#remove(group, nodeId);
+    return dropped;
+  }
+
   /** Addresses and topics of a refused claim count all the same: the node is there and serves. */
   register(registration: Registration, nowMs: number): RegisterOutcome {
     const group = this.#groupFor(registration);

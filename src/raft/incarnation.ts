@@ -55,3 +55,8 @@ export function heirOf(survivors: readonly Survivor[]): Survivor | null {
   const holds = ({ term, index }: EntryId) => term === proof.committed.term && index >= known;
   return ranked.find((one) => one === proof || one.termEnds.some(holds)) ?? proof;
 }
+
+/** Whether a node in this term belongs to an earlier incarnation. One in term 0 is new, and belongs to none yet. */
+export function isBefore(term: Term, incarnation: number): boolean {
+  return term > 0 && incarnationOf(term) < incarnation;
+}

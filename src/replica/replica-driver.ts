@@ -27,6 +27,7 @@ import { OUTCOME_WAIT_MS, TICK_MS } from './limits.ts';
 import { Operations, refusalBelowLevel } from './operations.ts';
 import { MemberStoreIds } from './peers/member-store-ids.ts';
 import { PeerRefusals, refusalsBy } from './peers/peer-refusals.ts';
+import { requireCurrent } from './peers/supersession.ts';
 import { Proposals } from './proposals.ts';
 import { RaftLoop } from './raft-loop.ts';
 import { ReadBarriers } from './read-barriers.ts';
@@ -364,10 +365,12 @@ export class ReplicaDriver implements RunningReplica {
       this.#dismissedIndex = membership.index;
       this.#options.transport.dismiss(membership.membership.removed);
     }
+    const refusedBy = refusalsBy(membership.membership, self, linkOf);
+    requireCurrent(refusedBy);
     this.#removal.check({
       membership: membership.membership,
       isCommitted: membership.index <= commitIndex,
-      refusedBy: refusalsBy(membership.membership, self, linkOf),
+      refusedBy,
     });
     this.#peerRefusals.check(membership.membership);
   }

@@ -157,6 +157,10 @@ export class MemoryGateway implements BrokerGateway {
       case 'catalogueRejoin':
       case 'spanList':
       case 'groupPrune':
+      case 'failOverSurvey':
+      case 'failOverFence':
+      case 'failOverForce':
+      case 'failOverFinish':
       case 'spanStates':
       case 'termHistory':
       case 'lostResend':

@@ -62,6 +62,8 @@ export interface RegistrationOptions {
   readonly roster?: () => Roster | null;
   /** A restored group has taken the place of this one for good. The node must stop serving. */
   readonly onReplaced?: (why: string) => void;
+  /** The group has failed over without this node, which must stop serving. */
+  readonly onSuperseded?: (why: string) => void;
   /** For tests. Default: a network client. */
   readonly connect?: (address: string) => NameServer;
 }
@@ -236,6 +238,12 @@ class Link {
     } catch (error) {
       if (!(error instanceof NameServerUnavailable)) throw error;
       this.#noteReached(false, error.message);
+      return REGISTER_RETRY_DELAY_MS;
+    }
+    if (outcome.kind === 'superseded') {
+      this.#options.onSuperseded?.(
+        `The group has failed over without node ${registration.nodeId}: incarnation ${outcome.incarnation} serves, says name server ${this.#nameServer.address}`,
+      );
       return REGISTER_RETRY_DELAY_MS;
     }
     if (outcome.kind === 'historyRefused') {

@@ -52,6 +52,8 @@ import type {
 } from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
+import { FailOverFinish } from './fail-over/finish.ts';
+import { type SurvivorPort, survivorHandlers } from './fail-over/survivor.ts';
 import { FollowerReads } from './follower/follower-reads.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
 import { Holding } from './holds/holding.ts';
@@ -137,6 +139,8 @@ export interface BrokerOptions {
   readonly transport?: ForwardTransport;
   /** Default: bodies are decompressed on this thread. */
   readonly expander?: Expander;
+  /** Default: the node refuses to fail over. */
+  readonly survivor?: SurvivorPort;
   /** Files for a support bundle. */
   readonly diagnostics?: ActivitySources['diagnostics'];
   /** The nodes of this broker group that accept clients. */
@@ -231,6 +235,8 @@ export class Broker {
       ...this.#monitoringHandlers(options),
       ...findHandlers(context),
       ...rejoinHandlers(context),
+      ...survivorHandlers(context, options.survivor),
+      ...new FailOverFinish(context, () => this.rejoin()).handlers(),
       ...traceHandlers(context),
       ...importHandlers(context, pulling.offsets),
       ...reconcileHandlers(context, lite),

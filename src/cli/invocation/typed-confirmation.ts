@@ -42,8 +42,9 @@ export async function confirmLoss(
   what: string,
   words: string,
   given: string | undefined,
+  purpose = 'to give them up',
 ): Promise<void> {
-  const answer = given ?? (await environment.ask(`Type ${words} to give them up: `));
+  const answer = given ?? (await environment.ask(`Type ${words} ${purpose}: `));
   if (answer === words) return;
   if (answer === null) {
     throw usageError('There is no terminal to confirm on', `give --confirm '${words}'`);

@@ -21,7 +21,7 @@ ${writable}ExecStart=/usr/bin/env mq-raft-broker --config ${CONFIG_DIRECTORY}/br
 Restart=on-failure
 RestartSec=2
 # These need an operator. 76 is not listed: a damaged log is repaired at the next start.
-RestartPreventExitStatus=77 78 80 81 82 83 84
+RestartPreventExitStatus=77 78 80 81 82 83 84 85
 # Longer than stop-grace-seconds.
 TimeoutStopSec=60
 LimitNOFILE=1048576

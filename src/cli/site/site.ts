@@ -1,5 +1,6 @@
 /** `mq-raft site`: zones, regions and what a broker group survives. */
 
+import { failOverVerb } from './fail-over/fail-over.ts';
 import type { Command } from 'commander';
 import type { Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
@@ -15,7 +16,7 @@ const VERBS: readonly Verb[] = [
   setVerb,
   locateVerb,
   liftVerb,
-  switchOverVerb,
+  switchOverVerb, failOverVerb,
   reconcileVerb,
 ];
 

@@ -3,6 +3,7 @@
  * (serving.ts). It prints one JSON line on standard output when all listeners are open, and logs JSON lines on
  * standard error.
  */
+
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { FatalError } from '../../base/errors.ts';
@@ -58,6 +59,7 @@ import { StartStage } from './start-stage.ts';
 import { type DiskCare, startDiskCare } from './storage/disk-care.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
+import { markIfSuperseded, requireNotSuperseded } from './storage/superseded-note.ts';
 
 const MS_PER_SECOND = 1_000;
 
@@ -87,6 +89,7 @@ export async function runBroker(): Promise<void> {
     stop().then(() => process.exit(0), exitWith);
   });
 
+  await requireNotSuperseded(new NodeDisk(), asked.directory);
   const clock = new NodeClock();
   const { options, tls, security, access } = await enterGroup(asked, clock, logger, signal);
   const care = startDiskCare(options, clock, logger);
@@ -106,7 +109,8 @@ export async function runBroker(): Promise<void> {
   // The probe blocks, so it runs before Raft's timers start.
   const fsyncP99Ms = probeSyncMs(options.directory);
   const transport = openTransport(options, log, tools);
-  const onFatal = (error: Error): void => endWith(error, logger, () => stop());
+  const onFatal = (error: Error): void =>
+    endWith(markIfSuperseded(error, options.directory), logger, () => stop());
   const replica = await startReplicaOf(options, log, transport, onFatal, tools);
   stage.tasks.follow(() => replica.tasks());
   logRoles(logger, replica);

@@ -9,6 +9,7 @@ import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
 import type { StateCopy } from '../../broker/front/state-copy.ts';
 import { createBroker } from '../../broker/group/broker.ts';
+import type { SurvivorPort } from '../../broker/group/fail-over/survivor.ts';
 import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
@@ -42,6 +43,7 @@ import { exposureOf } from './security/node-access.ts';
 import type { StartStage } from './start-stage.ts';
 import type { DiskCare } from './storage/disk-care.ts';
 import { startIntegrity } from './storage/integrity.ts';
+import { markIfSuperseded } from './storage/superseded-note.ts';
 
 const MS_PER_SECOND = 1_000;
 
@@ -169,6 +171,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     askFront,
     brokerGroups: () => brokerGroups,
     joinsCatalogue: true,
+    survivor: survivorPortOf(replica, logger),
     keys: access.keys,
     expander: threadExpander(logger),
     liveNodes: () => gateway.local.liveNodes(),
@@ -207,10 +210,12 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
 }
 
 function registerAt(
-  { advertised: addresses, autoCreateTopics: createsTopics, nameServers, remoting }: BrokerOptions,
+  options: BrokerOptions,
   isClassicServed: boolean,
   { access, clock, logger, replica, security }: ServingTools,
 ) {
+  const { advertised: addresses, autoCreateTopics: createsTopics } = options;
+  const { directory, nameServers, remoting } = options;
   const isServed = isClassicServed && remoting !== null;
   const registration = startRegistration({
     addresses,
@@ -221,6 +226,7 @@ function registerAt(
     onEvent: (event) => logRegistrationEvent(logger, event),
     awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
     roster: () => rosterOf(replica.state.tables, replica.status().clusterId),
+    onSuperseded: (why) => exitWith(markIfSuperseded(new FatalError('superseded', why), directory)),
     onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
     classic: isServed ? { address: remoting.advertised, createsTopics } : null,
   });
@@ -228,6 +234,18 @@ function registerAt(
     if (security.refusal !== null) void registration.close();
   });
   return registration;
+}
+
+function survivorPortOf(replica: RunningReplica, logger: Logger): SurvivorPort {
+  return {
+    fence: (incarnation) => replica.fence(incarnation),
+    force: (force) => replica.force(force),
+    onFenced: ({ actor, incarnation, loss, to }, { last }) =>
+      logger.warn(
+        { event: 'site.fenced', actor, to, incarnation, last, loss: loss.sentence },
+        'An operator fails the group over: this node takes nothing from the old site any more',
+      ),
+  };
 }
 
 function brokerLogging(logger: Logger) {

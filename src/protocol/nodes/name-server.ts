@@ -23,6 +23,9 @@ import {
   wireMessage,
 } from './define-method.ts';
 
+/** The term of a registration tells its incarnation. */
+export { incarnationOf, isBefore } from '../../raft/incarnation.ts';
+
 export type NodeName = ValueOf<Pick<typeof NODE_FIELDS, 'cluster' | 'group' | 'nodeId'>>;
 export type RegisteredAddresses = ValueIn<typeof presentAddresses>;
 export type ClassicPort = ValueIn<typeof classicPort>;
@@ -49,6 +52,8 @@ export type RegisterOutcome =
       readonly highestTerm: Term;
       readonly highestNodeId: NodeId;
     }
+  /** Nothing was recorded: the group has failed over, and this later incarnation has had a leader. */
+  | { readonly kind: 'superseded'; readonly incarnation: number }
   | { readonly kind: 'stale'; readonly sequenceSeen: number };
 
 export interface TopicRoute {
@@ -199,6 +204,7 @@ const REPLY_FIELDS = {
   isHistoryRefused: field(5, optional(flag)),
   otherClusters: field(6, listOf(text)),
   isReplaced: field(7, optional(flag)),
+  laterIncarnation: field(8, optional(u64)),
 };
 type RegisterReply = ValueOf<typeof REPLY_FIELDS>;
 
@@ -214,6 +220,8 @@ function replyOf(outcome: RegisterOutcome): RegisterReply {
       };
     case 'claimRefused':
       return { ...outcome, claimRefusal: outcome.why, otherClusters: [] };
+    case 'superseded':
+      return { laterIncarnation: outcome.incarnation, otherClusters: [] };
     case 'stale':
       return { sequenceSeen: outcome.sequenceSeen, otherClusters: [] };
     default:
@@ -224,6 +232,7 @@ function replyOf(outcome: RegisterOutcome): RegisterReply {
 function outcomeOf(reply: RegisterReply): RegisterOutcome {
   const { claimRefusal: why = '', sequenceSeen = 0, otherClusters: rivals } = reply;
   if (sequenceSeen !== 0) return { kind: 'stale', sequenceSeen };
+  if (reply.laterIncarnation) return { kind: 'superseded', incarnation: reply.laterIncarnation };
   if (reply.isHistoryRefused) {
     return {
       kind: 'historyRefused',

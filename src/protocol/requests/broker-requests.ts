@@ -40,6 +40,7 @@ import {
   type RequestForm,
   type RequestOf,
 } from './define-request.ts';
+import { FAIL_OVER_REQUESTS } from './fail-over.ts';
 import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
 import { pullPermit, readPosition } from './follower-reads.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
@@ -158,6 +159,7 @@ const REQUESTS = [
   queueAdopt,
   ...CATALOGUE_REQUESTS,
   ...MOVE_REQUESTS,
+  ...FAIL_OVER_REQUESTS,
   spanStates,
   spanReset,
   historyPut,

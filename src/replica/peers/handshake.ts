@@ -8,6 +8,7 @@
  * that has moved on without us. An unknown node at index 0 cannot be such a member. A node known as removed is always
  * refused.
  */
+
 import { assert } from '../../base/assert.ts';
 import { NodeId } from '../../base/units.ts';
 import {
@@ -30,6 +31,7 @@ import { judgeHistory, withPromise } from './peer-history.ts';
 import { PeerMemories } from './peer-memories.ts';
 import type { PeerEvent, PeerMemory } from './peer-transport.ts';
 import { olderStore, type Refusal, refusal } from './refusals.ts';
+import { refusalOfFormer } from './supersession.ts';
 
 export type { Refusal, RefusalCode } from './refusals.ts';
 
@@ -285,6 +287,8 @@ export class PeerRoster {
       );
     }
     const nodeId = NodeId(other.nodeId);
+    const former = part === 'caller' ? refusalOfFormer(this.membership, other) : null;
+    if (former !== null) return former;
     if (part === 'caller' && this.membership.removed.includes(nodeId)) {
       return refusal(
         'removedNode',

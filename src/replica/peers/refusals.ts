@@ -9,6 +9,8 @@ export type RefusalCode =
   | 'sameNode'
   | 'strangerNode'
   | 'removedNode'
+  /** The group has failed over without the caller. */
+  | 'formerIncarnation'
   /** The called node is not the one that the caller expected. */
   | 'wrongNode'
   | 'otherConstants'

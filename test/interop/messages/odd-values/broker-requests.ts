@@ -9,6 +9,8 @@ import type { Scene } from './variants.ts';
 const LEFT_OUT = ['transactionCheck', 'groupTransactionCheck', 'accessExplain', 'liteSync'];
 
 const MOVE = { action: 'move', to: ['broker-a'] };
+const LOSS = { messagesMax: 1, sentence: 's' };
+const ENTRY = { term: 1, index: 1 };
 
 /** For fields that share their name with another kind of value. */
 const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
@@ -28,6 +30,12 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
       { record: Buffer.from('r'), coveredFrom: 1, form: 'plain', dueMs: 1, hasEquals: false },
     ],
   },
+  failOverFence: { to: 'west', loss: LOSS },
+  failOverForce: {
+    to: 'west',
+    survivors: [{ nodeId: 'n2', last: ENTRY, committed: ENTRY, termEnds: [ENTRY] }],
+  },
+  failOverFinish: { to: 'west', loss: LOSS },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },

@@ -12,7 +12,12 @@ export const incarnationEnds = defineTable({
   since: 3,
   topicAt: null,
   keyColumns: { incarnation: u32Column },
-  valueColumns: { end: u64Column, nextIndex: u64Column },
+  valueColumns: {
+    end: u64Column,
+    nextIndex: u64Column,
+    messageCount: u64Column,
+    lastStoredAtMs: u64Column,
+  },
 });
 
 /** A queue that had no message by then has no row. */
@@ -31,7 +36,15 @@ export function endIncarnation(
   incarnation: number,
   next: { readonly index: LogIndex; readonly payloadOffset: PhysicalOffset },
 ): void {
-  tables.of(incarnationEnds).put({ incarnation, end: next.payloadOffset, nextIndex: next.index });
+  tables
+    .of(incarnationEnds)
+    .put({
+      incarnation,
+      end: next.payloadOffset,
+      nextIndex: next.index,
+      messageCount: tables.catalog.next,
+      lastStoredAtMs: tables.catalog.newestStoreTimestampMs,
+    });
   const rows = tables.of(queueEnds);
   // The digest depends on the order.
   const topics = tables.topics.all().toSorted((a, b) => a.number - b.number);
