@@ -461,6 +461,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'support-bundle': 'support/support-bundle',
   'audit verify': 'audit/audit',
   'audit export': 'audit/audit',
+  'site fail-over': 'site/fail-over/fail-over',
   'log info': 'log/log',
   'log dump': 'log/log',
   'log verify': 'log/log',

@@ -6,6 +6,7 @@ import { CAPACITY, NAME_LIMITS } from '../broker/common/limits.ts';
 import { NameServerClient, NameServerUnavailable } from '../client/name-server-client.ts';
 import { CAPACITY_MAX } from '../protocol/capacity.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
+import { firstTermOf } from '../raft/incarnation.ts';
 import { SCAN_INTERVAL_MS, SILENCE_MS_MAX, TOPIC_COUNT_MAX } from './limits.ts';
 import { type NameServerEvent, startNameServer } from './namesrv-server.ts';
 
@@ -150,4 +151,27 @@ test('a taken address is said in one sentence, a closed server can be closed aga
     (error: unknown) => error instanceof Error && /Cannot listen on 127.0.0.1/.test(error.message),
   );
   await Promise.all([server.close(), server.close()]);
+});
+
+test('once a later incarnation has had a leader, earlier nodes leave the routes and are told to stop', async (t) => {
+  const { client, clock } = await aNameServer(t);
+  const register = (nodeId: string, term: number, claimsLeadership = false) => {
+    const node = { nodeId: NodeId(nodeId), term: Term(term), claimsLeadership };
+    return client.register({ ...registration, ...node, sequence: ++sequence }, TIMEOUT_MS);
+  };
+  const listed = async () =>
+    (await client.groups(TIMEOUT_MS)).flatMap(({ nodes }) => nodes.map(({ nodeId }) => nodeId));
+  let sequence = 0;
+  const fenced = firstTermOf(1);
+  await register('s1', fenced);
+  equal((await register('n1', 7, true)).kind, 'recorded');
+  await register('s1', fenced + 1, true);
+  await register('s4', 0);
+  deepEqual(await listed(), ['s1', 's4']);
+  deepEqual(await register('n1', 8, true), { kind: 'superseded', incarnation: 1 });
+  await clock.advanceSettling(SILENCE_MS_MAX + SCAN_INTERVAL_MS);
+  deepEqual([(await register('n2', 8)).kind, await listed()], ['superseded', []]);
+  // The group is founded again.
+  await register('n1', 0);
+  equal((await register('n1', 1, true)).kind, 'recorded');
 });

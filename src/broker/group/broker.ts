@@ -52,8 +52,8 @@ import type {
 } from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
-import { FailOverFinish } from './fail-over/finish.ts';
-import { type SurvivorPort, survivorHandlers } from './fail-over/survivor.ts';
+import { failOverHandlers } from './fail-over/handlers.ts';
+import type { SurvivorPort } from './fail-over/survivor.ts';
 import { FollowerReads } from './follower/follower-reads.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
 import { Holding } from './holds/holding.ts';
@@ -235,8 +235,7 @@ export class Broker {
       ...this.#monitoringHandlers(options),
       ...findHandlers(context),
       ...rejoinHandlers(context),
-      ...survivorHandlers(context, options.survivor),
-      ...new FailOverFinish(context, () => this.rejoin()).handlers(),
+      ...failOverHandlers(context, options.survivor),
       ...traceHandlers(context),
       ...importHandlers(context, pulling.offsets),
       ...reconcileHandlers(context, lite),

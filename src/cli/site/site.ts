@@ -1,9 +1,9 @@
 /** `mq-raft site`: zones, regions and what a broker group survives. */
 
-import { failOverVerb } from './fail-over/fail-over.ts';
 import type { Command } from 'commander';
 import type { Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
+import { failOverVerb } from './fail-over/fail-over.ts';
 import { liftVerb } from './lift.ts';
 import { locateVerb } from './locate.ts';
 import { reconcileVerb } from './reconcile.ts';
@@ -16,7 +16,8 @@ const VERBS: readonly Verb[] = [
   setVerb,
   locateVerb,
   liftVerb,
-  switchOverVerb, failOverVerb,
+  switchOverVerb,
+  failOverVerb,
   reconcileVerb,
 ];
 

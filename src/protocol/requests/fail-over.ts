@@ -14,7 +14,7 @@ import { listOf, optional, term } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
 import { SITES_LEVEL, sitesReport } from './sites.ts';
 
-/** Of the actor, the incarnation's id and the statement of the loss. */
+/** Bounds the actor, the incarnation's id and the statement of the loss. */
 export const FAIL_OVER_TEXT_LENGTH_MAX = 400;
 
 const entryId = { term: field(1, term), index: field(2, logIndex) };

@@ -1,4 +1,5 @@
 /** The modules that declare limits. Reading a constant through them records that the page lists it. */
+
 import * as commonModule from '../../../src/broker/common/limits.ts';
 import * as quotaModule from '../../../src/broker/common/quota-meters.ts';
 import * as accessModule from '../../../src/broker/front/access/limits.ts';
@@ -20,6 +21,7 @@ import * as capacityModule from '../../../src/protocol/capacity.ts';
 import * as compressedModule from '../../../src/protocol/compression/compressed-body.ts';
 import * as framesModule from '../../../src/protocol/compression/frame-sequence.ts';
 import * as zstdModule from '../../../src/protocol/compression/zstd-frame.ts';
+import * as forkModule from '../../../src/protocol/fork-offsets.ts';
 import * as remotingModule from '../../../src/protocol/remoting/limits.ts';
 import * as reconcileModule from '../../../src/protocol/requests/reconcile.ts';
 import * as unusedModule from '../../../src/protocol/requests/unused-groups.ts';
@@ -85,3 +87,4 @@ export const membership = recording('raft/membership.ts ', membershipModule);
 export const backup = recording('replica/backup/limits.ts ', backupModule);
 export const replica = recording('replica/limits.ts ', replicaModule);
 export const state = recording('store/state/limits.ts ', stateModule);
+export const fork = recording('protocol/fork-offsets.ts ', forkModule);

@@ -7,6 +7,7 @@ import {
   call,
   classic,
   common,
+  fork,
   grpc,
   http,
   membership,
@@ -261,6 +262,17 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'Unexpired spans of a fixed topic',
         count(moves.MOVES.spansPerTopicMax),
         'a move is refused',
+      ],
+    ],
+  },
+  {
+    title: 'Fail-over',
+    rows: [
+      ['Fail-overs of a cluster, with interrupted ones', count(fork.FAIL_OVERS_MAX), 'refused'],
+      [
+        'Messages that one queue ever gets, if its group has failed over',
+        count(fork.QUEUE_OFFSETS_PER_INCARNATION),
+        'its offsets are misread',
       ],
     ],
   },

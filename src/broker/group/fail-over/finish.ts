@@ -5,25 +5,19 @@ import { incarnationEnds } from '../../../store/state/features/forks/tables.ts';
 import type { AdminOperation } from '../../../store/state/tables/admin/formats.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
-import { type Handlers, read } from '../leader/handlers.ts';
+import { Rejoin } from '../rejoin/rejoin.ts';
 import { checkTexts } from './survivor.ts';
 
 export class FailOverFinish {
   readonly #context: GroupContext;
-  readonly #rejoin: () => Promise<string>;
   /** The comparison can outlast a call, so a repeated call waits for the same one. */
   #work: { readonly term: Term; readonly findings: Promise<string> } | null = null;
 
-  constructor(context: GroupContext, rejoin: () => Promise<string>) {
+  constructor(context: GroupContext) {
     this.#context = context;
-    this.#rejoin = rejoin;
   }
 
-  handlers(): Handlers<'failOverFinish'> {
-    return { failOverFinish: read((request) => this.#finish(request)) };
-  }
-
-  async #finish(request: FailOverFinishRequest): Promise<AnswerTo<FailOverFinishRequest>> {
+  async finish(request: FailOverFinishRequest): Promise<AnswerTo<FailOverFinishRequest>> {
     const { awaitsRejoin, groupId, proposer, replica, state } = this.#context;
     checkTexts(request.to, request.actor, request.loss.sentence);
     const end = [...state.rows(incarnationEnds).rows()].at(-1);
@@ -65,7 +59,7 @@ export class FailOverFinish {
         lock === null ? { kind: 'note' } : { kind: 'releaseLock', operationId: lock.operationId };
       await write(deed, 'begun', `kept up to entry ${kept.lastIndex}. ${request.loss.sentence}`);
     }
-    const findings = await this.#rejoin();
+    const findings = await new Rejoin(this.#context).run();
     await write({ kind: 'note' }, 'done', findings);
     return findings;
   }

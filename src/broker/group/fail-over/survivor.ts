@@ -71,7 +71,12 @@ function standingOf({ replica, state }: Context): NodeStanding {
   }
   const listed = [...state.rows(brokerGroups).rows()].filter(({ heir }) => heir === '');
   return {
-    ...{ clusterId, groupId, nodeId, term, sites, incarnationMax },
+    clusterId,
+    groupId,
+    nodeId,
+    term,
+    sites,
+    incarnationMax,
     isServing: replica.leadership() !== null,
     kept: { lastIndex, messageCount: catalog.next, lastStoredAtMs: catalog.newestStoreTimestampMs },
     members: status.membership.membership.members.map((member) => ({

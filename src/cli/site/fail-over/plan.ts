@@ -35,7 +35,11 @@ const STATED_BEFORE: Loss = {
 };
 
 /** @param without the members of the region that the operator gives up */
-export function planOf(group: SurveyedGroup, region: string, without: readonly string[]): GroupPlan {
+export function planOf(
+  group: SurveyedGroup,
+  region: string,
+  without: readonly string[],
+): GroupPlan {
   const { name, nodes } = group;
   const other = (step: OtherPlan['step'], why: string) => ({ step, name, why });
   const there = nodes.filter((node) => regionOf(node.sites, node.nodeId) === region);

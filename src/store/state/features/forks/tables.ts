@@ -36,15 +36,13 @@ export function endIncarnation(
   incarnation: number,
   next: { readonly index: LogIndex; readonly payloadOffset: PhysicalOffset },
 ): void {
-  tables
-    .of(incarnationEnds)
-    .put({
-      incarnation,
-      end: next.payloadOffset,
-      nextIndex: next.index,
-      messageCount: tables.catalog.next,
-      lastStoredAtMs: tables.catalog.newestStoreTimestampMs,
-    });
+  tables.of(incarnationEnds).put({
+    incarnation,
+    end: next.payloadOffset,
+    nextIndex: next.index,
+    messageCount: tables.catalog.next,
+    lastStoredAtMs: tables.catalog.newestStoreTimestampMs,
+  });
   const rows = tables.of(queueEnds);
   // The digest depends on the order.
   const topics = tables.topics.all().toSorted((a, b) => a.number - b.number);
