@@ -6,6 +6,7 @@
 import type { Canary, Witness } from './canary.ts';
 import { IDENTITY_CASES, MEMBERSHIP_CASES, READ_CASES } from './canary-cases-group.ts';
 import { DISK_CASES, ELECTION_CASES, LOG_CASES } from './canary-cases-log.ts';
+import { SITE_CASES } from './canary-cases-sites.ts';
 import { profileOf } from './canary-profiles.ts';
 import { type FoundViolation, runSeed } from './run.ts';
 
@@ -19,6 +20,7 @@ export const CANARIES: readonly Canary[] = [
   ...MEMBERSHIP_CASES,
   ...IDENTITY_CASES,
   ...READ_CASES,
+  ...SITE_CASES,
 ];
 
 export interface Hunt {

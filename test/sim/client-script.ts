@@ -5,8 +5,9 @@
  */
 import { Prng } from '../prng.ts';
 import type { OperatorRates, Profile } from './profiles.ts';
+import type { SitePlan } from './site-layout.ts';
 
-export type ClientOp = ProposeOp | ReadOp | TransferOp | ChangeOp;
+export type ClientOp = ProposeOp | ReadOp | TransferOp | ChangeOp | SiteOp | FailOverOp;
 
 interface Asked {
   readonly atMs: number;
@@ -52,6 +53,18 @@ export interface ChangeOp extends Asked {
   readonly plan: ChangePlan;
   readonly pick: number;
   readonly belief: Belief;
+}
+
+export interface SiteOp extends Asked {
+  readonly kind: 'site';
+  readonly plan: SitePlan;
+  readonly pick: number;
+}
+
+/** `choice` names the region. */
+export interface FailOverOp extends Asked {
+  readonly kind: 'failOver';
+  readonly pick: number;
 }
 
 const BATCH_COUNT_MAX = 3;

@@ -54,6 +54,8 @@ export type WorldEvent =
       readonly index: LogIndex | null;
     }
   | { readonly kind: 'client'; readonly op: ClientOp }
+  /** A later step of an operator's command. */
+  | { readonly kind: 'operator'; readonly what: string; readonly run: () => void }
   | { readonly kind: 'fault'; readonly fault: Fault }
   | { readonly kind: 'faultEnd'; readonly fault: Fault }
   /** A pause or a stall of the node may be over. */
@@ -127,6 +129,8 @@ function format(event: WorldEvent): string {
       return `${event.node.id} to ${event.peer}: snapshot ${event.index ?? 'failed'}`;
     case 'client':
       return `client ${JSON.stringify(event.op)}`;
+    case 'operator':
+      return `operator: ${event.what}`;
     case 'fault':
     case 'faultEnd':
       return `${event.kind} ${JSON.stringify(event.fault)}`;

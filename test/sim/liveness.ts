@@ -3,21 +3,26 @@
  *
  * - core: a random majority of voters is healed, everything else stays as it is for ever. A leader is
  *   there within five election timeouts, and every client of the core gets an answer.
+ *   If it lacks a second site, the operator lifts the two-site rule.
+ * - failingOver: instead of that, after a fence. All is healed, and the operator repeats an interrupted fail-over.
  * - healed: everybody is up and connected; all members hold and have applied the same.
  * - cold: all die at once and restart; the same digest comes back.
  *
  * A phase may take longer as long as it gets on: nodes have logs to catch up with.
  */
 
+import { Term } from '../../src/base/units.ts';
+import { incarnationOf } from '../../src/raft/incarnation.ts';
 import type { Checker } from './checkers/observers.ts';
 import type { Judge } from './checkers/violation.ts';
 import { keyedU32 } from './keyed-random.ts';
 import { chooseCore, leaderOf, soundMembers } from './members.ts';
 import type { Accepted, SimNode } from './node.ts';
+import { LIFT } from './site-operator.ts';
 import { ELECTION_TIMEOUT_MS_MAX } from './timing.ts';
 import type { Script, World } from './world.ts';
 
-type Phase = 'chaos' | 'core' | 'healed' | 'cold';
+type Phase = 'chaos' | 'core' | 'failingOver' | 'healed' | 'cold';
 
 const LEADER_ELECTION_TIMEOUTS_MAX = 5;
 /** Old messages may still wander about for two of them, a split vote costs one. */
@@ -82,7 +87,11 @@ export class LivenessProbe implements Checker {
       return `${this.#electionCount} elections without a fault`;
     });
     const core = chooseCore(this.#world.nodes, this.#seed);
-    if (core === null) {
+    if (this.#world.siteOperator?.hasFailedOver) {
+      this.#world.faults.healAll();
+      this.#enter('failingOver');
+      this.#world.siteOperator.finishFailOver();
+    } else if (core === null) {
       this.#heal();
     } else {
       this.#world.marks.hit('coreHealed');
@@ -106,6 +115,12 @@ export class LivenessProbe implements Checker {
   }
 
   probe(): void {
+    if (this.#phase === 'failingOver') {
+      if (this.#world.siteOperator?.finishFailOver()) this.#enter('healed');
+      else if (this.#world.nowMs >= this.#deadlineMs) this.#judgeDelay(undefined);
+      this.#probeLater();
+      return;
+    }
     const leader = this.#leader();
     if (leader !== undefined) this.#hasSeenLeader = true;
     if (leader !== undefined && this.#isAtRest(leader)) {
@@ -121,6 +136,8 @@ export class LivenessProbe implements Checker {
 
   #ask(leader: SimNode): void {
     const { nowMs } = this.#world;
+    const { isSecondSiteMissing, membership } = leader.status;
+    if (isSecondSiteMissing && this.#phase === 'core') leader.changeMembership([LIFT], membership.index);
     if (nowMs < this.#proposeAtMs) return;
     this.#proposeAtMs = nowMs + ELECTION_TIMEOUT_MS_MAX;
     if (!this.#isAcked) leader.propose([this.#nextValue++], PROBE_PAYLOAD_SIZE_BYTES);
@@ -158,6 +175,7 @@ export class LivenessProbe implements Checker {
     this.#judgeGrowth();
     switch (this.#phase) {
       case 'chaos':
+      case 'failingOver':
         return;
       case 'core':
         this.#heal();
@@ -253,7 +271,10 @@ export class LivenessProbe implements Checker {
   /** A leader whom nobody paused or cut off; in the core phase, one that the core can hear. */
   #leader(): SimNode | undefined {
     const { nodes, faults } = this.#world;
-    return leaderOf(nodes.filter((node) => node.isUp && !faults.isPaused(node)));
+    // What is left of an older incarnation may lead on, if it never meets the newest.
+    const newest = incarnationOf(Term(this.#maxTerm()));
+    const running = nodes.filter((node) => node.isUp && !faults.isPaused(node));
+    return leaderOf(running.filter(({ status }) => incarnationOf(status.term) === newest));
   }
 
   /** Who must catch up in this phase. */

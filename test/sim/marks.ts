@@ -6,6 +6,7 @@
 
 import { type Checker, Switchboard } from './checkers/observers.ts';
 import { addWatchers } from './mark-watchers.ts';
+import { siteMarksOf } from './site-marks.ts';
 import type { World } from './world.ts';
 
 export const MARKS = [
@@ -77,6 +78,16 @@ export const MARKS = [
   'changeRefusedInvalid',
   'changeRefusedNotLeader',
   'removedIdRefused',
+  // Sites.
+  'secondSiteMissing',
+  'liftedBeforeOwnCommit',
+  'liftedInJointPhase',
+  'liftingRolledBack',
+  'demotedLeaderHandedOver',
+  'forced',
+  'forcedAgain',
+  'superseded',
+  'newLearnerAdoptedIncarnation',
   // Transfers.
   'transferDone',
   'transferAborted',
@@ -113,6 +124,8 @@ export const RARE_MARKS: ReadonlySet<Mark> = new Set<Mark>([
   'sameEntryQueuedAgain',
   'jointRolledBack',
   'jointLeftByNewLeader',
+  'liftedInJointPhase',
+  'liftingRolledBack',
   'snapshotNotNeeded',
   'snapshotOvertaken',
   'snapshotOutlivedSender',
@@ -134,6 +147,11 @@ export class Marks extends Switchboard implements Checker {
     super();
     this.#world = world;
     addWatchers(this, world, (mark) => this.hit(mark));
+    this.add({
+      stepped: (step) => {
+        for (const mark of siteMarksOf(step)) this.hit(mark);
+      },
+    });
   }
 
   get counts(): ReadonlyMap<Mark, number> {

@@ -9,6 +9,7 @@ import type { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import type { CoreStatus } from '../../src/raft/core-types.ts';
 import type { Effect, Input, PersistEffect, ReadEntriesEffect } from '../../src/raft/effects.ts';
 import type { EntryDesc, SnapshotDesc } from '../../src/raft/entry.ts';
+import type { Survivor } from '../../src/raft/incarnation.ts';
 import { entriesWithin } from '../../src/raft/log-view.ts';
 import type { LoggedMembership, MembershipStep } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
@@ -51,6 +52,8 @@ export class SimNode {
   isRolledBack = false;
   /** Grows whenever a peer may have to be judged anew: at starts and changes of membership. */
   handshakeStamp = 0;
+  /** Its last answer to a fence. The operator keeps it, so it outlives a crash. */
+  fenced: { readonly tag: number; readonly survivor: Survivor } | null = null;
   readonly #host: Host;
   readonly #setup: NodeSetup;
   readonly #machine = new StateMachine();
@@ -378,8 +381,7 @@ export class SimNode {
         this.clients.onTransferResult(effect);
         return;
       case 'fenceResult':
-      case 'forceResult':
-      case 'superseded':
+        if (effect.outcome.kind === 'fenced') this.fenced = { tag: effect.tag, ...effect.outcome };
         return;
       case 'changeResult':
         this.clients.onChangeResult(effect);
@@ -392,6 +394,8 @@ export class SimNode {
         this.#host.observers.membershipChanged(this, effect.current);
         return;
       case 'role':
+      case 'forceResult':
+      case 'superseded':
         return;
       case 'alarm':
         this.#host.observers.alarmed(this, effect.id);

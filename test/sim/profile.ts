@@ -5,6 +5,7 @@
 
 import { KIB } from '../../src/base/sizes.ts';
 import { Prng } from '../prng.ts';
+import type { SiteProfile } from './site-layout.ts';
 
 export interface NetworkProfile {
   readonly delayMsMax: number;
@@ -67,6 +68,7 @@ export interface Profile {
   readonly isSwarm: boolean;
   /** Nodes hear `allConnected` with every tick, whether it is true or not. */
   readonly isAlwaysToldConnected?: true;
+  readonly sites?: SiteProfile;
   readonly downMsMax: number;
   readonly partitionMsMax: number;
   readonly pauseMsMax: number;

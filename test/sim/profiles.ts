@@ -4,6 +4,7 @@
  * survive each of them.
  */
 import { CALM, type NetworkProfile, NO_FAULTS, NO_OPERATORS, type Profile } from './profile.ts';
+import { siteProfilesOf } from './site-profiles.ts';
 
 export type { FaultRates, NetworkProfile, OperatorRates, Profile } from './profile.ts';
 
@@ -249,6 +250,19 @@ const OLD_ENTRIES: Profile = {
   snapshotEveryCount: 200,
 };
 
+/** The weather of groups in several sites. One entry per message lets a commit stop between any two. */
+const SITES: Profile = {
+  ...CRASH_AND_NETWORK,
+  rates: { ...CRASH_AND_NETWORK.rates, trap: 8, partition: 2, flap: 0, stall: 1, replay: 2 },
+  operators: { ...NO_OPERATORS, transfer: 2 },
+  partitionMsMax: 4_000,
+  downMsMax: 3_000,
+  payloadSizeBytesMax: 64,
+  appendSizeBytesMax: 256,
+  uncommittedSizeBytesMax: 4_096,
+  snapshotEveryCount: 80,
+};
+
 function withNodes(profile: Profile, nodeCount: number): Profile {
   return { ...profile, name: `${profile.name}-${nodeCount}`, nodeCount };
 }
@@ -272,6 +286,7 @@ export const PROFILES: ReadonlyMap<string, Profile> = new Map(
   [
     ...ANY_SIZE.flatMap((base) => [1, 3, 5].map((size) => withNodes(base, size))),
     ...NOT_ALONE.flatMap((base) => [3, 5].map((size) => withNodes(base, size))),
+    ...siteProfilesOf(SITES),
   ].map((profile) => [profile.name, profile]),
 );
 

@@ -6,6 +6,7 @@ import { faultScriptOf } from './fault-script.ts';
 import type { Mark } from './marks.ts';
 import { NO_BUGS, type PlantedBugs } from './planted-bugs.ts';
 import { type Profile, weatherOf } from './profile.ts';
+import { siteFaultsOf, siteOpsOf } from './site-script.ts';
 import { type OpCounts, type Script, World } from './world.ts';
 
 export interface RunOptions {
@@ -42,8 +43,8 @@ export function scriptOf(seed: number, profile: Profile): Script {
   return {
     seed,
     profile: weather,
-    faults: faultScriptOf(seed, weather),
-    ops: clientScriptOf(seed, weather),
+    faults: [...faultScriptOf(seed, weather), ...siteFaultsOf(seed, weather)],
+    ops: [...clientScriptOf(seed, weather), ...siteOpsOf(seed, weather)],
   };
 }
 

@@ -55,8 +55,15 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   remove: (stage, [id, ...rest]) => change(stage, id, ['remove', ...rest]),
   /** priority n1 n2 10: n1 is asked to prefer n2 as leader. */
   priority: (stage, [id, ...rest]) => change(stage, id, ['priority', ...rest]),
-  /** change n1 promote n4 remove n2: several steps in one change. */
+  /** change n1 promote n4 remove n2: several steps in one change. Also: demote n2, zone n2 a, rule zone, rule none. */
   change: (stage, [id, ...rest]) => change(stage, id, rest),
+  /** fence 1 n2 n3: the first phase of the fail-over to incarnation 1. */
+  fence: (stage, [word, ...ids]) => {
+    const number = Number(word);
+    for (const id of ids) stage.running(id).step({ kind: 'fence', tag: number, number });
+  },
+  /** force n2: the second phase at n2, with all who have answered the same fence. */
+  force: (stage, [id]) => stage.force(id),
 
   /** cut n3: from now on what n3 sends and is sent is lost. cut n1 n2: from n1 to n2 only. heal: no more. */
   cut: (stage, [id, to]) => stage.cut(id, to),
@@ -94,7 +101,7 @@ function change(stage: ScenarioStage, id: string | undefined, words: readonly st
   const steps: MembershipStep[] = [];
   const rest = [...words.slice(0, asked === undefined ? words.length : words.indexOf('if'))];
   while (rest.length > 0) {
-    const [name, ...args] = rest.splice(0, rest[0] === 'priority' ? 3 : 2);
+    const [name, ...args] = rest.splice(0, rest[0] === 'priority' || rest[0] === 'zone' ? 3 : 2);
     steps.push(stepOf(name, args));
   }
   node.changeMembership(steps, asked === undefined ? index : LogIndex(Number(asked)));
@@ -105,7 +112,12 @@ function stepOf(name: string | undefined, [id, value]: readonly string[]): Membe
   switch (name) {
     case 'learner':
       return { kind: 'addLearner', member: memberOf(nodeId, 0) };
+    case 'zone':
+      return { kind: 'describe', member: { ...memberOf(nodeId, 0), zone: value ?? '' } };
+    case 'rule':
+      return { kind: 'setPolicy', policy: id === 'zone' ? { commitsInTwo: id } : {} };
     case 'promote':
+    case 'demote':
     case 'remove':
       return { kind: name, nodeId };
     case 'priority':

@@ -125,6 +125,7 @@ export function formatMembership({ index, membership }: LoggedMembership): strin
   if (outgoing.length > 0) parts.push(`<- ${outgoing.join(' ')}`);
   if (learners.length > 0) parts.push(`learners ${learners.join(' ')}`);
   if (removed.length > 0) parts.push(`removed ${removed.join(' ')}`);
+  if (membership.policy?.commitsInTwo) parts.push(`in two ${membership.policy.commitsInTwo}s`);
   return `${index}{${parts.join(', ').replace(', <-', ' <-')}}`;
 }
 

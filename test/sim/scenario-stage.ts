@@ -215,6 +215,12 @@ export class ScenarioStage implements Host {
     this.running(id).propose(values, PAYLOAD_SIZE_BYTES);
   }
 
+  force(id: string | undefined): void {
+    const tag = this.node(id).fenced?.tag ?? 0;
+    const survivors = this.#nodes.flatMap(({ fenced }) => (fenced?.tag === tag ? fenced.survivor : []));
+    this.running(id).step({ kind: 'force', tag, number: tag, id: `attempt-${tag}`, survivors });
+  }
+
   cut(id: string | undefined, to: string | undefined): void {
     this.#network.cut(this.node(id), to === undefined ? null : this.node(to));
   }

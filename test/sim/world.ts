@@ -6,6 +6,7 @@ import { assert } from '../../src/base/assert.ts';
 import type { LogIndex, NodeId } from '../../src/base/units.ts';
 import type { ReadEntriesEffect } from '../../src/raft/effects.ts';
 import type { Message } from '../../src/raft/messages.ts';
+import { standardRules } from '../../src/raft/rules.ts';
 import { addAllCheckers } from './checkers/all-checkers.ts';
 import type { CommitHistory } from './checkers/commit-history.ts';
 import { type Observers, type Step, Switchboard } from './checkers/observers.ts';
@@ -27,6 +28,7 @@ import { Operator } from './operator.ts';
 import { Pace } from './pace.ts';
 import type { PlantedBugs } from './planted-bugs.ts';
 import type { Profile } from './profiles.ts';
+import { SiteOperator } from './site-operator.ts';
 import { SnapshotTransfers } from './snapshot-transfers.ts';
 import type { SnapshotContent } from './state-machine.ts';
 
@@ -62,6 +64,7 @@ export class World implements Host {
   readonly faults: FaultEngine;
   readonly marks: Marks;
   readonly transfers: SnapshotTransfers;
+  readonly siteOperator: SiteOperator | null;
   readonly trace = new Trace();
   readonly observers: Observers;
   readonly opCounts: OpCounts = {
@@ -112,6 +115,8 @@ export class World implements Host {
     this.transfers = new SnapshotTransfers(this, seed, profile.snapshotMsMax);
     this.#handshakes = new Handshakes(bugs.identity);
     this.#operator = new Operator(this.nodes);
+    const { sites } = profile;
+    this.siteOperator = sites ? new SiteOperator(this, sites, profile.nodeCount, bugs.rules ?? standardRules) : null;
     this.#liveness = new LivenessProbe(this, judge, script);
     this.#pace = new Pace(seed, profile, this.#placeCount);
     this.#reportedAtMs = new Float64Array(this.#placeCount ** 2).fill(Number.NEGATIVE_INFINITY);
@@ -140,6 +145,7 @@ export class World implements Host {
     switchboard.add(this.marks);
     switchboard.add(this.faults);
     switchboard.add(this.#directories);
+    if (this.siteOperator !== null) switchboard.add(this.siteOperator);
     switchboard.add(this.#liveness);
     return history;
   }
@@ -320,6 +326,9 @@ export class World implements Host {
       case 'client':
         this.#ask(event.op);
         return;
+      case 'operator':
+        event.run();
+        return;
       case 'fault':
         this.faults.strike(event.fault);
         return;
@@ -372,6 +381,10 @@ export class World implements Host {
   }
 
   #ask(op: ClientOp): void {
+    if (op.kind === 'failOver') {
+      this.siteOperator?.failOver(op);
+      return;
+    }
     const isAstray = op.kind !== 'propose' && op.choice % ASTRAY_ONE_IN === 0;
     const asked = this.nodes.filter((node) => {
       return node.isUp && (isAstray || node.isLeader) && !this.faults.isPaused(node);
@@ -390,6 +403,9 @@ export class World implements Host {
         return;
       case 'change':
         this.#operator.change(op, node);
+        return;
+      case 'site':
+        this.siteOperator?.change(op, node);
         return;
     }
   }

@@ -38,6 +38,7 @@ import {
 import type { Switchboard } from './observers.ts';
 import { ackedForeverChecker, outcomeChecker, stateMachineSafetyChecker } from './outcomes.ts';
 import { readConfirmedChecker, readSeesChecker } from './reads.ts';
+import { heirChecker, historiesChecker, twoSitesChecker } from './sites.ts';
 import type { Judge } from './violation.ts';
 
 export interface CheckerSetup {
@@ -58,6 +59,9 @@ export function addAllCheckers(switchboard: Switchboard, setup: CheckerSetup): C
     identity.reader,
     // Narrow rules first: they name the cause where the global ones name the damage.
     identityChecker(judge, identity),
+    historiesChecker(judge, book),
+    heirChecker(judge, book),
+    twoSitesChecker(judge, nodes, book),
     commitMonotoneChecker(judge, book),
     truncationChecker(judge, book),
     leaderAppendOnlyChecker(judge),

@@ -6,10 +6,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { LEADER_HISTORIES } from './bad-histories-of-leaders.ts';
 import { LOG_HISTORIES } from './bad-histories-of-logs.ts';
+import { SITE_HISTORIES } from './bad-histories-of-sites.ts';
 import { History } from './hand-made.ts';
 import { INVARIANTS, type InvariantId, Violation } from './violation.ts';
 
-const BAD_HISTORIES = [...LOG_HISTORIES, ...LEADER_HISTORIES];
+const BAD_HISTORIES = [...LOG_HISTORIES, ...LEADER_HISTORIES, ...SITE_HISTORIES];
 
 /** Not told as histories: the world itself waits for these, or the core says them. */
 const ELSEWHERE: readonly InvariantId[] = ['V1', 'V2', 'V3', 'V4', 'core'];

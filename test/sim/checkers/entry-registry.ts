@@ -7,6 +7,7 @@ import type { CoreStart } from '../../../src/raft/core-types.ts';
 import type { PersistEffect } from '../../../src/raft/effects.ts';
 import type { EntryDesc } from '../../../src/raft/entry.ts';
 import { skipSegmentHeader } from '../../../src/raft/entry.ts';
+import { incarnationOf, TERMS_PER_INCARNATION } from '../../../src/raft/incarnation.ts';
 import type { LoggedMembership, Membership } from '../../../src/raft/membership.ts';
 import type { LogBook } from './log-book.ts';
 import type { NodeView } from './node-view.ts';
@@ -14,10 +15,12 @@ import type { Checker } from './observers.ts';
 import type { Judge } from './violation.ts';
 
 const TERM_LIMIT = 2 ** 20;
+const INCARNATION_LIMIT = 2 ** 8;
 
 /** One number per (index, term), for maps. */
 export function entryKey(index: LogIndex, term: Term): number {
-  return index * TERM_LIMIT + term;
+  const place = index * INCARNATION_LIMIT + incarnationOf(term);
+  return place * TERM_LIMIT + (term % TERMS_PER_INCARNATION);
 }
 
 interface KnownEntry {

@@ -78,7 +78,7 @@ export function membershipSequenceChecker(judge: Judge, book: LogBook): Checker 
     for (const list of [described, voters, outgoing, learners, removed]) {
       judge.require(new Set(list).size === list.length, 'G3', problem);
     }
-    judge.require(!learners.some((id) => deciding.has(id)), 'G3', problem);
+    judge.require(!learners.some((id) => voters.includes(id)), 'G3', problem);
     judge.require(!described.some((id) => removed.includes(id)), 'G3', problem);
     const inSets = new Set([...deciding, ...learners]);
     const isCovered = described.length === inSets.size && described.every((id) => inSets.has(id));
@@ -91,8 +91,9 @@ export function membershipSequenceChecker(judge: Judge, book: LogBook): Checker 
   function requireFollows(prev: LoggedMembership, next: LoggedMembership): void {
     const [old, now] = [prev.membership, next.membership];
     const change = () => `from ${prev.index} ${textOf(old)} to ${next.index} ${textOf(now)}`;
-    judge.require(quorumsMeet(old, now), 'G2', change);
-    judge.require(isStepOfJointChange(old, now), 'G2', change);
+    const isForced = old.incarnation?.id !== now.incarnation?.id;
+    judge.require(isForced || quorumsMeet(old, now), 'G2', change);
+    judge.require(isForced || isLifting(old, now) || isStepOfJointChange(old, now), 'G2', change);
     const isKept = old.removed.every((id) => now.removed.includes(id));
     const present = new Map(now.members.map((member) => [member.nodeId, member]));
     const isAccounted = old.members.every(({ nodeId, storeUuid }) => {
@@ -126,6 +127,13 @@ function isStepOfJointChange(old: Membership, now: Membership): boolean {
   return isJoint(now) ? same(now.outgoing, old.voters) : same(now.voters, old.voters);
 }
 
+/** Weakens the two-site rule, and leaves every node as it is. */
+function isLifting({ policy: was, ...old }: Membership, { policy: is, ...now }: Membership): boolean {
+  const [from, to] = [was?.commitsInTwo, is?.commitsInTwo];
+  const isWeaker = from !== undefined && (to === undefined || (from === 'region' && to === 'zone'));
+  return isWeaker && isSameMembership(old, now);
+}
+
 function textOf({ voters, outgoing, learners, removed }: Membership): string {
   const lists = { voters, outgoing, learners, removed };
   return Object.entries(lists)
@@ -136,7 +144,8 @@ function textOf({ voters, outgoing, learners, removed }: Membership): string {
 
 /**
  * L7: a leader changes the membership only after it has committed in its own term, and never while
- * another change is open; and a joint phase that is committed is left by itself (H20).
+ * another change is open; and a joint phase that is committed is left by itself (H20). Only the two-site rule
+ * may be lifted at any time.
  */
 export function oneChangeChecker(judge: Judge, book: LogBook): Checker {
   return {
@@ -147,7 +156,8 @@ export function oneChangeChecker(judge: Judge, book: LogBook): Checker {
       const isAppending = effects.some((effect) => {
         return effect.kind === 'persist' && effect.memberships.length > 0;
       });
-      if (isAppending) {
+      const before = log.membershipAt(log.membership.index - 1).membership;
+      if (isAppending && !isLifting(before, log.membership.membership)) {
         judge.require(hasCommitted, 'L7', () => {
           return `${node.id} changes the membership and has committed nothing in term ${after.term}`;
         });

@@ -32,6 +32,11 @@ export const INVARIANTS = {
   G1: 'MembershipIsTheLastInTheLog',
   G2: 'QuorumsOfNeighboursMeet',
   G3: 'MembershipWellFormed',
+  // Sites.
+  S1: 'CommittedInTwoSites',
+  S2: 'HeirHoldsWhatSurvived',
+  S3: 'HistoriesNeverMix',
+  S4: 'OneHistoryPerFailOver',
   // What clients see.
   O1: 'ValueOnlyOnce',
   O2: 'RefusedNeverCommitted',
@@ -58,10 +63,15 @@ export class Violation extends Error {
 
 /** Reports a broken invariant, unless a canary looks for a later witness and muted this one. */
 export class Judge {
-  readonly #muted: ReadonlySet<InvariantId>;
+  readonly #muted: Set<InvariantId>;
 
   constructor(muted: readonly InvariantId[]) {
     this.#muted = new Set(muted);
+  }
+
+  /** For invariants whose assumption has just ended. */
+  mute(invariants: readonly InvariantId[]): void {
+    for (const invariant of invariants) this.#muted.add(invariant);
   }
 
   /** `details` is called only when the invariant is broken. */
