@@ -2,7 +2,13 @@ import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { EntryId } from './entry.ts';
-import { firstTermOf, heirOf, INCARNATION_MAX, incarnationOf, type Survivor } from './incarnation.ts';
+import {
+  firstTermOf,
+  heirOf,
+  INCARNATION_MAX,
+  incarnationOf,
+  type Survivor,
+} from './incarnation.ts';
 
 const id = (index: number, term: number): EntryId => ({ index: LogIndex(index), term: Term(term) });
 

@@ -137,7 +137,8 @@ export class LivenessProbe implements Checker {
   #ask(leader: SimNode): void {
     const { nowMs } = this.#world;
     const { isSecondSiteMissing, membership } = leader.status;
-    if (isSecondSiteMissing && this.#phase === 'core') leader.changeMembership([LIFT], membership.index);
+    if (isSecondSiteMissing && this.#phase === 'core')
+      leader.changeMembership([LIFT], membership.index);
     if (nowMs < this.#proposeAtMs) return;
     this.#proposeAtMs = nowMs + ELECTION_TIMEOUT_MS_MAX;
     if (!this.#isAcked) leader.propose([this.#nextValue++], PROBE_PAYLOAD_SIZE_BYTES);

@@ -217,7 +217,9 @@ export class ScenarioStage implements Host {
 
   force(id: string | undefined): void {
     const tag = this.node(id).fenced?.tag ?? 0;
-    const survivors = this.#nodes.flatMap(({ fenced }) => (fenced?.tag === tag ? fenced.survivor : []));
+    const survivors = this.#nodes.flatMap(({ fenced }) =>
+      fenced?.tag === tag ? fenced.survivor : [],
+    );
     this.running(id).step({ kind: 'force', tag, number: tag, id: `attempt-${tag}`, survivors });
   }
 

@@ -24,4 +24,3 @@ export function locationAt(sites: SiteProfile, place: number): Record<SiteKind, 
   const [region = '', zone = ''] = (sites.locations[place] ?? '').split('/');
   return { region, zone };
 }
-

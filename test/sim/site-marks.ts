@@ -15,11 +15,14 @@ export function siteMarksOf({ node, input, effects, before, after }: Step): read
   }
   const isCut = after.membership.index < before.membership.index;
   if (isCut && was.policy === undefined && is.policy !== undefined) marks.push('liftingRolledBack');
-  const isPassedOn = effects.some((one) => one.kind === 'send' && one.message.kind === 'campaignNow');
+  const isPassedOn = effects.some(
+    (one) => one.kind === 'send' && one.message.kind === 'campaignNow',
+  );
   if (isPassedOn && is.learners.includes(node.id)) marks.push('demotedLeaderHandedOver');
   if (input.kind === 'force' && was !== is) marks.push(was.incarnation ? 'forcedAgain' : 'forced');
   if (after.supersededBy !== null && before.supersededBy === null) marks.push('superseded');
-  const isAdopted = input.kind === 'receive' && incarnationOf(after.term) > incarnationOf(before.term);
+  const isAdopted =
+    input.kind === 'receive' && incarnationOf(after.term) > incarnationOf(before.term);
   if (isAdopted) marks.push('newLearnerAdoptedIncarnation');
   return marks;
 }

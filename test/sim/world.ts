@@ -116,7 +116,9 @@ export class World implements Host {
     this.#handshakes = new Handshakes(bugs.identity);
     this.#operator = new Operator(this.nodes);
     const { sites } = profile;
-    this.siteOperator = sites ? new SiteOperator(this, sites, profile.nodeCount, bugs.rules ?? standardRules) : null;
+    this.siteOperator = sites
+      ? new SiteOperator(this, sites, profile.nodeCount, bugs.rules ?? standardRules)
+      : null;
     this.#liveness = new LivenessProbe(this, judge, script);
     this.#pace = new Pace(seed, profile, this.#placeCount);
     this.#reportedAtMs = new Float64Array(this.#placeCount ** 2).fill(Number.NEGATIVE_INFINITY);

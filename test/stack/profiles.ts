@@ -43,6 +43,8 @@ export interface StackProfile {
   readonly sendsDrafts: boolean;
   /** All but the last few entries are old: a start skips them, and a leader must read them. */
   readonly hasOldEntries: boolean;
+  /** Roles and the two-site rule change all the time, and the run ends with a forced fail-over. */
+  readonly hasSites: boolean;
   /** Mean time between two commands of operators; null: there are none. */
   readonly loss: LossProfile | null;
   readonly operations: { readonly gapMsMin: number; readonly gapMsMax: number } | null;
@@ -119,6 +121,7 @@ const BASE = {
   replays: false,
   sendsDrafts: false,
   hasOldEntries: false,
+  hasSites: false,
   operations: null,
   loss: null,
 } as const;
@@ -320,6 +323,16 @@ export const STACK_PROFILES: readonly StackProfile[] = [
     producersMax: 6,
     retentionSizeBytes: 16 * KIB,
     hasOldEntries: true,
+  },
+  {
+    ...RETENTION,
+    name: 'sites',
+    kinds: [...CRASH_KINDS, 'deleteDerived'],
+    chaosMs: 9_000,
+    gapMsMin: 500,
+    gapMsMax: 1_500,
+    producersMax: 6,
+    hasSites: true,
   },
   { ...BASE, name: 'swarm', kinds: [...CRASH_KINDS, ...DISK_KINDS, ...IDENTITY_KINDS] },
 ];

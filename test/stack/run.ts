@@ -31,6 +31,7 @@ import { setRealTimeTrap } from './real-time-trap.ts';
 import { Reminders } from './reminders.ts';
 import { expectRepaired } from './rot-watch.ts';
 import { type StackScript, scriptOf } from './script.ts';
+import { SiteChanges } from './site-changes.ts';
 import { NO_BUGS, type StackBugs } from './stack-bugs.ts';
 import type { StackNode } from './stack-node.ts';
 import { StackWorld } from './stack-world.ts';
@@ -123,6 +124,7 @@ class Run {
   readonly #random: Prng;
   readonly #operators: Operators | null;
   readonly #loss: LossRun | null;
+  readonly #sites: SiteChanges | null;
   /** With topics of their own. */
   readonly #beside: readonly (Chats | Reminders | Transactions)[];
 
@@ -141,6 +143,7 @@ class Run {
     const { group } = world;
     this.#loss = script.loss == null ? null : new LossRun(world, this.#workload);
     if (this.#loss !== null) this.#workload.pauseMsAt = paceOf(script.seed);
+    this.#sites = script.hasSites ? new SiteChanges(world) : null;
     this.#operators = group === null ? null : new Operators(world, group, operations ?? []);
   }
 
@@ -155,6 +158,10 @@ class Run {
     if (!observer.isBroken) await this.#healMajority();
     if (!observer.isBroken) await this.#healRest();
     if (!observer.isBroken) await this.#endOperations();
+    if (!observer.isBroken && this.#sites !== null) {
+      await this.#sites.failOver();
+      await this.#untilAgreed();
+    }
     const log = observer.isBroken ? null : await checkWorld(this.#world, this.#workload);
     if (log !== null) await this.#startCold(log);
   }
@@ -181,7 +188,7 @@ class Run {
       restores: observer.restoreCount,
       faults: this.#faults.counts,
       configs: this.#world.group?.ledger.configs.length ?? 0,
-      commands: this.#operators?.counts ?? this.#loss?.counts ?? new Map(),
+      commands: this.#operators?.counts ?? this.#loss?.counts ?? this.#sites?.counts ?? new Map(),
     };
   }
 
@@ -192,7 +199,9 @@ class Run {
     this.#workload.start(producers, consumers);
     for (const each of this.#beside) each.start();
     const { inOrder = false, replays = false, sendsDrafts = false } = this.#script;
-    if (inOrder || replays || sendsDrafts || this.#beside.length > 0) void raiseLevel(this.#world);
+    const needsLevel = inOrder || replays || sendsDrafts || this.#sites !== null;
+    if (needsLevel || this.#beside.length > 0) void raiseLevel(this.#world);
+    void this.#sites?.run();
     while (clock.monotonicMs() < chaosMs && !observer.isBroken) {
       await this.#world.step(() => this.#faults.run());
       this.#operators?.run();
@@ -200,6 +209,7 @@ class Run {
     }
     if (this.#loss === null) this.#workload.stopping = true;
     for (const each of this.#beside) each.stopping = true;
+    if (this.#sites !== null) this.#sites.stopping = true;
   }
 
   async #healMajority(): Promise<void> {
@@ -217,7 +227,8 @@ class Run {
 
   async #healCore(): Promise<readonly StackNode[]> {
     const whole = this.#world.soundNodes.filter(({ hasRot }) => !hasRot);
-    const core = shuffled(whole, this.#random).slice(0, MAJORITY);
+    // Where roles change, any node may be needed.
+    const core = this.#sites === null ? shuffled(whole, this.#random).slice(0, MAJORITY) : whole;
     await this.#faults.healOnly(core);
     return core;
   }

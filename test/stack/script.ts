@@ -31,6 +31,7 @@ export interface StackScript {
   /** Producers send drafts, as the classic port does. */
   readonly sendsDrafts?: boolean;
   readonly hasOldEntries?: boolean;
+  readonly hasSites?: boolean;
   readonly faults: readonly StackFault[];
   /** What operators type; null, or in older scripts nothing: there are none. */
   readonly operations?: readonly StackOperation[] | null;
@@ -59,6 +60,7 @@ export function scriptOf(seed: number, profile: StackProfile): StackScript {
     ...(profile.hasChats && { hasChats: true }),
     ...(profile.replays && { replays: true }),
     ...(profile.hasOldEntries && { hasOldEntries: true }),
+    ...(profile.hasSites && { hasSites: true }),
     ...(profile.sendsDrafts && { sendsDrafts: true }),
   };
 }

@@ -142,6 +142,10 @@ export function membershipText(membership: Membership): string {
     parts.push(`${learners.length === 1 ? 'learner' : 'learners'} ${learners.join(', ')}`);
   }
   if (removed.length > 0) parts.push(`removed ${removed.join(', ')}`);
+  const { policy, incarnation } = membership;
+  if (policy?.commitsInTwo) parts.push(`commits in two ${policy.commitsInTwo}s`);
+  if (incarnation)
+    parts.push(`incarnation ${incarnation.number}, forked after entry ${incarnation.forkIndex}`);
   return printable(parts.join('; '));
 }
 
@@ -151,18 +155,25 @@ export function membershipJson({
   outgoing,
   learners,
   removed,
+  policy,
+  incarnation,
 }: Membership): object {
   return {
     voters,
     outgoing,
     learners,
     removed,
-    members: members.map(({ nodeId, storeUuid, raftAddress, priority }) => ({
+    members: members.map(({ nodeId, storeUuid, raftAddress, priority, ...site }) => ({
       id: nodeId,
       storeUuid,
       raft: raftAddress,
       priority,
+      ...site,
     })),
+    ...(policy && { policy }),
+    ...(incarnation && {
+      incarnation: { ...incarnation, forkIndex: String(incarnation.forkIndex) },
+    }),
   };
 }
 

@@ -7,7 +7,11 @@ import { entriesOf, type HandMadeNode, type History, membershipOf } from './hand
 const FENCED = firstTermOf(1);
 
 function fence(history: History, node: HandMadeNode, tag: number): void {
-  history.step(node, { term: FENCED, role: 'follower', leader: null }, [], { kind: 'fence', tag, number: 1 });
+  history.step(node, { term: FENCED, role: 'follower', leader: null }, [], {
+    kind: 'fence',
+    tag,
+    number: 1,
+  });
 }
 
 export const SITE_HISTORIES: readonly BadHistory[] = [

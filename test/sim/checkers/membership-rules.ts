@@ -128,7 +128,10 @@ function isStepOfJointChange(old: Membership, now: Membership): boolean {
 }
 
 /** Weakens the two-site rule, and leaves every node as it is. */
-function isLifting({ policy: was, ...old }: Membership, { policy: is, ...now }: Membership): boolean {
+function isLifting(
+  { policy: was, ...old }: Membership,
+  { policy: is, ...now }: Membership,
+): boolean {
   const [from, to] = [was?.commitsInTwo, is?.commitsInTwo];
   const isWeaker = from !== undefined && (to === undefined || (from === 'region' && to === 'zone'));
   return isWeaker && isSameMembership(old, now);

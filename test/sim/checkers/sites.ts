@@ -13,7 +13,18 @@ import { setsOf } from './quorums.ts';
 import type { InvariantId, Judge } from './violation.ts';
 
 /** These assume one history. From the first fence on, S2 to S4 take their place. */
-const OF_ONE_HISTORY: readonly InvariantId[] = ['I4', 'I5', 'I6', 'I7', 'I8', 'I9', 'I10', 'G1', 'O2', 'O3'];
+const OF_ONE_HISTORY: readonly InvariantId[] = [
+  'I4',
+  'I5',
+  'I6',
+  'I7',
+  'I8',
+  'I9',
+  'I10',
+  'G1',
+  'O2',
+  'O3',
+];
 /** Two fail-overs that do not know of each other may take one number, and then use the same terms. */
 const OF_UNIQUE_TERMS: readonly InvariantId[] = ['I1', 'I3'];
 
@@ -98,7 +109,8 @@ export function historiesChecker(judge: Judge, book: LogBook): Checker {
     judge.require(before.lastIndex === 0, 'S3', () => {
       return `${node.id} takes its log into incarnation ${number} without a fence`;
     });
-    if (input.kind === 'receive') attempts.set(`${node.id} ${number}`, attemptOf(input.from, after));
+    if (input.kind === 'receive')
+      attempts.set(`${node.id} ${number}`, attemptOf(input.from, after));
   }
 
   function requireAgreed({ node, before, after }: Step): void {
