@@ -7,9 +7,9 @@ import {
   type BrokerReply,
   type BrokerRequest,
   type BrokerResponse,
+  errorOfFailure,
 } from '../protocol/broker-api.ts';
 import { SERVES_NOBODY } from '../protocol/requests/security.ts';
-import { elsewhereOf } from '../protocol/stored-elsewhere.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt } from './rounds.ts';
 
 /** The refusal of a node that is starting, with what it is doing. */
@@ -38,10 +38,9 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
         return { kind: 'trouble', trouble: new NodeStarting(reply.message, reply.tasks) };
       if (reply.message.startsWith(SERVES_NOBODY)) return troubled('busy', reply.message);
       // No other node of this group would store it. The caller follows the refusal.
-      if (elsewhereOf(reply.code, reply.message) !== null)
-        throw new BrokerError(reply.code, reply.message);
+      if (reply.elsewhere !== undefined) throw errorOfFailure(reply);
       if (reply.code !== 'timeout' && reply.code !== 'busy' && reply.code !== 'quotaExceeded') {
-        throw new BrokerError(reply.code, reply.message);
+        throw errorOfFailure(reply);
       }
       return troubled(reply.code, reply.message);
     default:

@@ -39,14 +39,47 @@ export const BROKER_ERROR_CODES = [
 ] as const;
 export type BrokerErrorCode = (typeof BROKER_ERROR_CODES)[number];
 
+export interface Owner {
+  /** Empty: it is unknown. */
+  readonly brokerGroup: string;
+  readonly epoch: number;
+}
+
+/** The broker group that has to store a refused send. */
+export interface Elsewhere extends Owner {
+  /** Absent: the topic is spread. */
+  readonly queueId?: number | undefined;
+}
+
+/** A BrokerError in a reply. */
+export interface Failure {
+  readonly code: BrokerErrorCode;
+  readonly message: string;
+  readonly elsewhere?: Elsewhere | undefined;
+}
+
 export class BrokerError extends Error {
   override readonly name = 'BrokerError';
   readonly code: BrokerErrorCode;
+  declare readonly elsewhere?: Elsewhere;
   /** `message` names the value, the limit and the remedy. */
-  constructor(code: BrokerErrorCode, message: string, options?: ErrorOptions) {
+  constructor(
+    code: BrokerErrorCode,
+    message: string,
+    options?: ErrorOptions & Pick<Failure, 'elsewhere'>,
+  ) {
     super(message, options);
     this.code = code;
+    if (options?.elsewhere !== undefined) this.elsewhere = options.elsewhere;
   }
+}
+
+export function errorOfFailure({ code, message, elsewhere }: Failure): BrokerError {
+  return new BrokerError(code, message, { elsewhere });
+}
+
+export function failureReplyOf({ code, message, elsewhere }: Failure) {
+  return { kind: 'failure', code, message, ...(elsewhere && { elsewhere }) } as const;
 }
 
 /**

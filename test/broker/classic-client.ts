@@ -15,6 +15,7 @@ import { QuotaGate } from '../../src/broker/front/quota-gate.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
 
 type Fields = Readonly<Record<string, string | number | boolean>>;
 
@@ -26,17 +27,37 @@ export interface ClassicFixture extends Fixture {
   connect(port?: number): Promise<ClassicClient>;
 }
 
+interface PortSettings {
+  readonly connectionCountMax?: number;
+  readonly secondPort?: number;
+  /** Stands between the port and the gateway. */
+  readonly around?: (gateway: BrokerGateway) => BrokerGateway;
+  readonly elsewhere?: readonly TopicRoute[];
+}
+
 export async function openClassic(
   t: TestContext,
-  options: Parameters<typeof openBroker>[0] & {
-    readonly connectionCountMax?: number;
-    readonly secondPort?: number;
-    /** Stands between the port and the gateway. */
-    readonly around?: (gateway: BrokerGateway) => BrokerGateway;
-    readonly elsewhere?: readonly TopicRoute[];
-  } = {},
+  options: Parameters<typeof openBroker>[0] & PortSettings = {},
 ): Promise<ClassicFixture> {
-  const fixture = await openBroker(options);
+  return openPort(t, await openBroker(options), options);
+}
+
+/** The classic port of a broker group among others. @returns what opens a connection to it */
+export async function openClassicAt(t: TestContext, group: BrokerGroup) {
+  const around = (gateway: BrokerGateway): BrokerGateway => ({
+    ...gateway,
+    call: (...asked) => group.gateway.call(...asked),
+  });
+  const port = await openPort(t, group, { around }, group.groupId);
+  return () => port.connect();
+}
+
+async function openPort(
+  t: TestContext,
+  fixture: Fixture,
+  options: PortSettings,
+  brokerName = 'broker-a',
+): Promise<ClassicFixture> {
   const { access, broker, clock, copy, link, replica } = fixture;
   const gateway: BrokerGateway = {
     ...link,
@@ -52,7 +73,7 @@ export async function openClassic(
     bootId: replica.bootId,
     ...fixture.sessions,
     counters: broker.counters,
-    brokerName: 'broker-a',
+    brokerName,
     clusterName: 'test',
     version: '1.2.3',
     quotas: new QuotaGate(fixture.connectionMeters, clock),

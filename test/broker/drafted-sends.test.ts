@@ -1,10 +1,12 @@
 /** A send that travels as drafts has the answer and the records that it has as `send` (ADR-15). */
+
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { Term } from '../../src/base/units.ts';
 import { createGateway } from '../../src/broker/cluster/gateway.ts';
+import { passedOn } from '../../src/broker/cluster/passed-sends.ts';
 import {
   ask,
   BrokerError,
@@ -172,13 +174,9 @@ test('sends of one turn share a request and keep their order, whether the leader
 
 test('drafts take the route of their send, and are stored as it is by another broker group', async () => {
   const [drafted, decoded] = [await openNode(), await openNode()];
-  const passedOn = (request: BrokerRequest) => {
-    const route = routeOf(request);
-    return (route.to === 'holder' ? route.passedOn?.('west') : undefined) ?? request;
-  };
   const via = (gateway: BrokerGateway) =>
     withOverrides(gateway, {
-      call: (request, context) => gateway.call(passedOn(request), context),
+      call: (request, context) => gateway.call(passedOn(request, 'west'), context),
     });
   await fc.assert(
     fc.asyncProperty(aSend, async (send) => {

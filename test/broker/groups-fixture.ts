@@ -9,6 +9,7 @@ import {
   BrokerError,
   type BrokerRequest,
   type CallContext,
+  errorOfFailure,
   type OutgoingMessage,
   type SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
@@ -214,7 +215,7 @@ export class Groups {
     const reply = BROKER_CALLS.decodeReply(
       BROKER_CALLS.encodeReply(await gateway.answer(sent, signal)),
     );
-    if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+    if (reply.kind === 'failure') throw errorOfFailure(reply);
     if (reply.kind === 'notLeader') throw new BrokerError('timeout', 'The group has no leader.');
     return checkedAnswer(request, reply.response);
   }

@@ -99,20 +99,6 @@ test('the sends of a connection keep their order while their queue moves away an
   deepEqual(offsets, [...ids.keys()]);
 });
 
-test('a message that is sent again on purpose through a former group of the topic is not dropped', async (t) => {
-  const { groups, clock, a, b, send } = await openPort(t);
-  await groups.createFixed([b]);
-  await groups.place(TOPIC, { stopped: [{ brokerGroup: a.groupId, atMs: clock.wallMs() }] });
-  const atHome = await openClassic(t, {
-    clock,
-    around: (gateway) => ({ ...gateway, call: (...asked) => b.gateway.call(...asked) }),
-  });
-  const fields = { a: 'g', b: TOPIC, e: 0, f: 0, g: 16, i: 'UNIQ_KEY\x01M\x02' };
-  await (await atHome.connect()).ask(REQUEST_CODE.sendMessageV2, fields, 'x');
-  equal(numberIn(await send('M', 0), 'queueOffset'), 1);
-  deepEqual(await wholeQueue(groups), ['M', 'M']);
-});
-
 test('a closed group passes a classic send on', async (t) => {
   const { groups, a, b, send } = await openPort(t);
   await groups.createSpread(2);

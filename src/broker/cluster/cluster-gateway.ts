@@ -14,6 +14,8 @@ import {
   type BrokerRequest,
   type BrokerResponse,
   type CallContext,
+  errorOfFailure,
+  failureReplyOf,
   type TopicRoute,
 } from '../common/broker-api.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
@@ -161,7 +163,7 @@ export class ClusterGateway implements Gateway {
       const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();
       const reply = await own.answer({ ...call, request, remainingMs }, context.signal);
       assert(reply.kind !== 'notLeader', 'a call that was not forwarded finds the leader');
-      if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+      if (reply.kind === 'failure') throw errorOfFailure(reply);
       return reply.response;
     };
     const budgetMs = Math.min(call.remainingMs, GATEWAY_LIMITS.callMsMax);
@@ -175,7 +177,7 @@ export class ClusterGateway implements Gateway {
       return { kind: 'answer', response };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      return { kind: 'failure', code: error.code, message: error.message };
+      return failureReplyOf(error);
     }
   }
 
@@ -183,7 +185,13 @@ export class ClusterGateway implements Gateway {
     const { own, ...options } = this.#options;
     const nextTurn = (): number => this.#pollCount++;
     return new Router(
-      { ...options, local: own.local, nextTurn, layout: (topic) => own.layout(topic) },
+      {
+        ...options,
+        local: own.local,
+        listed: own.listed,
+        nextTurn,
+        layout: (topic) => own.layout(topic),
+      },
       askOwn,
     );
   }

@@ -16,7 +16,6 @@ import type { NodeId, Term } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
-import { elsewhereOf } from '../../protocol/stored-elsewhere.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
@@ -28,6 +27,8 @@ import {
   type BrokerRequest,
   type BrokerResponse,
   type CallContext,
+  errorOfFailure,
+  failureReplyOf,
   type LocalView,
   type SendDraftsRequest,
   type SendRequest,
@@ -206,8 +207,7 @@ class GroupGateway implements Gateway {
   readonly #onFailure = (error: unknown): never => {
     const failure = asBrokerError(error);
     // A send that belongs to another broker group is passed on.
-    if (elsewhereOf(failure.code, failure.message) === null)
-      this.#options.broker.counters.rejected[failure.code]++;
+    if (failure.elsewhere === undefined) this.#options.broker.counters.rejected[failure.code]++;
     throw failure;
   };
 
@@ -223,8 +223,7 @@ class GroupGateway implements Gateway {
       if (error instanceof LeadershipLost) {
         return { kind: 'notLeader', term: replica.term(), leader: replica.leader() };
       }
-      const { code, message } = asBrokerError(error);
-      return { kind: 'failure', code, message };
+      return failureReplyOf(asBrokerError(error));
     }
   }
 
@@ -468,7 +467,7 @@ function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {
     case 'answer':
       return { kind: 'answer', response: reply.response };
     case 'failure':
-      throw new BrokerError(reply.code, reply.message);
+      throw errorOfFailure(reply);
     case 'notLeader':
       noteTry(attempt);
       return { kind: 'pause' };

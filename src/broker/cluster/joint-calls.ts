@@ -6,6 +6,7 @@
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import { SEND_EACH } from '../../compat/send-each.ts';
 import { NO_RECEIPTS } from '../../protocol/message-draft.ts';
+import { refusalIn } from '../../protocol/requests/produce.ts';
 import {
   type AckRequest,
   BrokerError,
@@ -53,14 +54,12 @@ export const JOINT_DRAFTS: Joining<SendDraftsRequest> = {
   }),
   split: (response) =>
     (response.kind === 'draftsSent' ? response.outcomes : []).map(
-      ({ failure, message, receipts }) =>
-        failure === undefined
-          ? {
-              kind: 'draftsSent',
-              receipts: NO_RECEIPTS,
-              outcomes: [{ receipts, message, number: 0 }],
-            }
-          : new BrokerError(failure, message),
+      (outcome) =>
+        refusalIn(outcome) ?? {
+          kind: 'draftsSent',
+          receipts: NO_RECEIPTS,
+          outcomes: [{ ...outcome, number: 0 }],
+        },
     ),
 };
 

@@ -7,7 +7,7 @@
  */
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
-import { elsewhereOf, type Owner } from '../../protocol/stored-elsewhere.ts';
+import { refusedOutcome } from '../../protocol/requests/produce.ts';
 import type { QueueLayout, TopicLayout } from '../../protocol/topic-layout.ts';
 import {
   type AnswerTo,
@@ -15,11 +15,13 @@ import {
   type BrokerErrorCode,
   type CallContext,
   type DraftedSend,
+  type Owner,
   type SendDraftsRequest,
   type SendOutcome,
 } from '../common/broker-api.ts';
 import { NEVER } from '../common/call-scope.ts';
 import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits.ts';
+import { ENTRY_MARK_LENGTH_MAX } from '../common/message-identity.ts';
 
 /** One send. */
 export interface Parcel {
@@ -200,7 +202,7 @@ export class QueueLanes {
     let share: Share | null = null;
     let count = 0;
     for (const waiting of lane.waiting.sort((a, b) => a.parcel.number - b.parcel.number)) {
-      const sizeBytes = waiting.parcel.drafts.length;
+      const sizeBytes = waiting.parcel.drafts.length + ENTRY_MARK_LENGTH_MAX;
       if (call === undefined || call.sizeBytes + sizeBytes > JOINT_CALLS.sizeBytesMax) {
         if (share !== null && !isHere) break;
         call = { brokerGroup, shares: [], sizeBytes: 0 };
@@ -245,7 +247,7 @@ export class QueueLanes {
       ({ outcomes } = await ask(brokerGroup, requestOf(shares, parcels), context));
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      outcomes = parcels.map(() => failed(error.code, error.message));
+      outcomes = parcels.map(() => refusedOutcome(error));
     }
     let at = 0;
     for (const share of shares) {
@@ -259,13 +261,13 @@ export class QueueLanes {
     let isBack = false;
     for (const [at, waiting] of taken.entries()) {
       const outcome = outcomes[at] ?? failed('internal', 'The owner gave the send no outcome.');
-      const elsewhere = elsewhereOf(outcome.failure, outcome.message);
+      const { elsewhere } = outcome;
       // A repetition is safe, because the next owner asks the earlier ones.
-      if (elsewhere === null && outcome.failure !== 'timeout') {
+      if (elsewhere === undefined && outcome.failure !== 'timeout') {
         waiting.resolve(outcome);
         continue;
       }
-      if (elsewhere !== null && elsewhere.brokerGroup !== '' && elsewhere.epoch > epoch) {
+      if (elsewhere !== undefined && elsewhere.brokerGroup !== '' && elsewhere.epoch > epoch) {
         newer = elsewhere;
       }
       isBack = true;

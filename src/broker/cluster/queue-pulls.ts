@@ -2,8 +2,8 @@
 import { QueueOffset } from '../../base/units.ts';
 import type { QueueLayout, TopicLayout } from '../../protocol/topic-layout.ts';
 import type { AnswerTo, CallContext, PullRequest } from '../common/broker-api.ts';
+import { numberOf } from '../common/group-numbers.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../common/limits.ts';
-import { numberOf } from './group-numbers.ts';
 import { type ChainOptions, chainsOf, firstUnfinished, isRetired, whole } from './span-chains.ts';
 
 type Pulled = AnswerTo<PullRequest>;

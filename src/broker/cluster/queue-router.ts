@@ -16,10 +16,10 @@ import {
   type OffsetPutRequest,
   type QueueStats,
 } from '../common/broker-api.ts';
+import { groupNumbered, withIssuerName, withIssuerNumber } from '../common/group-numbers.ts';
 import { FOUND } from '../common/limits.ts';
 import { TOOLS_GROUP } from '../common/names.ts';
 import type { Gateway } from './gateway.ts';
-import { groupNumbered, withIssuerName, withIssuerNumber } from './group-numbers.ts';
 import { pullFixed } from './queue-pulls.ts';
 import {
   type ChainOptions,

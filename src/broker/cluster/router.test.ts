@@ -51,6 +51,7 @@ function aCluster(holders: readonly string[] = NAMES) {
       clock,
       nextTurn: () => turn++,
       layout: () => null,
+      listed: () => null,
     };
     const router = new Router(options, (...asked) => own.call(...asked));
     return {

@@ -17,15 +17,17 @@ import type {
   CallContext,
   ReceiveRequest,
 } from '../common/broker-api.ts';
+import type { Numbering } from '../common/group-numbers.ts';
 import { type FixedViewOptions, fixedView } from './fixed-views.ts';
 import type { OtherGroups } from './other-groups.ts';
+import { passedOn, withStoringGroup } from './passed-sends.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
 import { type PollOptions, pollHolders } from './polls.ts';
 
 /** Asks the broker group of this node. */
 export type AskOwn = (request: BrokerRequest, context: CallContext) => Promise<BrokerResponse>;
 
-export interface RouterOptions extends PlacementOptions {
+export interface RouterOptions extends PlacementOptions, Numbering {
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
   readonly clock: Clock;
   /** Counts polls, so that each begins with a different broker group. */
@@ -65,12 +67,9 @@ export class Router {
         return this.#acknowledge(request, context);
       case 'orderHome':
         return this.#ask(await this.#orderHome(route.topic, context), request, context);
-      case 'holder': {
+      case 'holder':
         if (placement.isHere(route.topic)) return this.#ask(groupId, request, context);
-        const holder = await placement.holderElsewhere(route.topic);
-        const passed = holder === groupId ? undefined : route.passedOn?.(groupId);
-        return this.#ask(holder, passed ?? request, context);
-      }
+        return this.#ask(await placement.holderElsewhere(route.topic), request, context);
       case 'holdersInTurn':
         assert(request.kind === 'receive', 'only polls go to groups in turn');
         return this.#receive(request, context);
@@ -120,7 +119,8 @@ export class Router {
     const { groupId, others } = this.#options;
     const response = await (brokerGroup === groupId
       ? this.#askOwn(request, context)
-      : others.ask(brokerGroup, request, context));
-    return checkedAnswer(request, withNamedHandles(request, response, brokerGroup));
+      : others.ask(brokerGroup, passedOn(request, groupId), context));
+    const named = checkedAnswer(request, withNamedHandles(request, response, brokerGroup));
+    return withStoringGroup(this.#options, named, brokerGroup);
   }
 }

@@ -8,13 +8,9 @@ import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { declinedReceipts, NO_RECEIPTS } from '../../protocol/message-draft.ts';
-import {
-  checkedAnswer,
-  routeOf,
-  withNamedHandles,
-} from '../../protocol/requests/broker-requests.ts';
-import { type Elsewhere, elsewhereOf } from '../../protocol/stored-elsewhere.ts';
+import { NO_RECEIPTS } from '../../protocol/message-draft.ts';
+import { checkedAnswer, withNamedHandles } from '../../protocol/requests/broker-requests.ts';
+import { refusalIn, refusedOutcome } from '../../protocol/requests/produce.ts';
 import { fixedQueueOf, isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import {
   type AnswerTo,
@@ -24,6 +20,8 @@ import {
   type BrokerRequest,
   type BrokerResponse,
   type CallContext,
+  type Elsewhere,
+  errorOfFailure,
   type SendDraftsRequest,
   type SendOutcome,
   type SendReceipt,
@@ -33,8 +31,8 @@ import { draftsOf, layoutsOf, queueKeysOf } from '../common/drafts.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
 import { MOVED_SENDS as LIMITS } from '../common/limits.ts';
 import type { Gateway } from './gateway.ts';
-import { numberOf } from './group-numbers.ts';
 import type { OtherGroups } from './other-groups.ts';
+import { passedOn, withStoringGroup } from './passed-sends.ts';
 import { PlainDrafts, type PlainDraftsOptions } from './plain-drafts.ts';
 import { type Parcel, pauseMsOf, QueueLanes } from './queue-lanes.ts';
 
@@ -97,8 +95,8 @@ export class SendRouter {
 
   /** For the plain drafts of the classic port. @returns null if none is for a fixed topic */
   sendPlain(request: SendDraftsRequest, context: CallContext): Promise<BrokerResponse> | null {
-    const fixed = request.topics.map((topic) => this.#options.own.layout(topic)).filter(isFixed);
-    return fixed.length === 0 ? null : this.#sendPlain(request, fixed, context);
+    const hasFixed = request.topics.some((topic) => isFixed(this.#options.own.layout(topic)));
+    return hasFixed ? this.#sendPlain(request, context) : null;
   }
 
   close(): void {
@@ -106,31 +104,8 @@ export class SendRouter {
     this.#lanes.close();
   }
 
-  async #sendPlain(
-    request: SendDraftsRequest,
-    fixed: readonly TopicLayout[],
-    context: CallContext,
-  ): Promise<BrokerResponse> {
-    if (!fixed.some((layout) => this.#wasHolder(layout))) {
-      return new PlainDrafts(this.#plain, request, context).send();
-    }
-    // The port sends each again alone, with its sender's name.
-    const receipts = declinedReceipts(layoutsOf(viewOf(request.drafts)).length);
-    return { kind: 'draftsSent', receipts, outcomes: [] };
-  }
-
-  /** Classic producers reach a fixed topic through its home, but for a while also through its former broker groups. */
-  #wasHolder({ placement: { home, stopped } }: TopicLayout): boolean {
-    const { groupId } = this.#options;
-    return home !== groupId && stopped.some(({ brokerGroup }) => brokerGroup === groupId);
-  }
-
-  /** A classic send gets another sender, because only this broker group knows the fate of its receipts. */
-  #passedOn(request: LoneSend): LoneSend {
-    const route = routeOf(request);
-    const passed = (route.to === 'holder' && route.passedOn?.(this.#options.groupId)) || request;
-    assert(isLoneSend(passed), 'a send is passed on as a send');
-    return passed;
+  async #sendPlain(request: SendDraftsRequest, context: CallContext): Promise<BrokerResponse> {
+    return new PlainDrafts(this.#plain, request, context).send();
   }
 
   async #toOwner(
@@ -138,14 +113,14 @@ export class SendRouter {
     layout: TopicLayout,
     context: CallContext,
   ): Promise<BrokerResponse> {
-    const passed = this.#wasHolder(layout) ? this.#passedOn(request) : request;
-    const parcel = this.#parcelOf(passed, layout, context);
+    const parcel = this.#parcelOf(request, layout, context);
     // The leader says what is wrong with it.
     if (parcel === null) return this.#options.own.call(request, context);
-    const { failure, message, receipts } = await this.#carry(parcel);
-    if (failure === undefined) return answerWith(request, receipts);
-    this.#options.onRefusal?.(failure);
-    throw new BrokerError(failure, message);
+    const outcome = await this.#carry(parcel);
+    const refusal = refusalIn(outcome);
+    if (refusal === null) return answerWith(request, outcome.receipts);
+    this.#options.onRefusal?.(refusal.code);
+    throw refusal;
   }
 
   /** null: it is invalid, and must not share a call. Access control has judged only the topic that it names. */
@@ -172,7 +147,7 @@ export class SendRouter {
       return await this.#bodies.holding(parcel.drafts.length, () => this.#lanes.send(parcel));
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      return { receipts: [], failure: error.code, message: error.message };
+      return refusedOutcome(error);
     }
   }
 
@@ -185,10 +160,9 @@ export class SendRouter {
   ): Promise<BrokerResponse> {
     const { clock, own } = this.#options;
     for (let error = first, hopCount = 0, pauseCount = 0; ; ) {
-      const elsewhere =
-        error instanceof BrokerError ? elsewhereOf(error.code, error.message) : null;
+      const elsewhere = error instanceof BrokerError ? error.elsewhere : undefined;
       const isLate = clock.monotonicMs() >= context.deadlineAtMonotonicMs || context.signal.aborted;
-      if (elsewhere === null || isLate || this.#isClosed) throw error;
+      if (elsewhere === undefined || isLate || this.#isClosed) throw error;
       const layout = own.layout(topicOf(request));
       if (isFixed(layout)) return this.#toOwner(request, layout, context);
       try {
@@ -209,11 +183,11 @@ export class SendRouter {
     request: LoneSend,
     context: CallContext,
   ): Promise<BrokerResponse> {
-    const isPassedOn = queueId === null && brokerGroup !== this.#options.groupId;
-    const passed = isPassedOn ? this.#passedOn(request) : request;
-    const drafted = passed.kind === 'send' ? draftsOf(passed) : passed;
+    const drafted = request.kind === 'send' ? draftsOf(request) : request;
     if (drafted === null) throw new BrokerError('badRequest', 'A number of the send is too large.');
-    const sends = drafted.sends.map((send) => (queueId === null ? send : { ...send, fixedId: '' }));
+    const sends = drafted.sends.map((send) =>
+      queueId === undefined ? send : { ...send, fixedId: '' },
+    );
     const { outcomes } = await this.#ask(brokerGroup, { ...drafted, sends }, context);
     return answerWith(request, outcomes[0]?.receipts ?? []);
   }
@@ -227,24 +201,10 @@ export class SendRouter {
     const isOwn = brokerGroup === groupId;
     const answer = await (isOwn
       ? this.#askOwn(request, context)
-      : others.ask(brokerGroup, request, context));
+      : others.ask(brokerGroup, passedOn(request, groupId), context));
     if (isOwn && others.names.length === 0) return checkedAnswer(request, answer);
     const named = checkedAnswer(request, withNamedHandles(request, answer, brokerGroup));
-    // A duplicate names the earlier owner that has the message.
-    const located = (receipt: SendReceipt): SendReceipt => {
-      if (isOwn && receipt.brokerGroup === undefined) return receipt;
-      const storer = receipt.brokerGroup ?? brokerGroup;
-      return {
-        ...receipt,
-        brokerGroup: storer,
-        groupNumber: numberOf({ groupId, listed: own.listed }, storer),
-      };
-    };
-    const outcomes = named.outcomes.map((each) => ({
-      ...each,
-      receipts: each.receipts.map(located),
-    }));
-    return { ...named, outcomes };
+    return withStoringGroup({ groupId, listed: own.listed }, named, brokerGroup);
   }
 
   /** Not `call`: that keeps a lone send for the end of the turn, and a later request would overtake it. */
@@ -254,7 +214,7 @@ export class SendRouter {
     const call = { request, remainingMs, hops: 0, leaderTerm: Term(0), retried: false };
     const reply = await own.answer(call, context.signal);
     assert(reply.kind !== 'notLeader', 'a call that was not forwarded finds the leader');
-    if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+    if (reply.kind === 'failure') throw errorOfFailure(reply);
     return reply.response;
   }
 }

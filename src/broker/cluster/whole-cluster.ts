@@ -6,12 +6,17 @@ import { Term } from '../../base/units.ts';
 import { askEvery } from '../../client/every-group.ts';
 import type { Clock } from '../../io/clock.ts';
 import { checkedAnswer } from '../../protocol/requests/broker-requests.ts';
-import { type AnswerTo, BrokerError, type BrokerRequest } from '../common/broker-api.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type BrokerRequest,
+  errorOfFailure,
+} from '../common/broker-api.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 
 export interface WholeClusterOptions {
-  readonly gateway: Pick<Gateway, 'answer'>;
+  readonly gateway: Pick<Gateway, 'answer'> & Partial<Pick<Gateway, 'listed'>>;
   readonly groupId: string;
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'refresh' | 'isKnown'>;
   readonly clock: Clock;
@@ -54,7 +59,8 @@ export class WholeCluster {
     const { clock, gateway, groupId, others } = this.#options;
     const { signal } = new AbortController();
     if (brokerGroup !== groupId) {
-      if (!others.names.includes(brokerGroup)) {
+      // A retired group is not among the names, but may still hold locks and know the fate of receipts.
+      if (!others.names.includes(brokerGroup) && !gateway.listed?.(brokerGroup)) {
         throw new BrokerError('badRequest', `There is no broker group ${brokerGroup}.`);
       }
       const deadlineAtMonotonicMs = clock.monotonicMs() + timeoutMs;
@@ -62,7 +68,7 @@ export class WholeCluster {
     }
     const call = { remainingMs: timeoutMs, hops: 0, leaderTerm: Term(0), retried: false };
     const reply = await gateway.answer({ ...call, request, group: brokerGroup }, signal);
-    if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+    if (reply.kind === 'failure') throw errorOfFailure(reply);
     if (reply.kind === 'notLeader') throw new BrokerError('timeout', 'The group has no leader.');
     return checkedAnswer(request, reply.response);
   }

@@ -19,6 +19,8 @@ export type FrontKind =
 /** To `quotaList` the front answers with its own meters, which count connections. */
 export type FrontRequest = Extract<BrokerRequest, { readonly kind: FrontKind | 'quotaList' }>;
 
+export type ReceiptHeard = Extract<FrontRequest, { readonly kind: 'receiptHeard' }>;
+
 /** Asks the front of this node. Rejects with BrokerError. */
 export type AskFront = <R extends FrontRequest>(request: R) => Promise<AnswerTo<R>>;
 

@@ -367,6 +367,8 @@ export const CLASSIC_REPEATS = {
   otherQueueRetryMs: 15_000,
   /** Timeout of a liveness probe on a connection. The node that asks waits 1 s. */
   probeMs: 800,
+  /** How long the broker group that took the first send has to say whether its answer arrived. */
+  claimMs: 1_500,
   /** Receipts kept per node, as many as the de-duplication window holds. 32 bytes each, allocated on demand. */
   toldMax: 2 ** 20,
   keptMs: 120_000,
@@ -452,6 +454,10 @@ export const MOVED_SENDS = {
   callMs: 12_000,
   /** How long an earlier owner has to say whether it knows a message: longer than an election. */
   questionMs: 10_000,
+  /** The same for a closed group and a classic send, whose client waits 3 s. */
+  closedQuestionMs: 2_000,
+  /** How long a closed group is asked about classic sends: their retries follow within a minute. */
+  closedAskedMs: 120_000,
   /** A question takes further sends until it has this many ids. */
   askedIdsMax: 4_096,
   /** Queues whose outbound holds are passed on at the same time, and how long each may take. */

@@ -22,6 +22,10 @@ import { propertiesOf } from './message-contents.ts';
 
 /** 66 bits, so that clients do not collide by accident. */
 export const SENDER_LENGTH = 11;
+/** In a record the sender may be followed by `@` and the name of its entry group (cluster/passed-sends.ts). */
+export const ENTRY_MARK_LENGTH_MAX = 1 + 64;
+/** The same in a client id. A leader that does not know the mark takes it for another sender, which is safe. */
+const VIA = /\n([\w-]{1,64})$/;
 /** Enough to tell most bodies apart. */
 const PRINTED_BODY_SIZE_BYTES = 1024;
 const FNV_PRIME = 0x0100_0193;
@@ -54,16 +58,36 @@ const senders = new LruCache<string, string>(RECENT_SENDS.sendersMax);
 export function senderOf(clientId: string): string {
   const known = senders.get(clientId);
   if (known !== undefined) return known;
-  const sender = createHash('sha256').update(clientId).digest('base64url').slice(0, SENDER_LENGTH);
+  const via = VIA.exec(clientId);
+  const hash = createHash('sha256').update(clientId.slice(0, via?.index)).digest('base64url');
+  const sender = hash.slice(0, SENDER_LENGTH) + (via?.[1] === undefined ? '' : entryMarkOf(via[1]));
   senders.set(clientId, sender);
   return sender;
+}
+
+export function clientIdVia(clientId: string, entryGroup: string): string {
+  return `${clientId}\n${entryGroup}`;
+}
+
+export function entryMarkOf(entryGroup: string): string {
+  return `@${entryGroup}`;
+}
+
+/** The broker group that took the message from its producer. Empty: the one that stores it. */
+export function entryGroupOf({ properties }: StoredMessage): string {
+  return properties.get(MESSAGE_PROPERTY.sender)?.slice(SENDER_LENGTH + 1) ?? '';
+}
+
+/** A producer is the same through whichever broker group it sends. */
+export function withoutEntryMark(sender: string | null | undefined): string | null {
+  return sender?.slice(0, SENDER_LENGTH) ?? null;
 }
 
 export function identityOf(message: OutgoingMessage, sender: string | null): MessageIdentity {
   return {
     topic: message.topic,
     messageId: message.messageId,
-    sender,
+    sender: withoutEntryMark(sender),
     origin: originOf(message),
     isCompressed: message.bodyEncoding === 'gzip',
     userFlag: message.userFlag ?? 0,
@@ -80,7 +104,7 @@ export function identityOfStored(message: StoredMessage): MessageIdentity | null
   return {
     topic: message.topic,
     messageId,
-    sender: properties.get(MESSAGE_PROPERTY.sender) ?? null,
+    sender: withoutEntryMark(properties.get(MESSAGE_PROPERTY.sender)),
     origin: originOf(message),
     isCompressed: isBodyCompressed(message),
     userFlag: message.flag >>> 0,

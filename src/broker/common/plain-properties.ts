@@ -19,9 +19,10 @@ import {
 } from '../../protocol/message/message-properties.ts';
 import { MESSAGE_LIMITS } from './limits.ts';
 import { REGION, REGION_PROPERTY, RESERVED_PROPERTIES } from './message-contents.ts';
-import { SENDER_LENGTH } from './message-identity.ts';
+import { ENTRY_MARK_LENGTH_MAX, SENDER_LENGTH } from './message-identity.ts';
 
-const SIZE_BYTES_MAX = 4 * KIB;
+/** The mark of an entry group does not count: a plain draft stays plain when it is passed on. */
+export const PLAIN_PROPERTIES_SIZE_BYTES_MAX = 4 * KIB;
 const BLANK = 0x20;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -45,12 +46,13 @@ const ADDED_SIZE_BYTES =
 
 /** @returns the id of the message; null if the properties are not plain */
 export function plainIdIn(view: DataView, from: number, to: number): ByteSpan | null {
-  return to - from > SIZE_BYTES_MAX ? null : idIn(view, from, to, 0);
+  if (to - from > PLAIN_PROPERTIES_SIZE_BYTES_MAX + ENTRY_MARK_LENGTH_MAX) return null;
+  return idIn(view, from, to, 0);
 }
 
 /** The same for a client's own properties: they stay plain when the broker adds sender and region. */
 export function plainIdOfClient({ view, length }: ByteBuilder): ByteSpan | null {
-  if (length + ADDED_SIZE_BYTES > SIZE_BYTES_MAX) return null;
+  if (length + ADDED_SIZE_BYTES > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
   return idIn(view, 0, length, HAS.sender | HAS.region);
 }
 
@@ -58,6 +60,7 @@ export function plainIdOfClient({ view, length }: ByteBuilder): ByteSpan | null 
 function idIn(view: DataView, from: number, to: number, addedKinds: number): ByteSpan | null {
   let id: ByteSpan | null = null;
   let seen = addedKinds;
+  let sizeBytes = to - from;
   let userNames: Set<string> | null = null;
   for (let at = from; at < to; ) {
     const nameEnd = printableEnd(view, at, to);
@@ -78,9 +81,10 @@ function idIn(view: DataView, from: number, to: number, addedKinds: number): Byt
       userNames.add(name);
     }
     if (kind === HAS.id) id = { from: nameEnd + 1, to: end };
+    if (kind === HAS.sender) sizeBytes -= end - (nameEnd + 1) - SENDER_LENGTH;
     at = end + 1;
   }
-  return id;
+  return sizeBytes > PLAIN_PROPERTIES_SIZE_BYTES_MAX ? null : id;
 }
 
 function kindOf(view: DataView, from: number, to: number): Kind {
@@ -112,7 +116,7 @@ function isPlainValue(
     case HAS.tag:
       return isToken || isWordWithout(view, from, to, BAR);
     case HAS.sender:
-      return to - from === SENDER_LENGTH;
+      return to - from >= SENDER_LENGTH && to - from <= SENDER_LENGTH + ENTRY_MARK_LENGTH_MAX;
     case HAS.region:
       return OWN_REGION.isAt(view, from, to);
     case OTHER:

@@ -372,7 +372,7 @@ export class Broker {
 }
 
 /** Other nodes and tools ask these on the raft port; the front of this node has the answers. */
-function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
+function frontHandlers(askFront: AskFront): Handlers<Exclude<FrontKind, 'receiptHeard'>> {
   return {
     transactionProducers: decided((request) => askFront(request)),
     transactionCheck: decided((request) => askFront(request)),
@@ -380,7 +380,6 @@ function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
     liteLost: decided((request) => askFront(request)),
     frontRelays: decided((request) => askFront(request)),
     reply: decided((request) => askFront(request)),
-    receiptHeard: decided((request) => askFront(request)),
     auditSearch: decided((request) => askFront(request)),
     accessReport: decided((request) => askFront(request)),
   };

@@ -259,7 +259,7 @@ export function allowsFollower(request: BrokerRequest): boolean {
   return isAllowed && BROKER_CALLS.formOf(request).answeredBy === 'replica';
 }
 
-export function routeOf(request: BrokerRequest): Route<BrokerRequest> {
+export function routeOf(request: BrokerRequest): Route {
   return BROKER_CALLS.formOf(request).routing.routeOf(request);
 }
 

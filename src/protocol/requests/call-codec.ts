@@ -10,6 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import type { TaskReport } from '../../base/task-progress.ts';
 import type { NodeId, Term } from '../../base/units.ts';
+import type { Elsewhere } from '../broker-error.ts';
 import { CodecError, type MethodDefinition } from '../schema.ts';
 import { ByteReader, ByteWriter, SIZED } from '../wire/protobuf-bytes.ts';
 import {
@@ -23,7 +24,7 @@ import {
   text,
   type ValueOf,
 } from '../wire/record-fields.ts';
-import { orNull, term, word } from './call-fields.ts';
+import { elsewhere, orNull, term, word } from './call-fields.ts';
 import { type AnyMessage, answer, type MessageForm, type RequestForm } from './define-request.ts';
 import { taskReports } from './task-report.ts';
 
@@ -42,6 +43,7 @@ export type ReplyOf<A, Code extends string> =
       readonly message: string;
       /** Only from a node that is still starting. */
       readonly tasks?: readonly TaskReport[];
+      readonly elsewhere?: Elsewhere | undefined;
     }
   /** The asked node does not lead; it reports its term and the leader that it knows. */
   | { readonly kind: 'notLeader'; readonly term: Term; readonly leader: NodeId | null };
@@ -85,6 +87,7 @@ export class CallCodec<
       code: field(1, word(failureCodes, otherFailure)),
       message: field(2, text),
       tasks: field(3, taskReports),
+      elsewhere: field(4, elsewhere),
     });
     const notLeader = answer('notLeader', 2, {
       term: field(1, term),

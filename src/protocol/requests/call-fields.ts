@@ -8,7 +8,15 @@ import {
   SIZED,
   VARINT,
 } from '../wire/protobuf-bytes.ts';
-import { FIRST_LEVEL, type FieldType, u64 } from '../wire/record-fields.ts';
+import {
+  FIRST_LEVEL,
+  type FieldType,
+  field,
+  message,
+  text,
+  u32,
+  u64,
+} from '../wire/record-fields.ts';
 
 /** null is encoded as absence, and differs from an empty text. */
 export function orNull<T>(type: FieldType<T>): FieldType<T | null> {
@@ -82,6 +90,11 @@ export function word<const W extends string>(
     },
   };
 }
+
+/** Where a refused send belongs (../stored-elsewhere.ts). */
+export const elsewhere = optional(
+  message({ brokerGroup: field(1, text), epoch: field(2, u32), queueId: field(3, optional(u32)) }),
+);
 
 /** A view into the call's buffer; copy it to keep it beyond the call (hazard H32). */
 export const body: FieldType<Uint8Array> = {

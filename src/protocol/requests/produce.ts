@@ -1,6 +1,6 @@
 /** What producers ask. */
 
-import { BROKER_ERROR_CODES } from '../broker-error.ts';
+import { BROKER_ERROR_CODES, BrokerError } from '../broker-error.ts';
 import { type Needs, onTopic } from '../security/access.ts';
 import {
   field,
@@ -13,7 +13,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
-import { body, listOf, optional, word } from './call-fields.ts';
+import { body, elsewhere, listOf, optional, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 import type { TopicRouting } from './route-by.ts';
@@ -33,6 +33,8 @@ export const receipt = {
   brokerGroup: field(9, optional(text)),
   /** The number of `brokerGroup`, for classic clients. */
   groupNumber: field(10, optional(u32)),
+  /** For the duplicate of a classic send: the broker group that took the first send. Empty: the one that stores it. */
+  entryGroup: field(11, optional(text)),
 };
 
 /** The receipts of a send, or why it was refused. */
@@ -40,6 +42,7 @@ const outcome = {
   receipts: field(1, list(receipt)),
   failure: field(2, optional(word(BROKER_ERROR_CODES, 'internal'))),
   message: field(3, text),
+  elsewhere: field(5, elsewhere),
 };
 
 const sendFields = {
@@ -69,8 +72,6 @@ const draftedSend = {
   isClassic: field(4, flag),
   /** It has a message group or a lite topic, so only the topic's order home takes it. */
   isOrdered: field(5, flag),
-  /** `clientId` has changed since the drafts were written, so the sender in them is outdated. */
-  isPassedOn: field(6, optional(flag)),
   /** For transactions: one for each draft, or none. */
   firstChecks: field(7, list({ afterMs: field(1, optional(u64)) })),
   /** The asking node takes the topic for a fixed one with this id; empty: with any id. */
@@ -81,15 +82,17 @@ export function isOrdered({ messages }: Send): boolean {
   return messages.some((each) => each.messageGroup !== undefined || each.liteTopic !== undefined);
 }
 
-function routeOfSend<R>(
-  topic: string,
-  { isOrdered, queueId, clientId }: Pick<DraftedSend, 'isOrdered' | 'queueId' | 'clientId'>,
-  withClientId: (clientId: string) => R,
-): TopicRouting<R> {
-  if (isOrdered) return { to: 'orderHome', topic };
-  if (queueId === undefined || clientId === undefined) return { to: 'holder', topic };
-  // Only the asked broker group knows whether a classic producer got its receipt, so the sender's name includes it.
-  return { to: 'holder', topic, passedOn: (from) => withClientId(`${clientId} ${from}`) };
+export function refusedOutcome({ code, message, elsewhere }: BrokerError): SendOutcome {
+  return { receipts: [], failure: code, message, ...(elsewhere && { elsewhere }) };
+}
+
+/** null: the send has its receipts. */
+export function refusalIn({ failure, message, elsewhere }: SendOutcome): BrokerError | null {
+  return failure === undefined ? null : new BrokerError(failure, message, { elsewhere });
+}
+
+function routeOfSend(topic: string, isOrdered: boolean): TopicRouting {
+  return { to: isOrdered ? 'orderHome' : 'holder', topic };
 }
 
 function withNamedHandles<A extends { readonly receipts: readonly SendReceipt[] }>(
@@ -110,11 +113,7 @@ export const send = defineRequest('send', 10, {
   needs: ({ messages }) => publishes(messages),
   fields: sendFields,
   answer: answer('sent', 10, { receipts: field(1, list(receipt)) }),
-  routeBy: (request) => {
-    const { messages, queueId, clientId } = request;
-    const send = { isOrdered: isOrdered(request), queueId, clientId };
-    return routeOfSend(messages[0]?.topic ?? '', send, (clientId) => ({ ...request, clientId }));
-  },
+  routeBy: (request) => routeOfSend(request.messages[0]?.topic ?? '', isOrdered(request)),
   nameHandles: withNamedHandles,
 });
 
@@ -159,10 +158,7 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   routeBy: (request) => {
     const [send] = request.sends;
     if (send === undefined || request.sends.length > 1) return { to: 'askedGroup' };
-    return routeOfSend(request.topics[0] ?? '', send, (clientId) => ({
-      ...request,
-      sends: [{ ...send, clientId, isPassedOn: true }],
-    }));
+    return routeOfSend(request.topics[0] ?? '', send.isOrdered);
   },
   nameHandles: (sent, name) => ({
     ...sent,
@@ -170,7 +166,7 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   }),
 });
 
-/** Between nodes: whether a classic producer has heard the receipt of the message at this place. */
+/** Between nodes: whether a classic producer has heard the receipt with this key (broker/front/classic/repeated-sends.ts). */
 export const receiptHeard = defineRequest('receiptHeard', 28, {
   needs: 'operator',
   since: 3,
@@ -181,6 +177,8 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
     bornTimestampMs: field(2, u64),
     /** The asking node knows that the receipt arrived; the asked node records that. */
     isKnownHeard: field(3, flag),
+    /** A node of another broker group wants the receipt from this entry group. If it was not heard, it is now. */
+    claimedFrom: field(4, optional(text)),
   },
   answer: answer('receiptFate', 28, { isHeard: field(1, flag) }),
   routeBy: 'askedGroup',

@@ -4,21 +4,16 @@
  */
 
 /** Routes that depend on where a topic is: broker/cluster/placement.ts. */
-export type TopicRouting<R> =
+export type TopicRouting =
   /** The one broker group that has the topic's ordered messages. */
   | { readonly to: 'orderHome'; readonly topic: string }
   /** One broker group that has the topic, or should create it; the asked node's own if it has it. */
-  | {
-      readonly to: 'holder';
-      readonly topic: string;
-      /** The request as it is sent to another broker group. Absent: unchanged. */
-      passedOn?(fromBrokerGroup: string): R;
-    }
+  | { readonly to: 'holder'; readonly topic: string }
   /** For `receive`: each broker group that has the topic, until one has messages. */
   | { readonly to: 'holdersInTurn'; readonly topic: string };
 
-export type Route<R> =
-  | TopicRouting<R>
+export type Route =
+  | TopicRouting
   | {
       readonly to: 'askedGroup' | 'namedGroup' | 'everyGroup' | 'catalogue' | 'issuer' | 'issuers';
     };
@@ -44,7 +39,7 @@ export type RouteDeclaration<R, A> = {
         | 'namedGroup'
         | 'catalogue'
         | 'issuers'
-        | ((request: R) => TopicRouting<R> | { readonly to: 'askedGroup' });
+        | ((request: R) => TopicRouting | { readonly to: 'askedGroup' });
     }
   | {
       /** The broker group that issued the handle. */
@@ -64,7 +59,7 @@ export type RouteDeclaration<R, A> = {
 
 /** A declaration as routers use it. Methods, so that the forms of all requests fit one type. */
 export interface Routing<R, A> {
-  routeOf(request: R): Route<R>;
+  routeOf(request: R): Route;
   readonly handleField?: PropertyKey;
   nameHandles?(answer: A, name: (handle: string) => string): A;
   merge?(a: A, b: A): A;

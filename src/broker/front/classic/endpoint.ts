@@ -130,7 +130,15 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   const traffic = new TrafficMeter(clock, options.counters);
   const access = options.access ?? openGate();
   const bodies = options.bodies ?? new ReadableBodies();
-  const environment = { ...options, gateway: drafting(gateway), access, bodies, members, traffic };
+  const environment = {
+    ...options,
+    gateway: drafting(gateway),
+    nodeGateway: gateway,
+    access,
+    bodies,
+    members,
+    traffic,
+  };
   const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
   options.replyTakers.add((reply) => {
     const peer = members

@@ -19,6 +19,8 @@ export type { Peer };
 export interface Environment {
   /** Within a request, restricted to its sender's permissions. */
   readonly gateway: BrokerGateway;
+  /** For what the node asks on its own behalf. */
+  readonly nodeGateway: Pick<BrokerGateway, 'call'>;
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;
   readonly bodies: ReadableBodies;

@@ -43,13 +43,13 @@ import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';
 import { REGION, REGION_PROPERTY } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { plainIdOfClient } from '../../common/plain-properties.ts';
-import type { Recipient } from '../sessions/told-receipts.ts';
+import { NO_LISTENER, type Recipient } from '../sessions/told-receipts.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
-import { NO_LISTENER, type ProducerConnection } from './repeated-sends.ts';
+import type { ProducerConnection } from './repeated-sends.ts';
 import { isRetryTopic } from './retrying.ts';
 import { answerToSend, clientIdOf } from './sending.ts';
 

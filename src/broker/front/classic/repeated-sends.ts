@@ -3,6 +3,7 @@
  * clients keep the id in the message object, so the leader takes both for repetitions. Where the sender cannot have missed
  * the first answer, the message is sent once more, under a sender that is used for nothing else.
  */
+import { crc32 } from '../../../base/crc32.ts';
 import { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
@@ -13,12 +14,10 @@ import {
   type SendReceipt,
   type SendRequest,
 } from '../../common/broker-api.ts';
+import { NEVER } from '../../common/call-scope.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
-import type { Recipient } from '../sessions/told-receipts.ts';
+import { NO_LISTENER, type Recipient } from '../sessions/told-receipts.ts';
 import type { Environment, Peer } from './environment.ts';
-
-/** The recipient for one-way sends, which no client library retries. */
-export const NO_LISTENER: Recipient = { state: 'content', responds: async () => true };
 
 export class ProducerConnection implements Recipient {
   state: Recipient['state'] = 'open';
@@ -70,18 +69,51 @@ export function receiptsToTell(
   receipts: readonly SendReceipt[],
   environment: Environment,
 ): readonly SendReceipt[] | Promise<readonly SendReceipt[]> {
-  const { clock, told } = environment;
+  const { brokerName, clock, told } = environment;
   const [first, message] = [receipts[0], send.request.messages[0]];
   if (first === undefined || message === undefined) return receipts;
   const isTold =
     !receipts.some(({ duplicate }) => duplicate) &&
-    told.tryTell(toldKeyOf(first), message.bornTimestampMs, send.recipient, clock.monotonicMs());
+    told.tryTell(
+      toldKeyOf(first, brokerName),
+      message.bornTimestampMs,
+      send.recipient,
+      clock.monotonicMs(),
+    );
   return isTold ? receipts : settle(send, receipts, environment);
 }
 
-/** The logs of broker groups have the same offsets. Shifted by 8 TiB each, those of recent messages hardly meet. */
-function toldKeyOf({ physicalOffset, groupNumber = 0 }: SendReceipt): PhysicalOffset {
-  return PhysicalOffset((physicalOffset + groupNumber * 2 ** 43) % 2 ** 53);
+/**
+ * The key under which the nodes of `teller` remember a receipt of this node. The logs of broker groups have the same
+ * offsets, so those of other groups are shifted. If two keys meet, a retry is stored twice; one copy with two keys would
+ * lose a message.
+ */
+function toldKeyOf(receipt: SendReceipt, ownGroup: string, teller = ownGroup): PhysicalOffset {
+  const { physicalOffset, brokerGroup = ownGroup } = receipt;
+  if (brokerGroup === teller) return physicalOffset;
+  const shift = crc32(Buffer.from(brokerGroup)) * 2 ** 20;
+  return PhysicalOffset((physicalOffset % 2 ** 52) + shift);
+}
+
+/** Whether the broker group that took the first send lets this one have the receipt. In doubt it does not. */
+async function isReleased(
+  first: SendReceipt,
+  bornTimestampMs: number,
+  { brokerName, clock, nodeGateway }: Environment,
+): Promise<boolean> {
+  // A node of an older version does not say which group that was.
+  if (first.entryGroup === undefined) return first.brokerGroup === undefined;
+  const claimedFrom = first.entryGroup || (first.brokerGroup ?? brokerName);
+  if (claimedFrom === brokerName) return true;
+  const physicalOffset = toldKeyOf(first, brokerName, claimedFrom);
+  const claim = { physicalOffset, bornTimestampMs, isKnownHeard: false, claimedFrom };
+  const context = { deadlineAtMonotonicMs: clock.monotonicMs() + LIMITS.claimMs, signal: NEVER };
+  try {
+    return !(await ask(nodeGateway, { kind: 'receiptHeard', ...claim }, context)).isHeard;
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return false;
+  }
 }
 
 async function settle(
@@ -109,8 +141,10 @@ async function settle(
       gapMs <= (isSameQueue ? LIMITS.retryMs : LIMITS.otherQueueRetryMs));
   // A batch is retried as a whole. Its first receipt stands for all.
   const isPartlyNew = receipts.some(({ duplicate }) => duplicate !== first.duplicate);
-  const use = { physicalOffset: toldKeyOf(first), bornTimestampMs };
-  const isGranted = canBeRetry && (await environment.told.claim(use, recipient, isOwnCopy));
+  const use = { physicalOffset: toldKeyOf(first, environment.brokerName), bornTimestampMs };
+  const mayHave = async () => isOwnCopy || isReleased(first, bornTimestampMs, environment);
+  const isGranted =
+    canBeRetry && (await environment.told.claim(use, recipient, isOwnCopy, mayHave));
   if (isGranted && !isPartlyNew) return receipts;
   const anew = receipts.flatMap(({ duplicate }, at) => (duplicate || !isPartlyNew ? at : []));
   const stored = await storeAnew(send, anew, environment);

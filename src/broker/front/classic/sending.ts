@@ -19,13 +19,14 @@ import { NEVER } from '../../common/call-scope.ts';
 import { MESSAGE_LIMITS } from '../../common/limits.ts';
 import { REGION } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
+import { NO_LISTENER } from '../sessions/told-receipts.ts';
 import { type Answer, OK } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { incomingMessage, type Origin } from './incoming-message.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
 import { classicRecallHandle } from './recalling.ts';
-import { NO_LISTENER, receiptsToTell } from './repeated-sends.ts';
+import { receiptsToTell } from './repeated-sends.ts';
 import { isRetryTopic, sendCopyBack } from './retrying.ts';
 import { transactionIdOf } from './transactions.ts';
 

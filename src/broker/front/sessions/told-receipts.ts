@@ -3,16 +3,15 @@
  * retry looks like an application sending the same message object again: only the fate of the first answer tells them apart.
  *
  * Invariant: a sender is assumed to have received at most one OK for a stored copy. A node records a receipt before it asks
- * the others about it, so if two nodes are about to send the same one, at least one learns of the other.
+ * the others about it, so if two nodes are about to send the same one, at least one learns of the other. A node of
+ * another broker group has to claim it from the group that took the first send, which gives it away once.
  */
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AnswerTo } from '../../common/broker-api.ts';
-import type { FrontRequest, OtherNodes } from '../../common/front-requests.ts';
+import type { OtherNodes, ReceiptHeard } from '../../common/front-requests.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
-
-type ReceiptHeard = Extract<FrontRequest, { readonly kind: 'receiptHeard' }>;
 
 const CHUNK_LENGTH = 1_024;
 
@@ -24,7 +23,10 @@ export interface Recipient {
   responds(): Promise<boolean>;
 }
 
-/** A send, and the offset of the stored message whose receipt it would get. */
+/** The recipient of one-way sends, which no client library retries, and of receipts that another broker group claims. */
+export const NO_LISTENER: Recipient = { state: 'content', responds: async () => true };
+
+/** A send, and the key of the stored message whose receipt it would get. */
 export interface ReceiptUse {
   readonly physicalOffset: PhysicalOffset;
   /** By the clock of the producer. */
@@ -76,28 +78,45 @@ export class ToldReceipts {
   /**
    * @param isOwnCopy the message came from this connection in the same millisecond, so no other node has sent its receipt
    * without asking
+   * @param mayHave asked last, if no node of this broker group objects
    * @returns whether the send may have the receipt: no client is known to have received it
    */
-  async claim(use: ReceiptUse, recipient: Recipient, isOwnCopy: boolean): Promise<boolean> {
+  async claim(
+    use: ReceiptUse,
+    recipient: Recipient,
+    isOwnCopy: boolean,
+    mayHave = async () => true,
+  ): Promise<boolean> {
     const { physicalOffset, bornTimestampMs } = use;
     const contest = this.#contested.get(physicalOffset);
     if (contest === 'heard') return false;
     const asksOthers = !isOwnCopy || contest !== undefined;
     const hearing = this.#wasHeardHere(use, recipient);
     this.#add(physicalOffset, bornTimestampMs, recipient, this.#clock.monotonicMs());
-    if (!(await hearing) && !(asksOthers && (await this.#askOthers(use, false)))) return true;
-    if (this.#contested.get(physicalOffset) !== 'heard') {
-      this.#contest(physicalOffset, 'heard');
-      // The knowledge must outlive the node that gave the receipt.
-      void this.#askOthers(use, true); // rejects only on a bug, which ends the process
-    }
+    const isHeard = (await hearing) || (asksOthers && (await this.#askOthers(use, false)));
+    if (!isHeard && (await mayHave())) return true;
+    this.#markHeard(use);
     return false;
   }
 
   /** Answers another node that is about to give out the same receipt. */
   async answer(request: ReceiptHeard): Promise<AnswerTo<ReceiptHeard>> {
-    if (request.isKnownHeard) this.#contest(request.physicalOffset, 'heard');
-    return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(request, null) };
+    const { bornTimestampMs, claimedFrom, isKnownHeard, physicalOffset } = request;
+    const use = { physicalOffset, bornTimestampMs };
+    if (claimedFrom !== undefined) {
+      const isGranted = await this.claim(use, NO_LISTENER, false);
+      this.#markHeard(use);
+      return { kind: 'receiptFate', isHeard: !isGranted };
+    }
+    if (isKnownHeard) this.#contest(physicalOffset, 'heard');
+    return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(use, null) };
+  }
+
+  /** The knowledge must outlive the node that gave the receipt. */
+  #markHeard(use: ReceiptUse): void {
+    if (this.#contested.get(use.physicalOffset) === 'heard') return;
+    this.#contest(use.physicalOffset, 'heard');
+    void this.#askOthers(use, true); // rejects only on a bug, which ends the process
   }
 
   /** A node that does not answer has lost its connections too. The first yes ends the wait for such a node. */

@@ -3,8 +3,8 @@
  * on its way. A seal ends the span at the offset that the queue has when it is applied, so nothing may follow it.
  */
 import type { Term } from '../../../base/units.ts';
+import type { Owner } from '../../../protocol/broker-error.ts';
 import type { QueueSealRequest } from '../../../protocol/requests/placement.ts';
-import type { Owner } from '../../../protocol/stored-elsewhere.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { commandRecord, type Proposer } from './proposer.ts';
 

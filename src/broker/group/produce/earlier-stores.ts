@@ -3,6 +3,9 @@
  * stopped storing the topic, the leader asks those groups before it stores. It sends the hashes of the ids first, and a
  * whole message only where one is known.
  *
+ * Classic sends of all topics share their calls to the leader, so they do not wait long for a closed group: if it is silent,
+ * a retry is stored again.
+ *
  * A former owner has sealed its span before the queue was adopted, so its answer is final. Sends of one queue leave
  * here in the order in which they came.
  */
@@ -10,9 +13,9 @@ import { InFlightMap } from '../../../base/in-flight-map.ts';
 import { nameHandle } from '../../../protocol/message/named-handle.ts';
 import { isOrdered } from '../../../protocol/requests/produce.ts';
 import { isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
-import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
+import { numberOf } from '../../common/group-numbers.ts';
 import { MOVED_SENDS as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import type { PendingSend } from './pending-send.ts';
@@ -22,6 +25,13 @@ import { fixedQueueOfSend } from './send-rights.ts';
 export type EarlierStoresOptions = Pick<GroupContext, 'state' | 'time' | 'brokerGroups'> & {
   readonly groupId: string;
 };
+
+/** The broker groups to ask. */
+interface Sources {
+  readonly required: readonly string[];
+  /** A send goes on without their answer. */
+  readonly optional: readonly string[];
+}
 
 /** About the sends of one turn that have the same topic and the same groups to ask. */
 interface Question {
@@ -45,8 +55,8 @@ export function formerOwnersOf(layout: TopicLayout, queueId: number, nowMs: numb
   return own.filter(({ adoptedAtMs }) => isRecent(adoptedAtMs, nowMs)).map(({ from }) => from);
 }
 
-function isRecent(atMs: number, nowMs: number): boolean {
-  return atMs > 0 && nowMs < atMs + DEDUP_WINDOW_MS;
+function isRecent(atMs: number, nowMs: number, windowMs = DEDUP_WINDOW_MS): boolean {
+  return atMs > 0 && nowMs < atMs + windowMs;
 }
 
 export class EarlierStores {
@@ -55,6 +65,8 @@ export class EarlierStores {
   readonly #tails = new InFlightMap<string, Tail>();
   /** When this broker group last took over a queue of the topic, or another stopped. */
   readonly #changedAtMs = new WeakMap<TopicLayout, number>();
+  /** When an optional source last failed to answer. One entry for each broker group at most. */
+  readonly #silentAtMs = new Map<string, number>();
 
   constructor(options: EarlierStoresOptions) {
     this.#options = options;
@@ -73,15 +85,16 @@ export class EarlierStores {
     const epoch = queueId === null ? 0 : (layout.queues[queueId]?.epoch ?? 0);
     if (send.askedInEpoch === epoch) return null;
     const sources = this.#sourcesOf(send, layout, queueId, nowMs);
-    const key = `${send.topic} ${queueId}`;
-    const tail = queueId === null ? undefined : this.#tails.get(key);
-    if (sources.length === 0 && tail === undefined) return null;
+    const orderedQueueId = queueId ?? send.queueId;
+    const key = `${send.topic} ${orderedQueueId}`;
+    const tail = this.#tails.get(key);
+    if (sources.required.length + sources.optional.length === 0 && tail === undefined) return null;
     send.askedInEpoch = epoch;
     const question = this.#questionFor(layout, sources);
     question.sends.push(send);
     question.idCount += send.attempts.length;
-    if (queueId === null) return question.answered;
-    question.queueIds.add(queueId);
+    if (orderedQueueId === undefined) return question.answered;
+    if (queueId !== null) question.queueIds.add(queueId);
     if (tail?.question === question) return tail.wait;
     const wait = Promise.all([tail?.wait, question.answered]).then(() => undefined);
     this.#tails.set(key, { question, wait });
@@ -101,27 +114,38 @@ export class EarlierStores {
     return atMs;
   }
 
-  #sourcesOf(send: PendingSend, layout: TopicLayout, queueId: number | null, nowMs: number) {
+  #sourcesOf(
+    send: PendingSend,
+    layout: TopicLayout,
+    queueId: number | null,
+    nowMs: number,
+  ): Sources {
     const owners = queueId === null ? [] : formerOwnersOf(layout, queueId, nowMs);
-    // Only the broker group that gave a classic producer its receipt can tell a retry from a message that is sent again
-    // on purpose. Ordered messages were in one group only.
-    const isOwnMatter =
-      send.attempts[0]?.isClassic === true || (send.request !== null && isOrdered(send.request));
-    const stopped = isOwnMatter ? [] : layout.placement.stopped;
-    const recent = stopped.filter(({ atMs }) => isRecent(atMs, nowMs));
-    const all = new Set([...owners, ...recent.map(({ brokerGroup }) => brokerGroup)]);
-    all.delete(this.#options.groupId);
-    return [...all];
+    const isClassic = send.attempts[0]?.isClassic === true;
+    const windowMs = isClassic ? LIMITS.closedAskedMs : DEDUP_WINDOW_MS;
+    // Ordered messages were in one group only.
+    const stopped =
+      send.request !== null && isOrdered(send.request) ? [] : layout.placement.stopped;
+    const closed = stopped
+      .filter(({ atMs }) => isRecent(atMs, nowMs, windowMs))
+      .map(({ brokerGroup }) => brokerGroup)
+      .filter((each) => each !== this.#options.groupId && !owners.includes(each));
+    if (!isClassic) return { required: [...owners, ...closed], optional: [] };
+    const isSilent = (each: string) => isRecent(this.#silentAtMs.get(each) ?? 0, nowMs, windowMs);
+    return { required: owners, optional: closed.filter((each) => !isSilent(each)) };
   }
 
-  #questionFor({ placement }: TopicLayout, sources: readonly string[]): Question {
+  #questionFor({ placement }: TopicLayout, { required, optional }: Sources): Question {
     const { topic, topicId } = placement;
-    const key = `${topic} ${sources.join()}`;
+    const key = `${topic} ${required.join()} ${optional.join()}`;
     const open = this.#unasked.get(key);
     if (open !== undefined && open.idCount < LIMITS.askedIdsMax) return open;
     const answered = Promise.resolve().then(() => {
       if (this.#unasked.get(key) === question) this.#unasked.delete(key);
-      return this.#askAll(question, sources, new Set([this.#options.groupId]));
+      return allEnded([
+        this.#askAll(question, required, new Set([this.#options.groupId])),
+        ...optional.map((brokerGroup) => this.#askIfThere(question, brokerGroup)),
+      ]);
     });
     const question: Question = {
       topic,
@@ -137,38 +161,61 @@ export class EarlierStores {
 
   /** Ends, because each broker group is asked once. */
   async #askAll(question: Question, sources: readonly string[], asked: Set<string>): Promise<void> {
-    const rows = this.#options.state.rows(brokerGroups);
     const askOne = async (brokerGroup: string): Promise<void> => {
       if (asked.has(brokerGroup)) return;
       asked.add(brokerGroup);
-      if ((rows.get({ brokerGroup })?.heir ?? '') !== '') return;
-      await this.#askAll(question, await this.#askAbout(question, brokerGroup), asked);
+      const earlier = await this.#askAbout(question, brokerGroup, LIMITS.questionMs);
+      await this.#askAll(question, earlier, asked);
     };
     await allEnded(sources.map(askOne));
   }
 
+  async #askIfThere(question: Question, brokerGroup: string): Promise<void> {
+    try {
+      await this.#askAbout(question, brokerGroup, LIMITS.closedQuestionMs);
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      this.#silentAtMs.set(brokerGroup, this.#options.time.nowMs());
+    }
+  }
+
   /** @returns the broker groups that owned the queues before that one */
-  async #askAbout(question: Question, brokerGroup: string): Promise<readonly string[]> {
+  async #askAbout(
+    question: Question,
+    brokerGroup: string,
+    timeoutMs: number,
+  ): Promise<readonly string[]> {
+    if ((this.#options.state.listedGroup(brokerGroup)?.heir ?? '') !== '') return [];
     const { topic, topicId, sends } = question;
     const idHashes = sends.flatMap(({ attempts }) => attempts.map(({ idHash }) => idHash >>> 0));
     const queueIds = [...question.queueIds];
     const request = { kind: 'idsKnown', topic, topicId, queueIds, idHashes } as const;
-    const { known, earlier } = await this.#ask(brokerGroup, request);
+    const { known, earlier } = await this.#ask(brokerGroup, request, timeoutMs);
     const sendAt = known.length === 0 ? [] : sends.flatMap((send) => send.attempts.map(() => send));
     const suspects = new Set(known.flatMap((at) => sendAt[at] ?? []));
-    await allEnded([...suspects].map((send) => this.#compare(question, send, brokerGroup)));
+    await allEnded(
+      [...suspects].map((send) => this.#compare(question, send, brokerGroup, timeoutMs)),
+    );
     return earlier;
   }
 
-  async #compare(question: Question, { attempts }: PendingSend, brokerGroup: string) {
-    const { receipts } = await this.#ask(brokerGroup, {
+  async #compare(
+    question: Question,
+    { attempts }: PendingSend,
+    brokerGroup: string,
+    timeoutMs: number,
+  ) {
+    const { groupId, state } = this.#options;
+    const request = {
       kind: 'firstReceipts',
       topic: question.topic,
       topicId: question.topicId,
       messages: attempts.map(({ message }) => message),
       sender: attempts[0]?.sender ?? undefined,
-    });
-    for (const { number, recallHandle, firstBornTimestampMs, ...receipt } of receipts) {
+    } as const;
+    const { receipts } = await this.#ask(brokerGroup, request, timeoutMs);
+    const groupNumber = numberOf({ groupId, listed: (key) => state.listedGroup(key) }, brokerGroup);
+    for (const { number, recallHandle, firstBornTimestampMs, entryGroup, ...receipt } of receipts) {
       const { queueId, queueOffset, physicalOffset } = receipt;
       const attempt = attempts[number];
       if (attempt === undefined) continue;
@@ -177,15 +224,21 @@ export class EarlierStores {
         queueOffset,
         physicalOffset,
         brokerGroup,
+        groupNumber,
         ...(recallHandle !== undefined && { recallHandle: nameHandle(recallHandle, brokerGroup) }),
         ...(firstBornTimestampMs !== undefined && { firstBornTimestampMs }),
+        ...(entryGroup !== undefined && { entryGroup }),
       };
     }
   }
 
-  async #ask<R extends BrokerRequest>(brokerGroup: string, request: R): Promise<AnswerTo<R>> {
+  async #ask<R extends BrokerRequest>(
+    brokerGroup: string,
+    request: R,
+    timeoutMs: number,
+  ): Promise<AnswerTo<R>> {
     try {
-      return await this.#options.brokerGroups().ask(brokerGroup, request, LIMITS.questionMs);
+      return await this.#options.brokerGroups().ask(brokerGroup, request, timeoutMs);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       throw new BrokerError(

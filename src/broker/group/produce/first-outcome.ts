@@ -11,7 +11,7 @@ import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-tab
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { RECENT_SENDS } from '../../common/limits.ts';
-import { originOf } from '../../common/message-identity.ts';
+import { entryGroupOf, originOf } from '../../common/message-identity.ts';
 import { heldPlaceOf, isHeld } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { OUTCOMES } from '../transactions/end-transaction.ts';
@@ -41,7 +41,10 @@ export function firstOutcomesOf(
     if (passed.includes(copy)) continue;
     const { queueId, queueOffset, physicalOffset, bornTimestampMs } = copy;
     const isSameRequest = originOf(copy) === originOf(message);
-    const born = isSameRequest ? {} : { firstBornTimestampMs: bornTimestampMs };
+    const first = {
+      ...(!isSameRequest && { firstBornTimestampMs: bornTimestampMs }),
+      ...(message.isTraced === true && { entryGroup: entryGroupOf(copy) }),
+    };
     if (isHeld(copy)) {
       // A hold that retention copied forward keeps its original offset as its id.
       const holdId = state.holds.nameOf(topic, physicalOffset) ?? physicalOffset;
@@ -51,11 +54,12 @@ export function firstOutcomesOf(
           ? wasDelivered(copy, [...queued, ...passed]) &&
             (isSameRequest || !mayBeCarried(state, message))
           : holdStands(hold, message, isSameRequest, judge);
-      if (stands) outcomes.push({ ...heldPlaceOf({ topic, messageId, holdId }, queueId), ...born });
+      if (stands)
+        outcomes.push({ ...heldPlaceOf({ topic, messageId, holdId }, queueId), ...first });
     } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
       const spans = state.layout(topic)?.queues[queueId]?.own ?? [];
       const shown = QueueOffset(clusterOffsetOf(spans, queueOffset));
-      outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...born });
+      outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...first });
     }
   }
   return outcomes;

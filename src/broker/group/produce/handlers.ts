@@ -2,7 +2,7 @@
 import { assert } from '../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../base/bytes.ts';
 import { DRAFT_RECEIPT, declinedReceipts, NO_RECEIPTS } from '../../../protocol/message-draft.ts';
-import { elsewhereOf } from '../../../protocol/stored-elsewhere.ts';
+import { refusedOutcome } from '../../../protocol/requests/produce.ts';
 import type {
   AnswerTo,
   SendDraftsRequest,
@@ -12,7 +12,7 @@ import type {
 import type { GroupContext } from '../context.ts';
 import { isAboutState } from '../leader/fresh-answer.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
-import { firstAttempts, idsKnown } from './known-sends.ts';
+import { firstAttempts, idsKnown, receiptFate } from './known-sends.ts';
 import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { pendingDraftsOf } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
@@ -20,8 +20,9 @@ import type { SendMessage } from './send-message.ts';
 export function produceHandlers(
   context: GroupContext,
   service: SendMessage,
-): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'idsKnown' | 'firstReceipts'> {
+): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'idsKnown' | 'firstReceipts' | 'receiptHeard'> {
   return {
+    receiptHeard: decided((request) => receiptFate(context, request)),
     idsKnown: read((request) => idsKnown(context, request)),
     firstReceipts: read(async (request) => {
       const attempts = await firstAttempts(context, service, request);
@@ -83,20 +84,19 @@ function answerToDrafts(sends: readonly PendingSend[]): AnswerTo<SendDraftsReque
 
 function needsRouting({ refusal }: PendingSend): boolean {
   if (refusal === null) return false;
-  return refusal.code === 'topicNotFound' || elsewhereOf(refusal.code, refusal.message) !== null;
+  return refusal.code === 'topicNotFound' || refusal.elsewhere !== undefined;
 }
 
 function outcomeOf({ attempts, refusal }: PendingSend): SendOutcome {
   if (refusal === null) return { receipts: attempts.map(receiptOf), message: '' };
-  return { receipts: [], failure: refusal.code, message: refusal.message };
+  return refusedOutcome(refusal);
 }
 
 function receiptOf({ messageId, place: own, first }: Attempt): SendReceipt {
   const place = own ?? first;
   assert(place !== null, 'each message of an accepted send has a place');
-  const { queueId, queueOffset, physicalOffset, recallHandle, firstBornTimestampMs } = place;
-  const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate: own === null };
-  const named = recallHandle === undefined ? receipt : { ...receipt, recallHandle };
-  const born = firstBornTimestampMs === undefined ? named : { ...named, firstBornTimestampMs };
-  return place.brokerGroup === undefined ? born : { ...born, brokerGroup: place.brokerGroup };
+  if (own === null) return { ...place, messageId, duplicate: true };
+  const { queueId, queueOffset, physicalOffset, recallHandle } = own;
+  const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate: false };
+  return recallHandle === undefined ? receipt : { ...receipt, recallHandle };
 }

@@ -1,4 +1,4 @@
-/** Answers a broker group that has taken over from this one, and asks about retries (earlier-stores.ts). */
+/** Answers what other broker groups ask about retries (earlier-stores.ts, front/classic/repeated-sends.ts). */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type {
   FirstReceiptsRequest,
@@ -6,7 +6,13 @@ import type {
 } from '../../../protocol/requests/moved-sends.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
-import { MESSAGE_LIMITS, METADATA_LIMITS, MOVED_SENDS } from '../../common/limits.ts';
+import type { ReceiptHeard } from '../../common/front-requests.ts';
+import {
+  CLASSIC_REPEATS,
+  MESSAGE_LIMITS,
+  METADATA_LIMITS,
+  MOVED_SENDS,
+} from '../../common/limits.ts';
 import { checkSend } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
 import { formerOwnersOf } from './earlier-stores.ts';
@@ -42,6 +48,19 @@ export async function firstAttempts(
   const attempts = messages.map((message) => new Attempt({ message, sender }, taken));
   await service.lookUp(topic, attempts);
   return attempts;
+}
+
+/** Takes a claim to its broker group. The front of the asked node has the answer. */
+export async function receiptFate(
+  { askFront, brokerGroups, groupId, replica }: GroupContext,
+  request: ReceiptHeard,
+): Promise<AnswerTo<ReceiptHeard>> {
+  const { claimedFrom = groupId } = request;
+  if (claimedFrom !== groupId)
+    return brokerGroups().ask(claimedFrom, request, CLASSIC_REPEATS.claimMs);
+  // A node that is cut off would take the silence of the others for their death.
+  const isInDoubt = request.claimedFrom !== undefined && replica.leader() === null;
+  return isInDoubt ? { kind: 'receiptFate', isHeard: true } : askFront(request);
 }
 
 /** The receipt of an earlier topic with the same name promises nothing. A spread topic may have no id. */

@@ -13,6 +13,7 @@ import {
   originOf,
   printOf,
   senderOf,
+  withoutEntryMark,
 } from '../../common/message-identity.ts';
 import type { EncodedRecord } from '../leader/proposer.ts';
 import { messageTypeOf } from './message-type.ts';
@@ -23,8 +24,10 @@ export interface MessagePlace extends QueuedPlace {
   readonly recallHandle?: string;
   /** Born time of the stored copy, if an earlier send had another born time or host. */
   readonly firstBornTimestampMs?: number;
-  /** Set if another broker group has stored it. */
+  /** As in a receipt. */
   readonly brokerGroup?: string;
+  readonly groupNumber?: number;
+  readonly entryGroup?: string;
 }
 
 /** A plain draft that has passed validation. The leader copies it. */
@@ -88,7 +91,7 @@ export class Attempt {
 
   /** The sender; if that is unknown, the born host and time. */
   get who(): string {
-    this.#who ??= this.sender ?? originOf(this.message);
+    this.#who ??= withoutEntryMark(this.sender) ?? originOf(this.message);
     return this.#who;
   }
 

@@ -86,9 +86,9 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
 
 const NO_ATTEMPTS: readonly Attempt[] = [];
 
-/** Whether it is one small message that keeps its sender. */
-function isUnchanged({ count, isPassedOn }: DraftedSend, layout: MessageLayout): boolean {
-  return count === 1 && isPassedOn !== true && layout.bodySizeBytes <= LIMITS.sendSizeBytesMax;
+/** Whether it is one small message. */
+function isUnchanged({ count }: DraftedSend, layout: MessageLayout): boolean {
+  return count === 1 && layout.bodySizeBytes <= LIMITS.sendSizeBytesMax;
 }
 
 /** null: the draft is not a plain message. */

@@ -3,8 +3,8 @@
  * The receiver records how far it has come in the same entry as the messages, so each arrives once.
  */
 import { assert } from '../../../../base/assert.ts';
+import type { Owner } from '../../../../protocol/broker-error.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
-import type { Owner } from '../../../../protocol/stored-elsewhere.ts';
 import { field, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';

@@ -8,11 +8,18 @@ import {
   readNumberedHandle,
 } from '../../protocol/message/named-handle.ts';
 import { UNKNOWN_GROUP_NUMBER } from '../../protocol/remoting/shown-offset.ts';
-import { BrokerError } from '../common/broker-api.ts';
-import type { Gateway } from './gateway.ts';
+import { BrokerError } from './broker-api.ts';
 
-interface Numbering extends Pick<Gateway, 'listed'> {
+export interface Numbering {
   readonly groupId: string;
+  /** The catalogue's row for the broker group with this name or number. */
+  readonly listed: (key: string | number) => ListedGroup | null;
+}
+
+interface ListedGroup {
+  readonly brokerGroup: string;
+  readonly number: number;
+  readonly heir: string;
 }
 
 /** 0 means the asked group. Another group without a number gets one that leads nowhere. */
