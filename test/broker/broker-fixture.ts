@@ -103,9 +103,12 @@ export async function openBroker(
     readonly gate?: Partial<AccessGateOptions>;
     /** In force in the group; the highest by default. */
     readonly featureLevel?: number;
+    /** The entries that it starts with, as after a restore. */
+    readonly log?: MemoryReplica['applied'];
   } = {},
 ): Promise<Fixture> {
   const replica = await MemoryReplica.open(options.windowBounds, options.kv);
+  for (const entry of options.log ?? []) replica.follow(entry);
   const watcher = new LogWatcher(replica);
   replica.groupId = options.groupId ?? replica.groupId;
   replica.clusterId = options.clusterId ?? replica.clusterId;

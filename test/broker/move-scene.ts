@@ -26,14 +26,16 @@ export function retire(brokerGroup: string, allowsDuplicates = true): Wish {
 
 export async function aCluster(t: TestContext, settings: Parameters<typeof openGroups>[1] = {}) {
   const scene = await openGroups(t, { ...settings, joinsCatalogue: true });
-  const { groups, clock, a, b } = scene;
+  const { groups, clock } = scene;
+  // A restore replaces them.
+  const [a, b] = [() => groups.named('broker-a'), () => groups.named('broker-b')];
   const run = async (ms = 3_000) => {
     for (let atMs = 0; atMs < ms; atMs += 250) await clock.advanceSettling(250);
   };
   await run(6_000);
-  const ask = <R extends BrokerRequest>(request: R, at = b) => finished(groups, at.call(request));
+  const ask = <R extends BrokerRequest>(request: R, at = b()) => finished(groups, at.call(request));
   const plan = (wish: Wish) => ask({ kind: 'movePlan', ...wish });
-  const progress = (wish: Wish) => ask({ kind: 'moveProgress', ...wish }, a);
+  const progress = (wish: Wish) => ask({ kind: 'moveProgress', ...wish }, a());
   const begin = async (wish: Wish) => {
     const { moves } = await plan(wish);
     await ask({ kind: 'moveBegin', ...wish, actor: 'ann', planHash: '', moves });
@@ -45,7 +47,7 @@ export async function aCluster(t: TestContext, settings: Parameters<typeof openG
     plan,
     progress,
     begin,
-    cancel: (wish: Wish) => ask({ kind: 'moveCancel', ...wish, actor: 'ann' }, a),
+    cancel: (wish: Wish) => ask({ kind: 'moveCancel', ...wish, actor: 'ann' }, a()),
     /** @returns what it still waits for; null if it is done */
     carryOut: async (wish: Wish) => {
       await begin(wish);
@@ -68,13 +70,13 @@ export async function aCluster(t: TestContext, settings: Parameters<typeof openG
       finished(groups, at.produce(message)),
     /** By queue: the last letters of the broker groups whose own log has an open span. */
     owners: (topic = TOPIC) =>
-      (a.replica.state.layout(topic)?.queues ?? [])
+      (a().replica.state.layout(topic)?.queues ?? [])
         .map((_, id) =>
           groups.all.filter(({ replica }) => replica.state.layout(topic)?.queues[id]?.open),
         )
         .map((open) => open.map(({ groupId }) => groupId.at(-1)).join('+') || '-')
         .join(''),
-    placement: (topic = TOPIC) => a.replica.state.layout(topic)?.placement,
+    placement: (topic = TOPIC) => a().replica.state.layout(topic)?.placement,
     /** Acknowledges what one broker group has. */
     consume: async (at: BrokerGroup, group = GROUP) => {
       const { messages } = await finished(groups, at.serve(receiveRequest({ group }), 'received'));

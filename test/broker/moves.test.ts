@@ -112,6 +112,27 @@ test('a cancelled move still takes a sealed queue to its target', async (t) => {
   deepEqual([owners(), (await progress(wish)).isDone], ['acc', true]);
 });
 
+test('a seal that arrives after its move was cancelled fails no send', async (t) => {
+  const { groups, a, b, cancel, carryOut, clock, create, owners, placement, progress, run } =
+    await aCluster(t);
+  await create(3);
+  const wish = moveTo('broker-c', { queueIds: [1] });
+  const mend = failing(groups, 'queueSeal');
+  await carryOut(wish);
+  await cancel(wish);
+  await run(500);
+  deepEqual([owners(), (await progress(wish)).isDone], ['abc', true]);
+  mend();
+  const named = { topic: TOPIC, topicId: placement()?.topicId ?? '' };
+  const queues = [{ queueId: 1, epoch: 0 }];
+  await b.serve({ kind: 'queueSeal', ...named, queues, to: 'broker-c' }, 'queuesSealed');
+  const sent = a.produce({ messageGroup: keyOfQueue(1, 3), messageId: 'one' });
+  await clock.advanceSettling(100);
+  equal(owners(), 'acc');
+  await finished(groups, sent);
+  deepEqual(await wholeQueue(groups, 1), ['one']);
+});
+
 test('deleting the topic ends its move, which does not touch a later topic of that name', async (t) => {
   const { groups, ask, carryOut, create, owners, progress, run } = await aCluster(t);
   await create(3);

@@ -134,10 +134,14 @@ test('it waits for a silent group, and a history that was replaced cannot rejoin
   await groups.createFixed([b]);
   const restore = backUp(b);
   const first = await restore('c.2');
-  c.isSilent = true;
+  groups.intercept = (call, pass) => {
+    c.isSilent ||= call.request.kind === 'historyPut';
+    return pass();
+  };
   await rejects(first.broker.rejoin(), { code: 'busy', message: /broker-c/ });
   const request = { kind: 'spanList', topics: [] } as const;
   equal((await first.serve(request, 'spanList')).awaitsRejoin, true);
+  groups.intercept = (_, pass) => pass();
   c.isSilent = false;
   await (await restore('c.3')).broker.rejoin();
   await rejects(first.broker.rejoin(), /broker-b of c.2 has been replaced/);

@@ -143,6 +143,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'moveBegin':
       case 'moveProgress':
       case 'moveCancel':
+      case 'moveFinish':
+      case 'catalogueCopyRead':
       case 'topicHoldings':
       case 'topicsInUse':
       case 'topicLoads':

@@ -20,7 +20,7 @@ export function forgetsToSeal(): Plant {
         const count = state.queueRange(request.topic, queueId).next - localFirst;
         return { queueId, epoch: epoch + 1, first: first + count };
       });
-      return { kind: 'queuesSealed', handOvers };
+      return { kind: 'queuesSealed', history: 'c', handOvers };
     };
     return withOverrides(broker, { serve });
   };

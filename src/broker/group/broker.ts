@@ -77,7 +77,6 @@ import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
 import { GroupUses } from './metadata/group-uses.ts';
 import { Metadata } from './metadata/metadata.ts';
 import { Moves } from './moves/moves.ts';
-import { handOverHandlers } from './placement/hand-over.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
@@ -234,7 +233,6 @@ export class Broker {
       ...accessHandlers(context, options.keys ?? null),
       ...metadataHandlers(context),
       ...purger.handlers(),
-      ...handOverHandlers(context),
       ...catalogue.handlers(),
       ...moves.handlers(),
       ...spreadHandlers(context, options.spreadsLeaders === true),

@@ -1,9 +1,10 @@
 /** What the services of one broker group share on one node. Created once, by the broker. */
 
 import type { Clock } from '../../io/clock.ts';
+import type { CatalogueStandingRequest } from '../../protocol/requests/catalogue.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DerivedState } from '../../store/state/derived-state.ts';
-import type { LiveNode } from '../common/broker-api.ts';
+import type { AnswerTo, LiveNode } from '../common/broker-api.ts';
 import type { BrokerGroups } from '../common/broker-groups.ts';
 import type { BrokerCounters } from '../common/counters.ts';
 import type { AskFront } from '../common/front-requests.ts';
@@ -66,6 +67,13 @@ export interface CatalogueAccess {
   reached(brokerGroup: string, timeoutMs: number): Promise<void>;
   /** Brings in a topic that a client has created. Every broker group must answer. @throws BrokerError */
   enterTopic(topic: string): Promise<void>;
+  /**
+   * Brings a restored group's catalogue, or its copy, up to date.
+   * @param standings of all other broker groups @returns sentences for the operator @throws BrokerError
+   */
+  recover(
+    standings: ReadonlyMap<string, AnswerTo<CatalogueStandingRequest>>,
+  ): Promise<readonly string[]>;
 }
 
 export interface GroupSettings {

@@ -164,6 +164,8 @@ export const catalogueRead = defineRequest('catalogueRead', 1003, {
     items: field(4, list(item)),
     /** Where the next page begins; empty: this is the last. */
     next: field(5, text),
+    /** Of the catalogue's log. An answer from one that a restore has replaced is not taken. */
+    history: field(6, text),
   }),
   routeBy: 'namedGroup',
 });
@@ -216,6 +218,23 @@ export const catalogueRejoin = defineRequest('catalogueRejoin', 1008, {
   routeBy: 'namedGroup',
 });
 
+/** A restored catalogue reads a page of the asked broker group's copy. */
+export const catalogueCopyRead = defineRequest('catalogueCopyRead', 1077, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  /** Empty: the first page. */
+  fields: { from: field(1, text) },
+  answer: answer('catalogueCopyRead', 1077, {
+    position: field(1, message(position)),
+    items: field(2, list(item)),
+    /** Items of the catalogue that this group lacks, or has in a form of its own. */
+    differingKeys: field(3, listOf(text)),
+    /** Where the next page begins; empty: this is the last. */
+    next: field(4, text),
+  }),
+  routeBy: 'namedGroup',
+});
+
 export const CATALOGUE_REQUESTS = [
   catalogueState,
   catalogueStanding,
@@ -226,6 +245,7 @@ export const CATALOGUE_REQUESTS = [
   catalogueTake,
   catalogueSettle,
   catalogueRejoin,
+  catalogueCopyRead,
 ] as const;
 
 export type CatalogueKind = (typeof CATALOGUE_REQUESTS)[number]['kind'];
@@ -236,3 +256,4 @@ export type CatalogueJoinRequest = RequestOf<typeof catalogueJoin>;
 export type CatalogueReadRequest = RequestOf<typeof catalogueRead>;
 export type CatalogueStandingRequest = RequestOf<typeof catalogueStanding>;
 export type CatalogueTakeRequest = RequestOf<typeof catalogueTake>;
+export type CatalogueCopyReadRequest = RequestOf<typeof catalogueCopyRead>;

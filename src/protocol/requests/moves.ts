@@ -102,6 +102,15 @@ const moveCancel = defineRequest('moveCancel', 1043, {
   routeBy: 'catalogue',
 });
 
+/** A broker group has sealed queues of these topics, and the placement has no next span. The mover hands them over. */
+const moveFinish = defineRequest('moveFinish', 1078, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { topics: field(1, listOf(text)) },
+  answer: answer('moveFinishing', 1078, {}),
+  routeBy: 'namedGroup',
+});
+
 /** What one broker group has of a topic. */
 const holding = {
   topic: field(1, text),
@@ -190,6 +199,7 @@ export const MOVE_REQUESTS = [
   moveBegin,
   moveProgress,
   moveCancel,
+  moveFinish,
   topicHoldings,
   topicsInUse,
   topicLoads,

@@ -5,7 +5,7 @@
  * queue is a chain of spans, each stored by one broker group; a move ends one span and begins the next.
  */
 import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
-import { listOf } from './call-fields.ts';
+import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
 export const PLACEMENT_LEVEL = 3;
@@ -60,7 +60,11 @@ export const queueSeal = defineRequest('queueSeal', 1010, {
     queues: field(3, list({ queueId: field(1, u32), epoch: field(2, u32) })),
     to: field(4, text),
   },
-  answer: answer('queuesSealed', 1010, { handOvers: field(1, list(handOver)) }),
+  answer: answer('queuesSealed', 1010, {
+    handOvers: field(1, list(handOver)),
+    /** Of the log that has the seal. */
+    history: field(2, text),
+  }),
   routeBy: 'namedGroup',
 });
 
@@ -73,6 +77,8 @@ export const queueAdopt = defineRequest('queueAdopt', 1011, {
     topicId: field(2, text),
     handOvers: field(3, list(handOver)),
     from: field(4, text),
+    /** The hand-over is refused once a restore has replaced this history of `from`. */
+    history: field(5, optional(text)),
   },
   answer: answer('queuesAdopted', 1011, {}),
   routeBy: 'namedGroup',

@@ -12,7 +12,10 @@ export const historyPut = defineRequest('historyPut', 1050, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: { brokerGroup: field(1, text), clusterId: field(2, text) },
-  answer: answer('historyPut', 1050, {}),
+  answer: answer('historyPut', 1050, {
+    /** That of the asked broker group; empty while it awaits a rejoin itself. */
+    history: field(1, text),
+  }),
   routeBy: 'namedGroup',
 });
 
@@ -31,8 +34,6 @@ const topicSpans = {
   topic: field(1, text),
   topicId: field(2, text),
   spans: field(3, list(heldSpan)),
-  /** Spans that the catalogue has decided to seal. Only its group knows them. */
-  planned: field(4, list({ queueId: field(1, u32), epoch: field(2, u32), to: field(3, text) })),
 };
 
 export const spanList = defineRequest('spanList', 1051, {

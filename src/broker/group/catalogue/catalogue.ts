@@ -3,6 +3,7 @@ import type { Timer } from '../../../io/clock.ts';
 import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import { catalogueItems, STANDING } from '../../../store/state/features/catalogue/tables.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { historyOf } from '../../../store/state/features/placement/histories.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { quoted } from '../../common/names.ts';
@@ -15,7 +16,8 @@ import { Forming, hasJoined, seniorityOf } from './forming.ts';
 import { Head, positionOf, type Surroundings } from './head.ts';
 import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { checkKeys, readCatalogue } from './reads.ts';
+import { checkKeys, readCatalogue, readCopy } from './reads.ts';
+import { Recovery, type Standings } from './recovery.ts';
 
 export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly head: Head;
@@ -23,6 +25,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly admissions: Admissions;
   readonly #context: Surroundings;
   readonly #forming: Forming;
+  readonly #tools: CopyTools;
   /** Stands for one leadership. A round of an earlier one schedules no further round. */
   #run: { timer: Timer | null; lookCount: number } | null = null;
   #trouble = '';
@@ -33,6 +36,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     this.copy = new Copy(context, this.head, tools);
     this.admissions = new Admissions(context);
     this.#forming = new Forming(context, this.head);
+    this.#tools = tools;
+    context.gate.alsoRequire(() => this.#requireCurrent());
   }
 
   get home(): string | null {
@@ -63,6 +68,40 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     await this.admissions.enterTopic(topic);
   }
 
+  async recover(standings: Standings): Promise<readonly string[]> {
+    const { groupId } = this.#context;
+    const others = [...standings.values()];
+    const isHome = others.some(({ home, phase }) => home === groupId && hasJoined(phase));
+    if (this.isHere || isHome)
+      return new Recovery(this.#context, this.head, this.#tools).run(standings);
+    if (this.home === null && !others.some(({ phase }) => phase === 'home')) return [];
+    await this.#forming.seek();
+    try {
+      await this.copy.catchUp();
+    } catch (error) {
+      if (error !== this.copy.refusal) throw error;
+      await this.#joinAgain();
+    }
+    const count = differencesIn(this.#context.state).length;
+    return count === 0
+      ? []
+      : [`Items that differ from the catalogue: ${count}, see \`mq-raft catalogue show\``];
+  }
+
+  async #joinAgain(): Promise<void> {
+    await this.#forming.leave();
+    await this.#forming.seek();
+    await this.copy.catchUp();
+  }
+
+  /** A restored log may take a topic for spread that has become fixed, or lack one that a send would create. */
+  #requireCurrent(): void {
+    const { awaitsRejoin, groupId } = this.#context;
+    if (!awaitsRejoin() || this.home === null || this.copy.hasCaughtUp) return;
+    const sentence = `Broker group ${groupId} was restored, and stores nothing until it has the present catalogue. Run: mq-raft resume`;
+    throw new BrokerError('busy', sentence);
+  }
+
   /** Lets a request wait while this group is new and lacks the catalogue. @throws BrokerError busy */
   async untilComplete({ remainingMs, signal }: ServeContext): Promise<void> {
     const waitMs = Math.min(remainingMs, CATALOGUE.questionMs);
@@ -86,6 +125,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   stop(): void {
     this.#run?.timer?.cancel();
     this.#run = null;
+    this.copy.hasCaughtUp = false;
   }
 
   handlers(): Handlers<CatalogueKind> {
@@ -128,10 +168,12 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         sentence: await this.#settle(key),
       })),
       catalogueRejoin: read(async () => {
-        await this.#forming.leave();
-        await this.#forming.seek();
-        await this.copy.catchUp();
+        await this.#joinAgain();
         return { kind: 'catalogueRejoined' };
+      }),
+      catalogueCopyRead: read(({ from }) => {
+        checkKeys([from]);
+        return readCopy(state, this.head.row, from);
       }),
     };
   }
@@ -148,7 +190,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     if (this.#context.awaitsRejoin()) await this.requireHere();
     const waitMs = Math.min(request.waitMs, CATALOGUE.pollMs, remainingMs / 2);
     await this.head.until(({ version }) => version !== request.position.version, waitMs, signal);
-    return readCatalogue(this.#context.state, this.head.row, request);
+    const { replica, state } = this.#context;
+    return {
+      ...readCatalogue(state, this.head.row, request),
+      history: historyOf(replica.status()),
+    };
   }
 
   async #settle(key: string): Promise<string> {

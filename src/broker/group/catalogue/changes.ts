@@ -22,6 +22,7 @@ import { CATALOGUE } from './limits.ts';
 const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = [
   'status',
   'historyPut',
+  'spanList',
   'catalogueStanding',
   'catalogueJoin',
   'catalogueRejoin',

@@ -1,8 +1,9 @@
 /**
  * Decides what a broker group does with one item of the catalogue.
  *
- * Invariant: a topic is deleted only if it was the catalogue's, and the deletion comes from the journal of the same
- * history. Settings that the group had before it met the item are replaced only at an operator's request.
+ * Invariant: a topic is deleted only if it was the catalogue's, and the journal of the same history says so or the
+ * catalogue has a later topic of that name. Settings that the group had before it met the item are replaced only at an
+ * operator's request.
  */
 import { LogIndex } from '../../../base/units.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
@@ -52,6 +53,11 @@ export interface Step {
 /** Whether the item tells that the topic which this group has under its name was deleted. */
 export function provesDeletion(row: ItemRow | null, item: CatalogueItem): boolean {
   return splitKey(item.key).kind === 'topic' && isTheCatalogues(row) && row?.id !== item.id;
+}
+
+/** The only proof of a deletion in a whole copy. Ids grow, also across a restore of the catalogue (recovery.ts). */
+export function isCreatedAgain(row: ItemRow | null, item: CatalogueItem): boolean {
+  return provesDeletion(row, item) && item.id > (row?.id ?? 0);
 }
 
 function isTheCatalogues(row: ItemRow | null): boolean {

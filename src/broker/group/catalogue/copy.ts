@@ -13,10 +13,18 @@ import {
   splitKey,
 } from '../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
+import { isReplaced } from '../../../store/state/features/placement/histories.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
-import { absenceStep, type Occasion, provesDeletion, type Step, stepOf } from './copy-step.ts';
+import {
+  absenceStep,
+  isCreatedAgain,
+  type Occasion,
+  provesDeletion,
+  type Step,
+  stepOf,
+} from './copy-step.ts';
 import { type Head, positionOf, type Surroundings } from './head.ts';
 import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
@@ -37,6 +45,8 @@ export interface CopyTools {
 export class Copy {
   /** Set while the last answer of the catalogue said that it has another history. */
   refusal: BrokerError | null = null;
+  /** Under this leader, the copy has once had every change. */
+  hasCaughtUp = false;
   readonly #context: Surroundings;
   readonly #head: Head;
   readonly #tools: CopyTools;
@@ -66,6 +76,8 @@ export class Copy {
     await locks.withLock(HEAD_LOCK, async () => {
       if (this.#head.row === head) await this.#takePage(term, head, page);
     });
+    const now = this.#head.row;
+    this.hasCaughtUp ||= now.phase === 'following' && now.version >= page.readAt;
     return page.readAt;
   }
 
@@ -82,13 +94,16 @@ export class Copy {
   }
 
   async #read(head: CatalogueHead, what: Partial<CatalogueReadRequest>): Promise<Page> {
-    const { brokerGroups, groupId } = this.#context;
+    const { brokerGroups, groupId, state } = this.#context;
     if (head.phase !== 'copying' && head.phase !== 'following') {
       throw new BrokerError('busy', `Broker group ${groupId} has not joined a catalogue yet.`);
     }
     const position = positionOf(head);
     const request = { kind: 'catalogueRead', position, waitMs: 0, keys: [], ...what } as const;
     const page = await brokerGroups().ask(head.home, request, CATALOGUE.callMs);
+    if (isReplaced(state.tables, head.home, page.history)) {
+      throw new BrokerError('busy', `A former node of ${head.home} has answered.`);
+    }
     this.refusal = null;
     if (page.outcome !== 'parted') return page;
     this.refusal = new BrokerError(
@@ -105,9 +120,10 @@ export class Copy {
     }
     if (head.phase === 'following') {
       if (position.version === head.version) return;
-      await this.#deleteTopics(page);
+      await this.#deleteTopics(page, provesDeletion);
       return this.#write(term, { ...head, ...position }, this.#stepsOf(page, 'journal'), readAt);
     }
+    await this.#deleteTopics(page, isCreatedAgain);
     const steps = this.#stepsOf(page, OCCASIONS[head.joining] ?? 'whole');
     await this.#write(term, { ...head, next: next || head.next }, steps, readAt);
     if (next !== '') return;
@@ -116,10 +132,10 @@ export class Copy {
   }
 
   /** In entries of their own, since a deletion waits for the topic's appends. Each takes the item's row with it. */
-  async #deleteTopics(page: Page): Promise<void> {
+  async #deleteTopics(page: Page, isGone: typeof provesDeletion): Promise<void> {
     for (const item of this.#newsIn(page)) {
       const row = this.#context.state.rows(catalogueItems).get(item);
-      if (provesDeletion(row, item)) await this.#tools.deleteTopic(splitKey(item.key).name);
+      if (isGone(row, item)) await this.#tools.deleteTopic(splitKey(item.key).name);
     }
   }
 

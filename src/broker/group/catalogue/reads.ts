@@ -1,17 +1,22 @@
 /** Answers the other broker groups' reads of the catalogue. */
-import type { CatalogueItem, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
+import type {
+  CatalogueCopyReadRequest,
+  CatalogueItem,
+  CatalogueReadRequest,
+} from '../../../protocol/requests/catalogue.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   type CatalogueHead,
   catalogueItems,
   catalogueJournal,
+  STANDING,
 } from '../../../store/state/features/catalogue/tables.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { positionOf } from './head.ts';
 import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 
-type Answer = AnswerTo<CatalogueReadRequest>;
+type Answer = Omit<AnswerTo<CatalogueReadRequest>, 'history'>;
 
 /** @throws BrokerError badRequest */
 export function checkKeys(keys: readonly string[]): void {
@@ -54,6 +59,28 @@ export function readCatalogue(
     reached = { ...position, version, mark };
   }
   return { ...found, position: reached };
+}
+
+export function readCopy(
+  state: DerivedState,
+  head: CatalogueHead,
+  from: string,
+): AnswerTo<CatalogueCopyReadRequest> {
+  const page = new Page(state);
+  const differingKeys: string[] = [];
+  const found = {
+    kind: 'catalogueCopyRead',
+    position: positionOf(head),
+    items: page.items,
+    differingKeys,
+  } as const;
+  for (const { key, id, standing } of state.rows(catalogueItems).rows({}, { key: from })) {
+    if (page.isFull || differingKeys.length >= CATALOGUE.itemsPerPageMax)
+      return { ...found, next: key };
+    if (standing === STANDING.same) page.add(key);
+    else if (id > 0) differingKeys.push(key);
+  }
+  return { ...found, next: '' };
 }
 
 class Page {

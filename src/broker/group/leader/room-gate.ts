@@ -6,14 +6,21 @@ import { BrokerError, type RoomReport } from '../../common/broker-api.ts';
 
 export class RoomGate {
   readonly #room: () => RoomReport | null;
+  #also = (): void => undefined;
 
   /** @param room the state of this node's disk; null if unknown */
   constructor(room: () => RoomReport | null) {
     this.#room = room;
   }
 
-  /** @throws BrokerError diskFull */
+  /** Adds another reason to refuse new data. @param check throws BrokerError */
+  alsoRequire(check: () => void): void {
+    this.#also = check;
+  }
+
+  /** @throws BrokerError diskFull, busy */
   requireRoom(): void {
+    this.#also();
     const room = this.#room();
     if (room?.level !== 'full') return;
     const { freeBytes, totalBytes, reserveBytes } = room;

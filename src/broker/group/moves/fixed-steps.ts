@@ -2,7 +2,7 @@
  * Moves the queues of a fixed topic: seal, adopt, publish (ADR-23).
  *
  * Invariant: no step rests on memory. A span that its owner has sealed is handed over, whether or not a move is planned.
- * So a new leader, or a restored catalogue, catches up with the groups' own spans, one epoch in each round.
+ * So a new leader catches up with the groups' own spans, one epoch in each round.
  */
 import type { Wait } from '../../../protocol/requests/moves.ts';
 import type { Span } from '../../../protocol/requests/placement.ts';
@@ -113,8 +113,9 @@ async function handOver(
   const named = { topic: facts.topic, topicId: facts.placement.topicId };
   try {
     const seal = { kind: 'queueSeal', ...named, queues, to } as const;
-    const { handOvers } = await groups().ask(from, seal, MOVES.callMs);
-    await groups().ask(to, { kind: 'queueAdopt', ...named, handOvers, from }, MOVES.callMs);
+    const { handOvers, history } = await groups().ask(from, seal, MOVES.callMs);
+    const adopt = { kind: 'queueAdopt', ...named, handOvers, from, history } as const;
+    await groups().ask(to, adopt, MOVES.callMs);
     await log.change(facts, () => {
       const now = placementOf(state.tables, facts.topic);
       if (now?.topicId !== named.topicId) return [];

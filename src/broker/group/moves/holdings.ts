@@ -28,9 +28,7 @@ export function holdingHandlers(
   const { clock, state } = context;
   return {
     topicHoldings: read(async ({ topics, withBacklog }) => {
-      if (topics.length > MOVES.topicsPerPageMax) {
-        throw new BrokerError('badRequest', `Ask for ${MOVES.topicsPerPageMax} topics at most.`);
-      }
+      checkPage(topics);
       const holdings: Holding[] = [];
       await forEachInSlices(clock, topics, (topic) => {
         const config = state.topic(topic);
@@ -49,6 +47,13 @@ export function holdingHandlers(
       ...(await loadsOf(context, signal)),
     })),
   };
+}
+
+/** @throws BrokerError */
+export function checkPage(topics: readonly string[]): void {
+  if (topics.length > MOVES.topicsPerPageMax) {
+    throw new BrokerError('badRequest', `Name ${MOVES.topicsPerPageMax} topics at most.`);
+  }
 }
 
 export function sum(values: Iterable<number>): number {

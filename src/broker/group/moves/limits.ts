@@ -10,7 +10,7 @@ export const MOVES = {
   retirePauseMs: 1_000,
   /** A round that only waits takes at most this share of the time. */
   busyShareMax: 0.25,
-  /** This often, one page of the fixed topics is compared with the groups' own spans. */
+  /** This often, one page of the fixed topics is searched for expired spans. */
   sweepPeriodMs: 10_000,
   topicsPerPageMax: 32,
   /** Keeps a placement within one log entry. Expired spans do not count. */

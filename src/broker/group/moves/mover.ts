@@ -1,5 +1,6 @@
 /** Carries out the planned moves, and keeps the placements of fixed topics up to date. Runs in the catalogue's leader. */
 import type { Wait } from '../../../protocol/requests/moves.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
 import {
   movingTopics,
@@ -29,20 +30,33 @@ export class Mover {
     return this.#waits.get(topic) ?? [];
   }
 
+  /** Begins a move without a target for each fixed topic that has none, which hands over what is sealed. */
+  async finish(topics: readonly string[]): Promise<void> {
+    const { locks, state } = this.#context;
+    const log = new MoveLog(this.#context);
+    const isIdle = (topic: string): boolean =>
+      isFixed(state.layout(topic)) && plannedMoveOf(state.tables, topic) === null;
+    for (const topic of topics.filter(isIdle)) {
+      await locks.withLock(topic, () => log.write(isIdle(topic) ? [settling(topic)] : []));
+      this.rounds.wake();
+    }
+  }
+
   async #round(): Promise<number> {
     const { awaitsRejoin, catalogue, clock, state } = this.#context;
-    if (!catalogue.isHere || awaitsRejoin()) return MOVES.sweepPeriodMs;
+    if (awaitsRejoin()) return MOVES.pauseMs;
+    if (!catalogue.isHere) return MOVES.sweepPeriodMs;
     const log = new MoveLog(this.#context);
     const moving = movingTopics(state.tables);
-    const isFixed = (topic: string): boolean => (state.layout(topic)?.queues.length ?? 0) > 0;
+    const hasQueues = (topic: string): boolean => isFixed(state.layout(topic));
     const waits = new Map<string, readonly Wait[]>();
     let hasAdvanced = false;
     // Fixed topics first: a sealed queue may be waiting.
     for (const page of [
-      ...pagesOf(moving.filter(isFixed)),
-      ...pagesOf(moving.filter((t) => !isFixed(t))),
+      ...pagesOf(moving.filter(hasQueues)),
+      ...pagesOf(moving.filter((topic) => !hasQueues(topic))),
     ]) {
-      const all = await factsOf(this.#context, page, !page.every(isFixed));
+      const all = await factsOf(this.#context, page, !page.every(hasQueues));
       const steps = all.map(async (facts) => {
         const outcome = await this.#step(log, facts);
         if (outcome === 'advanced') hasAdvanced = true;
@@ -76,39 +90,25 @@ export class Mover {
     return [];
   }
 
-  /** Finds the seals that no plan explains: after a restore of the catalogue, or one that arrived after its move was cancelled. */
+  /** Drops the expired spans of the next topics that have moved. */
   async #sweepPage(log: MoveLog): Promise<void> {
-    const { brokerGroups, clock, state } = this.#context;
+    const { clock, state } = this.#context;
     const topics: string[] = [];
-    let fromTopicNumber = 0;
-    for (const row of state
-      .rows(placements)
-      .rows({}, { topicNumber: this.#sweep.fromTopicNumber })) {
-      const topic = state.tables.topics.byNumber(row.topicNumber)?.config.topic;
-      if (topic === undefined || row.fixedCount === 0) continue;
-      if (topics.push(topic) < MOVES.topicsPerPageMax) continue;
-      fromTopicNumber = row.topicNumber + 1;
+    let [fromTopicNumber, seenCount] = [0, 0];
+    const rows = state.rows(placements).rows({}, { topicNumber: this.#sweep.fromTopicNumber });
+    for (const { topicNumber, fixedCount } of rows) {
+      const topic = state.tables.topics.byNumber(topicNumber)?.config.topic;
+      if (topic === undefined || fixedCount === 0) continue;
+      if ((state.layout(topic)?.placement.spans.length ?? 0) > fixedCount) topics.push(topic);
+      if (++seenCount < MOVES.topicsPerPageMax) continue;
+      fromTopicNumber = topicNumber + 1;
       break;
     }
     this.#sweep = { fromTopicNumber, dueAtMs: clock.monotonicMs() + MOVES.sweepPeriodMs };
-    const isIdle = (topic: string): boolean => plannedMoveOf(state.tables, topic) === null;
-    const hasMoved = (topic: string) =>
-      state.layout(topic)?.queues.some(({ spans }) => spans.length > 1);
-    if (brokerGroups().groups.length > 1 ? topics.length === 0 : !topics.some(hasMoved)) return;
+    if (topics.length === 0) return;
     for (const facts of await factsOf(this.#context, topics, false)) {
-      const { topic } = facts;
-      if (!isIdle(topic) || facts.placement.fixedCount === 0) continue;
-      if (!hasLooseSeal(facts)) await dropExpired(this.#context, log, facts);
-      else await log.change(facts, () => (isIdle(topic) ? [settling(topic)] : []));
+      if (plannedMoveOf(state.tables, facts.topic) !== null) continue;
+      await dropExpired(this.#context, log, facts);
     }
   }
-}
-
-function hasLooseSeal({ placement, held }: TopicFacts): boolean {
-  const epochs = new Map(placement.spans.map(({ queueId, epoch }) => [queueId, epoch]));
-  return [...held.values()].some(({ topicId, spans }) => {
-    const isLoose = ({ queueId, epoch, to }: (typeof spans)[number]) =>
-      to !== '' && epoch === epochs.get(queueId);
-    return topicId === placement.topicId && spans.some(isLoose);
-  });
 }

@@ -23,8 +23,10 @@ import { checkTopicName, isReservedKind, quoted } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { holdingHandlers } from './holdings.ts';
+import { handOverHandlers } from '../placement/hand-over.ts';
+import { checkPage, holdingHandlers } from './holdings.ts';
 import { MOVES } from './limits.ts';
+import { LooseSeals } from './loose-seals.ts';
 import { MoveLog, otherMove, settling } from './move-log.ts';
 import { Mover } from './mover.ts';
 import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
@@ -32,7 +34,7 @@ import { planRebalance, requireAll } from './plan-rebalance.ts';
 import { Retirer } from './retirer.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 
-type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel';
+type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel' | 'moveFinish';
 const NOTHING = { moves: [], waits: [], loads: [] } as const;
 
 export class Moves {
@@ -40,15 +42,17 @@ export class Moves {
   readonly #context: GroupContext;
   readonly #mover: Mover;
   readonly #retirer: Retirer;
+  readonly #seals: LooseSeals;
 
   constructor(context: GroupContext) {
     this.#context = context;
     this.#mover = new Mover(context);
     this.#retirer = new Retirer(context, this.#mover);
-    this.tasks = [this.#mover.rounds, this.#retirer.rounds];
+    this.#seals = new LooseSeals(context);
+    this.tasks = [this.#mover.rounds, this.#retirer.rounds, this.#seals];
   }
 
-  handlers(): Handlers<Kind> & ReturnType<typeof holdingHandlers> {
+  handlers(): Handlers<Kind | 'queueSeal' | 'queueAdopt'> & ReturnType<typeof holdingHandlers> {
     const atHome = <R, A>(act: (request: R) => Promise<A> | A) =>
       read(async (request: R) => {
         await this.#context.catalogue.requireHere();
@@ -56,6 +60,7 @@ export class Moves {
       });
     return {
       ...holdingHandlers(this.#context),
+      ...handOverHandlers(this.#context, (topic) => this.#seals.watch(topic)),
       movePlan: atHome(async (wish) => ({ kind: 'movePlanned', ...(await this.#plan(wish)) })),
       moveBegin: atHome(async (request) => {
         await this.#begin(request).finally(() => this.#wake());
@@ -66,6 +71,11 @@ export class Moves {
         kind: 'moveCancelled',
         wasUnderWay: await this.#cancel(request).finally(() => this.#wake()),
       })),
+      moveFinish: atHome(async ({ topics }) => {
+        checkPage(topics);
+        await this.#mover.finish(topics);
+        return { kind: 'moveFinishing' };
+      }),
     };
   }
 

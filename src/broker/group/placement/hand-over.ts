@@ -6,6 +6,7 @@ import type {
   QueueSealRequest,
 } from '../../../protocol/requests/placement.ts';
 import type { QueueLayout, TopicLayout } from '../../../protocol/topic-layout.ts';
+import { historyOf, isHistory } from '../../../store/state/features/placement/histories.ts';
 import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -25,11 +26,17 @@ const FIRST_MAX = 2 ** 52;
 /** Refusals quote the name, and nodes read it there. */
 const BROKER_GROUP_NAME = /^[!#-~]{1,128}$/;
 
-export function handOverHandlers(context: Context): Handlers<'queueSeal' | 'queueAdopt'> {
+/** @param onSealed is told the topic, also if the seal's answer reaches nobody */
+export function handOverHandlers(
+  context: Context,
+  onSealed: (topic: string) => void,
+): Handlers<'queueSeal' | 'queueAdopt'> {
   return {
     queueSeal: decided(async (request) => {
-      const handOvers = await asAdopted(context, request, await seal(context, request));
-      return { kind: 'queuesSealed', handOvers };
+      const sealed = await seal(context, request);
+      onSealed(request.topic);
+      const handOvers = await asAdopted(context, request, sealed);
+      return { kind: 'queuesSealed', handOvers, history: historyOf(context.replica.status()) };
     }),
     queueAdopt: decided(async (request) => {
       await adopt(context, request);
@@ -70,7 +77,10 @@ async function seal(context: Context, request: QueueSealRequest): Promise<readon
 
 async function adopt(context: Context, request: QueueAdoptRequest): Promise<void> {
   const { proposer, replica, state, time } = context;
-  const { topic, handOvers, from } = request;
+  const { topic, handOvers, from, history } = request;
+  if (history !== undefined && !isHistory(history)) {
+    throw new BrokerError('badRequest', 'That is no history of a broker group.');
+  }
   const { groupId } = replica.status();
   const requireEach = (holds: (queue: QueueLayout, handOver: HandOver) => boolean): void => {
     const { queues } = checkedLayout(context, request, handOvers, from);
@@ -85,6 +95,7 @@ async function adopt(context: Context, request: QueueAdoptRequest): Promise<void
     from,
     atMs: time.nowMs(),
     topicNumber: state.topicNumber(topic),
+    history,
   });
   requireEach(isAdopted);
 }

@@ -1,5 +1,5 @@
-import { hasSuffix } from '../../../base/cluster-name.ts';
 import type { HandOver, QueueSealRequest } from '../../../protocol/requests/placement.ts';
+import { historyOf, isSuccessor } from '../../../store/state/features/placement/histories.ts';
 import type { GroupContext } from '../context.ts';
 
 export const REJOIN_CALL_TIMEOUT_MS = 3_000;
@@ -15,7 +15,7 @@ export async function asAdopted(
   { topic, topicId, to }: QueueSealRequest,
   handOvers: readonly HandOver[],
 ): Promise<readonly HandOver[]> {
-  if (!hasSuffix(replica.status().clusterId)) return handOvers;
+  if (!isSuccessor(historyOf(replica.status()))) return handOvers;
   const request = { kind: 'spanList', topics: [topic] } as const;
   const { topics } = await brokerGroups().ask(to, request, REJOIN_CALL_TIMEOUT_MS);
   const spans = topics.find((each) => each.topicId === topicId)?.spans ?? [];

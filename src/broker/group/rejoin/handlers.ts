@@ -1,11 +1,14 @@
 /** Answers a restored broker group that takes its place in the cluster (rejoin.ts). */
-import { CLUSTER_ID, hasSuffix } from '../../../base/cluster-name.ts';
 import { NODE_ID } from '../../../base/units.ts';
 import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
-import { histories } from '../../../store/state/features/placement/histories.ts';
+import {
+  historyOf,
+  isHistory,
+  isReplaced,
+  isSuccessor,
+} from '../../../store/state/features/placement/histories.ts';
 import { OPEN, ownSpans } from '../../../store/state/features/placement/own-spans.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
-import { plannedMoveOf } from '../../../store/state/features/placement/planned-moves.ts';
 import type { Tables } from '../../../store/state/tables/tables.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -21,15 +24,16 @@ export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanL
   return {
     historyPut: decided(async ({ brokerGroup, clusterId }) => {
       const isOther = NODE_ID.test(brokerGroup) && brokerGroup !== replica.status().groupId;
-      if (!isOther || !CLUSTER_ID.test(clusterId) || !hasSuffix(clusterId)) {
+      if (!isOther || !isHistory(clusterId) || !isSuccessor(clusterId)) {
         throw new BrokerError('badRequest', 'That is no other broker group that was restored.');
       }
       const command = { kind: 'historyPut', brokerGroup, clusterId } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
-      if (state.tables.of(histories).get({ brokerGroup, clusterId })?.isFormer !== false) {
+      if (isReplaced(state.tables, brokerGroup, clusterId)) {
         throw new BrokerError('forbidden', `${brokerGroup} of ${clusterId} has been replaced.`);
       }
-      return { kind: 'historyPut' };
+      const history = context.awaitsRejoin() ? '' : historyOf(replica.status());
+      return { kind: 'historyPut', history };
     }),
     spanList: read(({ topics }) => {
       if (topics.length > SPAN_LIST_TOPICS_MAX) {
@@ -51,10 +55,5 @@ export function spansIn(tables: Tables, topic: string): TopicSpans | null {
     const next = localEnd === OPEN ? tables.queues.range(topicNumber, queueId).next : localEnd;
     return { queueId, epoch, first, end: first + next - localFirst, to };
   });
-  return {
-    topic,
-    topicId: placement.topicId,
-    spans,
-    planned: plannedMoveOf(tables, topic)?.queues ?? [],
-  };
+  return { topic, topicId: placement.topicId, spans };
 }

@@ -2,22 +2,24 @@
  * Takes a restored or recovered broker group into its cluster (ADR-8). Until the last step it writes to no fixed queue
  * and takes part in no move, so every step can be repeated after a failure:
  *
- * 1. Every other group records the new cluster id, which shuts out the group's former nodes.
- * 2. The spans of every fixed queue are compared with those of all groups, and mended (span-chain.ts).
- * 3. The group records its own cluster id.
+ * 1. Every other group records the new history. That shuts out the former nodes, and voids what they have sealed.
+ * 2. The catalogue, or this group's copy, is brought up to date. So the catalogue's group rejoins first.
+ * 3. The spans of every fixed queue are compared with those of all groups, and mended (span-chain.ts).
+ * 4. The group records its own history.
  */
 
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import type { Span, TopicPlacement } from '../../../protocol/requests/placement.ts';
 import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
-import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { historyOf, isSuccessor } from '../../../store/state/features/placement/histories.ts';
 import { placementOf, placements } from '../../../store/state/features/placement/placements.ts';
-import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
+import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
-import { REJOIN_CALL_TIMEOUT_MS } from './adopted.ts';
 import { spansIn } from './handlers.ts';
-import { catchUp, type QueueEvidence, rivalIn, type SpanStep } from './span-chain.ts';
+import { askOther, standingsOfOthers } from './others.ts';
+import { catchUp, placedOf, type QueueEvidence, rivalIn, type SpanStep } from './span-chain.ts';
 
 /** The report names this many lost ranges, and counts the rest. */
 const LOSSES_NAMED_MAX = 20;
@@ -28,6 +30,12 @@ interface Survey {
   readonly spans: ReadonlyMap<string, ReadonlyMap<string, TopicSpans>>;
   /** The groups that do not await a rejoin themselves. */
   readonly current: ReadonlySet<string>;
+}
+
+interface Queue {
+  readonly topic: string;
+  readonly topicNumber: number;
+  readonly queueId: number;
 }
 
 export class Rejoin {
@@ -47,36 +55,35 @@ export class Rejoin {
 
   /** @returns the report for the operator @throws BrokerError, LeadershipLost */
   async run(): Promise<string> {
-    const { proposer, replica, state } = this.#context;
-    const { clusterId } = replica.status();
-    const history = { kind: 'historyPut', brokerGroup: this.#here, clusterId } as const;
-    await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, (group) => this.#ask(group, history));
+    const { catalogue, replica, state } = this.#context;
+    const clusterId = historyOf(replica.status());
+    const own = { kind: 'historyPut', brokerGroup: this.#here, clusterId } as const;
+    const told = [...(await standingsOfOthers(this.#context)).keys()];
+    await mapBounded(told, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+      const { history } = await askOther(this.#context, brokerGroup, own);
+      if (isSuccessor(history)) await this.#write({ ...own, brokerGroup, clusterId: history });
+    });
+    // Again, because former nodes may have changed something until now.
+    const standings = await standingsOfOthers(this.#context);
+    const notes = await catalogue.recover(standings);
     const fixed = state.topics().flatMap(({ topic }) => {
       const topicNumber = state.tables.topics.get(topic)?.number ?? 0;
       return state.tables.of(placements).get({ topicNumber })?.fixedCount ? [topic] : [];
     });
     for (let at = 0; at < fixed.length; at += SPAN_LIST_TOPICS_MAX) {
       const topics = fixed.slice(at, at + SPAN_LIST_TOPICS_MAX);
-      const survey = await this.#survey(topics);
+      const survey = await this.#survey([...standings.keys()], topics);
       await Promise.all(topics.map((topic) => this.#mend(topic, survey)));
     }
-    await proposer.proposeCommand(this.#term, history);
-    return this.#report();
+    await this.#write(own);
+    return [...notes, this.#report()].join('. ');
   }
 
-  /** Also those that the name servers have dropped: one of them may own a queue that is open here. */
-  #others(): readonly string[] {
-    const rows = [...this.#context.state.tables.of(brokerGroups).rows()];
-    const retired = rows.filter(({ heir }) => heir !== '').map(({ brokerGroup }) => brokerGroup);
-    const all = [...this.#context.brokerGroups().groups, ...rows.map((row) => row.brokerGroup)];
-    return [...new Set(all)].filter((group) => group !== this.#here && !retired.includes(group));
-  }
-
-  async #survey(topics: readonly string[]): Promise<Survey> {
+  async #survey(others: readonly string[], topics: readonly string[]): Promise<Survey> {
     const spans = new Map<string, ReadonlyMap<string, TopicSpans>>();
     const current = new Set<string>();
-    await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (group) => {
-      const answer = await this.#ask(group, { kind: 'spanList', topics });
+    await mapBounded(others, GROUPS_AT_ONCE_MAX, async (group) => {
+      const answer = await askOther(this.#context, group, { kind: 'spanList', topics });
       spans.set(group, new Map(answer.topics.map((each) => [each.topic, each])));
       if (!answer.awaitsRejoin) current.add(group);
     });
@@ -84,7 +91,9 @@ export class Rejoin {
   }
 
   async #mend(topic: string, survey: Survey): Promise<void> {
-    const { tables } = this.#context.state;
+    const { catalogue, state } = this.#context;
+    const { tables } = state;
+    const topicNumber = state.topicNumber(topic);
     const [placement, own] = [placementOf(tables, topic), spansIn(tables, topic)];
     if (placement === null || own === null) return;
     const said = [...survey.spans].flatMap(([group, topics]) => {
@@ -97,17 +106,21 @@ export class Rejoin {
       if (rival === null) continue;
       throw new BrokerError(
         'forbidden',
-        `Broker group ${rival} has another history of queue ${queueId} of "${topic}". Restore a backup from before the last restore in this cluster, or delete the topic.`,
+        `Broker group ${rival} has another history of queue ${queueId} of "${topic}". If that is moving, try again. Otherwise restore a backup from before the last restore in this cluster, or delete the topic.`,
       );
     }
-    await Promise.all(queues.map((evidence, queueId) => this.#catchUp(topic, queueId, evidence)));
+    await Promise.all(
+      queues.map((evidence, queueId) => this.#catchUp({ topic, topicNumber, queueId }, evidence)),
+    );
+    const spans = queues.flatMap(placedOf);
+    if (!catalogue.isHere || spans.length === placement.spans.length) return;
+    await this.#write({ kind: 'placementPut', ...placement, spans, here: this.#here });
   }
 
-  async #catchUp(topic: string, queueId: number, evidence: QueueEvidence): Promise<void> {
+  async #catchUp(queue: Queue, evidence: QueueEvidence): Promise<void> {
+    const { topic, queueId } = queue;
     const { steps, lost } = catchUp(evidence, this.#here);
-    for (const step of steps) {
-      await this.#context.proposer.proposeCommand(this.#term, commandOf(topic, queueId, step));
-    }
+    for (const step of steps) await this.#write(commandOf(queue, step, this.#context.time.nowMs()));
     if (steps.length > 0) this.#mendedCount += 1;
     for (const { first, end } of lost) {
       this.#lostCount += end - first;
@@ -116,14 +129,8 @@ export class Rejoin {
     }
   }
 
-  async #ask<R extends BrokerRequest>(group: string, request: R): Promise<AnswerTo<R>> {
-    try {
-      return await this.#context.brokerGroups().ask(group, request, REJOIN_CALL_TIMEOUT_MS);
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error;
-      const why = `Every broker group must answer before this one rejoins. ${group}: ${error.message}`;
-      throw new BrokerError('busy', why);
-    }
+  async #write(command: Command): Promise<void> {
+    await this.#context.proposer.proposeCommand(this.#term, command);
   }
 
   #report(): string {
@@ -145,11 +152,9 @@ function evidenceOf(
   const queues = Array.from({ length: fixedCount }, () => ({
     placed: [] as Span[],
     held: new Map<string, TopicSpans['spans']>(),
-    planned: [] as TopicSpans['planned'][number][],
   }));
   for (const span of spans) queues[span.queueId]?.placed.push(span);
   for (const [group, each] of said) {
-    for (const plan of each.planned) queues[plan.queueId]?.planned.push(plan);
     for (const span of each.spans) {
       const held = queues[span.queueId]?.held;
       held?.set(group, [...(held.get(group) ?? []), span]);
@@ -158,11 +163,13 @@ function evidenceOf(
   return queues;
 }
 
-function commandOf(topic: string, queueId: number, step: SpanStep) {
+function commandOf({ queueId, ...named }: Queue, step: SpanStep, nowMs: number): Command {
   const { epoch } = step;
   if (step.kind === 'seal') {
-    return { kind: 'queueSeal', topic, queues: [{ queueId, epoch }], to: step.to } as const;
+    return { kind: 'queueSeal', ...named, queues: [{ queueId, epoch }], to: step.to };
   }
-  const handOvers = [{ queueId, epoch, first: step.first }];
-  return { kind: 'queueAdopt', topic, handOvers, from: step.from } as const;
+  const { first, from } = step;
+  // The move may have been a moment ago, so the former owner is asked about retries.
+  const atMs = from === '' ? 0 : nowMs;
+  return { kind: 'queueAdopt', ...named, handOvers: [{ queueId, epoch, first }], from, atMs };
 }

@@ -13,7 +13,6 @@ export interface QueueEvidence {
   readonly placed: readonly Span[];
   /** By broker group; each list by epoch. */
   readonly held: ReadonlyMap<string, readonly HeldSpan[]>;
-  readonly planned: readonly { readonly epoch: number; readonly to: string }[];
 }
 
 export type SpanStep =
@@ -47,6 +46,14 @@ export function chainOf({ placed, held }: QueueEvidence): readonly Span[] {
   return [...byEpoch.values()]
     .map(({ queueId, epoch, brokerGroup, first }) => ({ queueId, epoch, brokerGroup, first }))
     .sort((a, b) => a.epoch - b.epoch);
+}
+
+/** What belongs in the placement: the chain without expired spans, and without a last one that nobody has adopted. */
+export function placedOf(evidence: QueueEvidence): readonly Span[] {
+  const { placed, held } = evidence;
+  const lastEpoch = Math.max(...[placed, ...held.values()].map((each) => each.at(-1)?.epoch ?? 0));
+  const firstEpoch = placed[0]?.epoch ?? 0;
+  return chainOf(evidence).filter(({ epoch }) => epoch >= firstEpoch && epoch <= lastEpoch);
 }
 
 /**
@@ -90,8 +97,5 @@ export function catchUp(
     const keptEnd = own.find((span) => span.epoch === epoch)?.end ?? first;
     return keptEnd < next.first ? [{ first: keptEnd, end: next.first }] : [];
   });
-  // The lost history may have sealed it, and the adoption may be on its way.
-  const plan = evidence.planned.find(({ epoch }) => epoch === openEpoch);
-  if (plan !== undefined) steps.push({ kind: 'seal', epoch: plan.epoch, to: plan.to });
   return { steps, lost };
 }

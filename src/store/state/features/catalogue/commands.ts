@@ -1,5 +1,5 @@
 /** Commands that found the catalogue, bring topics into it, and record the progress of a copy. */
-import { listOf, word } from '../../../../protocol/requests/call-fields.ts';
+import { listOf, optional, word } from '../../../../protocol/requests/call-fields.ts';
 import { CATALOGUE_LEVEL, PHASES, position } from '../../../../protocol/requests/catalogue.ts';
 import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -98,18 +98,23 @@ function ownKeys(
 const catalogueEnterFormat = commandFormat(
   'catalogueEnter',
   185,
-  { topic: field(1, text), extendedUpTo: field(2, u32) },
+  {
+    topic: field(1, text),
+    extendedUpTo: field(2, u32),
+    /** The id that the copies know it by, when a restored catalogue takes it from one. */
+    id: field(3, optional(u64)),
+  },
   SINCE,
 );
 
 export const catalogueEnter = defineCommand(catalogueEnterFormat, {
   summary: 'a topic is in the catalogue, and was offered to the broker groups up to a number',
-  apply: (tables, { topic, extendedUpTo }): CatalogueResult => {
+  apply: (tables, { topic, extendedUpTo, id }): CatalogueResult => {
     if (tables.topics.get(topic) === null) return CHANGED;
     const [items, key] = [tables.of(catalogueItems), itemKey('topic', topic)];
     // The journal gives a new row its id.
     const row = items.get({ key }) ?? { id: 0, version: 0, standing: STANDING.same, note: '' };
-    items.put({ key, ...row, extendedUpTo });
+    items.put({ key, ...row, id: id ?? row.id, extendedUpTo });
     return CHANGED;
   },
   digest: (words) => words.u32(185),
@@ -171,7 +176,10 @@ export const catalogueAdvance = defineCommand(catalogueAdvanceFormat, {
     }
     tables.of(catalogueHead).put(command);
     const { phase, version, mark } = command;
-    if (phase === 'home') tables.of(catalogueJournal).put({ version, key: '', mark });
+    if (phase !== 'home') return CHANGED;
+    // No position is in the journal any more, so every broker group takes a whole copy.
+    tables.of(catalogueJournal).clear({});
+    tables.of(catalogueJournal).put({ version, key: '', mark });
     return CHANGED;
   },
   digest: (words) => words.u32(187),

@@ -38,7 +38,10 @@ export const catalogueHead = defineTable({
 export interface CatalogueHead extends CataloguePosition {
   readonly home: string;
   readonly phase: CataloguePhase;
-  /** Until the first copy is complete: `new` if the broker group had never served, else `used`. Afterwards empty. */
+  /**
+   * Until the first copy is complete: `new` if the broker group had never served, else `used`. Afterwards empty. At the
+   * home it is `used` while a log from before the founding takes the catalogue from a copy.
+   */
   readonly joining: string;
   /** The key at which a whole copy goes on. */
   readonly next: string;

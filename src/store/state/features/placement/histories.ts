@@ -1,6 +1,6 @@
 /** The cluster ids of the broker groups that were restored or recovered into this cluster, and of those they replaced. */
 
-import { clusterNameOf, hasSuffix } from '../../../../base/cluster-name.ts';
+import { CLUSTER_ID, clusterNameOf, hasSuffix } from '../../../../base/cluster-name.ts';
 import type { Roster } from '../../../../protocol/nodes/name-server.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
@@ -19,6 +19,25 @@ export const histories = defineTable({
   valueColumns: { isFormer: flagColumn },
 });
 
+/** Names the history of a broker group's log. A log that has lost its end must get a new name. */
+export function historyOf({ clusterId }: { readonly clusterId: string }): string {
+  return clusterId;
+}
+
+export function isHistory(text: string): boolean {
+  return CLUSTER_ID.test(text);
+}
+
+/** Whether the history continues an earlier one of its cluster. */
+export function isSuccessor(history: string): boolean {
+  return hasSuffix(history);
+}
+
+/** Whether a history that rejoins takes the place of another. A log may have rows from a cluster of another name. */
+function replaces(history: string, other: string): boolean {
+  return clusterNameOf(history) === clusterNameOf(other);
+}
+
 const historyPutFormat = commandFormat(
   'historyPut',
   210,
@@ -36,9 +55,9 @@ export const historyPut = defineCommand(historyPutFormat, {
   apply: (tables, { brokerGroup, clusterId }): HistoryPutResult => {
     const rows = tables.of(histories);
     if (rows.get({ brokerGroup, clusterId }) !== null) return { kind: 'historyPut' };
-    const name = clusterNameOf(clusterId);
-    const earlier = [...rows.rows({ brokerGroup })].map((row) => row.clusterId);
-    for (const former of [name, ...earlier.filter((id) => clusterNameOf(id) === name)]) {
+    const known = [...rows.rows({ brokerGroup })].map((row) => row.clusterId);
+    for (const former of [clusterNameOf(clusterId), ...known]) {
+      if (!replaces(clusterId, former)) continue;
       rows.put({ brokerGroup, clusterId: former, isFormer: true });
     }
     rows.put({ brokerGroup, clusterId, isFormer: false });
@@ -53,10 +72,15 @@ export const historyPut = defineCommand(historyPutFormat, {
  */
 export function awaitsRejoin(
   state: { readonly tables: Tables; readonly featureLevel: number },
-  { groupId, clusterId }: { readonly groupId: string; readonly clusterId: string },
+  identity: { readonly groupId: string } & Parameters<typeof historyOf>[0],
 ): boolean {
-  if (!hasSuffix(clusterId) || state.featureLevel < PLACEMENT_LEVEL) return false;
-  return state.tables.of(histories).get({ brokerGroup: groupId, clusterId }) === null;
+  const clusterId = historyOf(identity);
+  if (!isSuccessor(clusterId) || state.featureLevel < PLACEMENT_LEVEL) return false;
+  return state.tables.of(histories).get({ brokerGroup: identity.groupId, clusterId }) === null;
+}
+
+export function isReplaced(tables: Tables, brokerGroup: string, history: string): boolean {
+  return tables.of(histories).get({ brokerGroup, clusterId: history })?.isFormer === true;
 }
 
 export function rosterOf(tables: Tables, ownClusterId: string): Roster | null {

@@ -13,6 +13,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
+import { isReplaced } from './histories.ts';
 
 /** The `localEnd` of an open span. */
 export const OPEN = Number.MAX_SAFE_INTEGER;
@@ -123,6 +124,8 @@ const queueAdoptFormat = commandFormat(
     from: field(3, text),
     atMs: field(4, optional(u64)),
     topicNumber: topicNumberField(5),
+    /** The history of `from` that sealed the spans. Its successor may take them for open. */
+    history: field(6, optional(text)),
   },
   { since: PLACEMENT_LEVEL },
 );
@@ -135,10 +138,12 @@ export const queueAdopt = defineCommand(queueAdoptFormat, {
   summary: 'begins spans of fixed queues, unless this broker group has that epoch or a later one',
   apply: (
     tables,
-    { topic, handOvers, from, atMs = 0, topicNumber: meant },
+    { topic, handOvers, from, atMs = 0, topicNumber: meant, history },
   ): QueuesAdoptedResult => {
     const topicNumber = tables.topics.get(topic)?.number;
     if (topicNumber === undefined || topicNumber !== (meant ?? topicNumber))
+      return { kind: 'queuesAdopted' };
+    if (history !== undefined && isReplaced(tables, from, history))
       return { kind: 'queuesAdopted' };
     for (const { queueId, epoch, first } of handOvers) {
       const last = ownSpansOf(tables, topic, queueId).at(-1);

@@ -1,0 +1,70 @@
+/**
+ * Tells the catalogue of the queues that this broker group has sealed, until the placement has their next span. No plan
+ * need explain a seal: it may have arrived after its move was cancelled, or the catalogue may have been restored.
+ */
+import { placements } from '../../../store/state/features/placement/placements.ts';
+import { forEachInSlices } from '../../common/slices.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
+import { MOVES } from './limits.ts';
+import { Rounds } from './rounds.ts';
+import { pagesOf } from './survey.ts';
+
+export class LooseSeals implements LeaderTask {
+  readonly #context: GroupContext;
+  readonly #rounds: Rounds;
+  /** The topics that may have one; null: all, under a new leader. */
+  #topics: Set<string> | null = null;
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+    this.#rounds = new Rounds(context.clock, () => this.#round());
+  }
+
+  start(): void {
+    this.#topics = null;
+    this.#rounds.start();
+  }
+
+  stop(): void {
+    this.#rounds.stop();
+  }
+
+  watch(topic: string): void {
+    if (this.#topics?.size === 0) this.#rounds.wake();
+    this.#topics?.add(topic);
+  }
+
+  async #round(): Promise<number> {
+    const { awaitsRejoin, brokerGroups, catalogue, clock } = this.#context;
+    // A rejoin seals queues too.
+    if (awaitsRejoin()) {
+      this.#topics = null;
+      return MOVES.pauseMs;
+    }
+    const topics = this.#topics ?? new Set(this.#fixedTopics());
+    this.#topics = topics;
+    await forEachInSlices(clock, topics, (topic) => this.#isLoose(topic) || topics.delete(topic));
+    const { home } = catalogue;
+    if (topics.size === 0 || home === null) return MOVES.sweepPeriodMs;
+    for (const page of pagesOf([...topics])) {
+      await brokerGroups().ask(home, { kind: 'moveFinish', topics: page }, MOVES.callMs);
+    }
+    return MOVES.pauseMs;
+  }
+
+  #fixedTopics(): readonly string[] {
+    const { state } = this.#context;
+    return [...state.rows(placements).rows()].flatMap(({ topicNumber, fixedCount }) => {
+      return fixedCount === 0
+        ? []
+        : (state.tables.topics.byNumber(topicNumber)?.config.topic ?? []);
+    });
+  }
+
+  #isLoose(topic: string): boolean {
+    return (this.#context.state.layout(topic)?.queues ?? []).some(({ own, spans }) => {
+      const placedEpoch = spans.at(-1)?.epoch ?? 0;
+      return own.some(({ epoch, to }) => to !== '' && epoch >= placedEpoch);
+    });
+  }
+}

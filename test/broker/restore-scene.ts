@@ -1,0 +1,48 @@
+/** A cluster with a catalogue and its mover, whose broker groups can go back to any earlier entry of their logs. */
+import type { TestContext } from 'node:test';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import type { BrokerGroup, Groups } from './groups-fixture.ts';
+import { aCluster } from './move-scene.ts';
+import { finished } from './moved-scene.ts';
+
+export type Backup = BrokerGroup['replica']['applied'];
+
+export function backUp({ replica }: BrokerGroup): Backup {
+  return [...replica.applied];
+}
+
+/** The former node stops, and one with the next history takes its place. */
+export async function restore(t: TestContext, groups: Groups, groupId: string, backup: Backup) {
+  const former = groups.named(groupId);
+  former.replica.loseLeadership(null);
+  former.broker.close();
+  former.isSilent = true;
+  const suffix = Number(former.replica.clusterId.split('.')[1] ?? 1) + 1;
+  const settings = { clusterId: `c.${suffix}`, joinsCatalogue: true, log: backup };
+  const restored = await groups.add(t, groupId, settings);
+  groups.all.splice(groups.all.indexOf(former), 1);
+  return restored;
+}
+
+/** @returns the report, or the refusal */
+export async function rejoin(
+  groups: Groups,
+  { broker }: BrokerGroup,
+): Promise<string | BrokerError> {
+  try {
+    return await finished(groups, broker.rejoin());
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return error;
+  }
+}
+
+export async function aRestorableCluster(t: TestContext) {
+  const scene = await aCluster(t);
+  const { groups } = scene;
+  return {
+    ...scene,
+    restore: ({ groupId }: BrokerGroup, backup: Backup) => restore(t, groups, groupId, backup),
+    rejoin: (group: BrokerGroup) => finished(groups, group.broker.rejoin()),
+  };
+}
