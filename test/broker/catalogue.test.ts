@@ -259,3 +259,39 @@ test('a new group has the requirement before it serves; an older one takes it as
   await b.commit(change);
   deepEqual(await differencesOf(b), {});
 });
+
+test('two catalogues that meet take no changes, until one gives way', async (t) => {
+  const groups = new Groups();
+  const settle = () => groups.clock.advanceSettling(SETTLE_MS);
+  const found = async (home: string, other: string, topic: string) => {
+    for (const name of [home, other]) await groups.add(t, name, JOINING);
+    await settle();
+    await groups.named(home).call({ ...CREATE, topic, queueCount: 2, isFixed: true });
+    await settle();
+    await groups.named(other).produce({ topic });
+    return [groups.named(home), groups.named(other)] as const;
+  };
+  const [a, b] = await found('broker-a', 'broker-b', 'left');
+  // Each pair knows only itself while it founds its catalogue.
+  const hidden = groups.all.splice(0);
+  const [c, d] = await found('broker-c', 'broker-d', TOPIC);
+  groups.all.unshift(...hidden);
+  await settle();
+  const refusal = /two catalogues, in broker-a and broker-c.*catalogue rejoin broker-c/;
+  for (const group of groups.all) await rejects(group.call(SHOP), refusal);
+  match(a.broker.catalogue.health().trouble, refusal);
+  await c.call({ kind: 'catalogueRejoin' });
+  await rejects(d.call(SHOP), /catalogue rejoin broker-d/);
+  await d.call({ kind: 'catalogueRejoin' });
+  const key = `topic ${TOPIC}`;
+  await c.call({ kind: 'catalogueTake', key, from: 'broker-c', mayReplace: true });
+  await d.call(SHOP);
+  await settle();
+  for (const group of groups.all) {
+    deepEqual([await differencesOf(group), group.broker.catalogue.health().trouble], [{}, '']);
+    deepEqual(itemIn(group, key), itemIn(a, key));
+    ok(group.replica.state.access.user('shop') !== null);
+  }
+  await b.produce({});
+  equal(countIn(c) + countIn(d), 2);
+});

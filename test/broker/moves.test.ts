@@ -192,6 +192,25 @@ test('a span leaves the placement when it has no message and retries are over', 
   deepEqual(placement()?.spans, [{ queueId: 0, epoch: 1, brokerGroup: 'broker-b', first: 1 }]);
 });
 
+test('a group forgets its expired spans, however often a queue comes and goes', async (t) => {
+  const { a, b, carryOut, clock, create, run, send } = await aCluster(t);
+  await create(1);
+  for (const to of ['b', 'a', 'b', 'a', 'b']) await carryOut(moveTo(`broker-${to}`));
+  const epochs = () =>
+    [a, b].map(({ replica }) =>
+      replica.state.layout(TOPIC)?.queues[0]?.own.map(({ epoch }) => epoch),
+    );
+  deepEqual(epochs(), [
+    [0, 2, 4],
+    [1, 3, 5],
+  ]);
+  await clock.advanceSettling(DEDUP_WINDOW_MS);
+  await run(12_000);
+  deepEqual(epochs(), [[4], [5]]);
+  equal(await carryOut(moveTo('broker-a')), null);
+  equal((await send(b))[0]?.queueOffset, 0);
+});
+
 test('a spread topic moves by closing groups, and its target learns the consumer groups', async (t) => {
   const { groups, a, b, c, carryOut, consume, create, placement, plan, send } = await aCluster(t);
   await create(2, false);
@@ -228,6 +247,39 @@ test('an ordered topic becomes fixed once the other groups are consumed, and a k
   const [second] = await send(b, { messageGroup });
   deepEqual([second?.queueId, second?.queueOffset], [first?.queueId, 1]);
 });
+
+test('a cancelled conversion opens the groups that it has closed', async (t) => {
+  const { a, b, cancel, carryOut, create, placement, send } = await aCluster(t);
+  await create(2, false);
+  await send(a, ALICE);
+  await send(b);
+  const wish = moveTo('broker-c');
+  ok(await carryOut(wish));
+  deepEqual(placement()?.closed, ['broker-b', 'broker-c']);
+  await cancel(wish);
+  deepEqual([placement()?.fixedCount, placement()?.closed], [0, []]);
+});
+
+for (const first of [{ priority: 3 }, { liteTopic: 'bob' }]) {
+  test(`a first message with ${Object.keys(first)} does not get into a topic that becomes fixed`, async (t) => {
+    const { groups, a, b, carryOut, create, send } = await aCluster(t);
+    await create(2, false);
+    await carryOut(moveTo('broker-b'));
+    await send(a, ALICE);
+    const outcomes: string[] = [];
+    groups.intercept = async ({ to, request }, pass) => {
+      const answer = await pass();
+      const isLook = request.kind === 'topicHoldings' && to === 'broker-b';
+      // After the last look, the answer is on its way.
+      if (isLook && b.replica.state.layout(TOPIC)?.placement.home)
+        await b.send(first).catch(({ code }) => outcomes.push(code));
+      return answer;
+    };
+    equal(await carryOut(moveTo('broker-c')), null);
+    ok(outcomes.includes('busy'), outcomes.join());
+    deepEqual([b.replica.state.topic(TOPIC)?.priorityQueues, b.broker.counters.sent], [[], 1]);
+  });
+}
 
 test('a topic that a client has created in one group becomes fixed there', async (t) => {
   const { groups, b, carryOut, owners, placement } = await aCluster(t);

@@ -1,9 +1,11 @@
 /** A broker group retires only when nothing is left in it. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
 import { brokerGroups } from '../../src/store/state/features/placement/broker-groups.ts';
 import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
+import { pullAt } from './follower-scene.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { finished, keyOfQueue } from './moved-scene.ts';
 
@@ -87,12 +89,55 @@ test('it waits for a message in flight, a dead letter, a transaction and the min
   match(waits, /minimum retention of payments, 60 minutes more/);
 });
 
-test('an ordered topic of the leaving group becomes fixed, and one with lite topics keeps it', async (t) => {
-  const { groups, b, carryOut, owners } = await aCluster(t);
+test('a topic that cannot move is named at the start, and an ordered one becomes fixed', async (t) => {
+  const { groups, a, b, ask, carryOut, owners, plan } = await aCluster(t);
   await finished(groups, b.send({ messageGroup: 'alice' }));
   await finished(groups, b.send({ topic: 'chats', liteTopic: 'bob' }));
-  match((await carryOut(B)) ?? '', /chats .*lite topics.*topic delete chats/);
+  for (const more of [{ messageGroup: 'alice' }, { priority: 3 }]) {
+    await finished(groups, b.send({ topic: 'jobs', ...more }));
+  }
+  const refusal =
+    /cannot retire.*"chats".*lite topics.*topic delete chats.*"jobs".*priorities.*topic delete jobs/;
+  await rejects(plan(B), refusal);
+  await rejects(ask({ kind: 'moveBegin', ...B, actor: 'ann', planHash: '', moves: [] }), refusal);
+  equal(a.replica.state.rows(brokerGroups).get({ brokerGroup: 'broker-b' })?.isLeaving, false);
+  for (const topic of ['chats', 'jobs']) await ask({ kind: 'topicDelete', topic });
+  await carryOut(B);
   match(owners(), /^[ac]+$/);
+});
+
+test('it waits for a running broadcasting consumer', async (t) => {
+  const { groups, b, carryOut, clock, create, progress, run, send } = await aCluster(t);
+  await create(1, false);
+  for (const _ of [1, 2]) await send(b);
+  await clock.advanceSettling(PULL_LIMITS.silenceMsMax);
+  const pull = (queueOffset: number) =>
+    finished(
+      groups,
+      b.serve(pullAt(queueOffset, { broadcaster: 'one', allowsFollower: false }), 'pulled'),
+    );
+  await pull(0);
+  match(
+    (await carryOut(B)) ?? '',
+    /broadcasting consumers of billing to read payments in broker-b/,
+  );
+  await pull(2);
+  await run();
+  equal((await progress(B)).heir, 'broker-a');
+});
+
+test('a cancel opens the spread topics again that the retirement has closed, and no others', async (t) => {
+  const { a, b, cancel, carryOut, create, placement, run, send } = await aCluster(t);
+  for (const topic of [TOPIC, 'away']) await create(1, false, topic);
+  equal(await carryOut(moveTo('broker-a', { topic: 'away' })), null);
+  await send(b);
+  ok(await carryOut(B));
+  deepEqual(placement()?.closed, ['broker-b']);
+  await cancel(B);
+  await run();
+  deepEqual([placement()?.closed, placement('away')?.closed], [[], ['broker-b', 'broker-c']]);
+  await send(b);
+  deepEqual([a.broker.counters.sent, b.broker.counters.sent], [0, 2]);
 });
 
 test('it can be cancelled, waits for a silent group, and is refused for the catalogue', async (t) => {

@@ -63,6 +63,8 @@ export interface CatalogueAccess {
   readonly isHere: boolean;
   /** Founds it in a group that is alone. @throws BrokerError unless this group has it afterwards */
   requireHere(): Promise<void>;
+  /** @throws BrokerError if another broker group has a catalogue too */
+  requireSole(): Promise<void>;
   /** Resolves when the broker group has every change so far. @throws BrokerError */
   reached(brokerGroup: string, timeoutMs: number): Promise<void>;
   /** Brings in a topic that a client has created. Every broker group must answer. @throws BrokerError */

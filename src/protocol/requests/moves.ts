@@ -138,6 +138,8 @@ const holding = {
   outboundCount: field(17, u64),
   /** For how long the topic's minimum retention still keeps a message. */
   keptMs: field(18, u64),
+  /** Consumer groups with a broadcasting member that has not pulled everything, leaving out open spans. */
+  broadcasting: field(19, listOf(text)),
 };
 
 const holdings = {

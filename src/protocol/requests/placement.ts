@@ -26,7 +26,10 @@ export const placement = {
   topicId: field(2, text),
   /** 0: the topic is spread. */
   fixedCount: field(3, u32),
-  /** The broker name under which classic clients see a fixed topic's queues. It never changes. */
+  /**
+   * The broker name under which classic clients see a fixed topic's queues. It never changes. A spread topic has one just
+   * before it becomes fixed, and takes no message with a priority or a lite topic meanwhile.
+   */
   home: field(4, text),
   /** By queue, then by epoch. */
   spans: field(5, list(span)),

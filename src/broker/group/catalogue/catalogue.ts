@@ -58,6 +58,14 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     if (!this.isHere) await this.#forming.found();
   }
 
+  async requireSole(): Promise<void> {
+    const rival = await this.#forming.rival();
+    if (rival === null) return;
+    const [kept, other] = [this.#context.groupId, rival].sort();
+    const sentence = `The cluster has two catalogues, in ${kept} and ${other}, and takes no changes. To keep the first, run \`mq-raft catalogue rejoin ${other}\`, then the same for each group that followed it.`;
+    throw new BrokerError('forbidden', sentence);
+  }
+
   async reached(brokerGroup: string, timeoutMs: number): Promise<void> {
     if (brokerGroup === this.home) return;
     await this.#context.brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, timeoutMs);
@@ -71,10 +79,12 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   async recover(standings: Standings): Promise<readonly string[]> {
     const { groupId } = this.#context;
     const others = [...standings.values()];
-    const isHome = others.some(({ home, phase }) => home === groupId && hasJoined(phase));
-    if (this.isHere || isHome)
+    const isElsewhere = others.some(({ phase }) => phase === 'home');
+    const isFollowed = others.some(({ home, phase }) => home === groupId && hasJoined(phase));
+    if (this.isHere || (isFollowed && !isElsewhere)) {
       return new Recovery(this.#context, this.head, this.#tools).run(standings);
-    if (this.home === null && !others.some(({ phase }) => phase === 'home')) return [];
+    }
+    if (this.home === null && !isElsewhere) return [];
     await this.#forming.seek();
     try {
       await this.copy.catchUp();
@@ -160,6 +170,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         checkKeys([request.key]);
         await this.#requireKnown(request.from);
         await this.requireHere();
+        await this.requireSole();
         await this.admissions.take(request);
         return { kind: 'catalogueTaken' };
       }),
@@ -217,7 +228,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
 
   #schedule(pauseMs: number): void {
     const run = this.#run;
-    if (run === null || this.isHere) return;
+    if (run === null) return;
     const next = (afterMs: number): void => {
       if (this.#run === run) this.#schedule(afterMs);
     };
@@ -228,10 +239,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   /** @returns the pause before the next round */
   async #round(run: { lookCount: number }): Promise<number> {
     const isJoined = (): boolean => hasJoined(this.head.row.phase);
-    const isEager = !isJoined() && run.lookCount++ < CATALOGUE.eagerLooksMax;
+    const isEager = this.home === null && run.lookCount++ < CATALOGUE.eagerLooksMax;
     try {
       if (isEager) await this.#context.brokerGroups().refresh?.();
-      await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
+      if (this.isHere) await this.requireSole();
+      else await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
       this.#trouble = '';
       if (isJoined()) return 0;
     } catch (error) {
@@ -239,6 +251,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
       if (error instanceof BrokerError) this.#trouble = error.message;
     }
     if (isEager) return CATALOGUE.eagerLookPauseMs;
-    return this.head.row.phase === 'none' ? CATALOGUE.lookPauseMs : CATALOGUE.retryPauseMs;
+    return this.isHere || this.head.row.phase === 'none'
+      ? CATALOGUE.lookPauseMs
+      : CATALOGUE.retryPauseMs;
   }
 }

@@ -90,6 +90,7 @@ export class Changes {
   async #atHome(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
     const { admissions } = this.#catalogue;
     await this.#catalogue.requireHere();
+    await this.#catalogue.requireSole();
     const answer = await this.#here(request, call);
     if (
       request.kind === 'topicPut' ||

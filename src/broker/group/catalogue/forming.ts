@@ -14,6 +14,7 @@ import {
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { CatalogueHead } from '../../../store/state/features/catalogue/tables.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { movingTopics } from '../../../store/state/features/placement/planned-moves.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
 import { HEAD_LOCK } from './copy.ts';
@@ -90,6 +91,14 @@ export class Forming {
     });
   }
 
+  /** Another broker group that has a catalogue. Asks only those that this one does not list, so usually none. */
+  async rival(): Promise<string | null> {
+    const rows = this.#context.state.rows(brokerGroups);
+    const strangers = this.#others().filter((brokerGroup) => rows.get({ brokerGroup }) === null);
+    const { standings } = await this.#survey(strangers);
+    return standings.find(({ phase }) => phase === 'home')?.brokerGroup ?? null;
+  }
+
   /** Goes back to the promise, from which the next `seek` joins again. */
   async leave(): Promise<void> {
     const { groupId, proposer, state } = this.#context;
@@ -97,12 +106,18 @@ export class Forming {
     if (before.phase === 'none' || before.phase === 'promised') return;
     let { home } = before;
     if (before.phase === 'home') {
-      const isAlone = [...state.rows(brokerGroups).rows()].length === 1;
-      const rival = (await this.#survey()).standings.find(({ phase }) => phase === 'home');
-      if (!isAlone || rival === undefined) {
+      const rival = await this.rival();
+      if (rival === null) {
         throw new BrokerError('badRequest', `Broker group ${groupId} has the catalogue itself.`);
       }
-      home = rival.brokerGroup;
+      const isRetiring = [...state.rows(brokerGroups).rows()].some(
+        ({ isLeaving, heir }) => isLeaving && heir === '',
+      );
+      if (isRetiring || movingTopics(state.tables).length > 0) {
+        const sentence = `The catalogue in ${groupId} is carrying out a move or a retirement. Wait for it, or cancel it.`;
+        throw new BrokerError('forbidden', sentence);
+      }
+      home = rival;
     }
     if (await this.#replace(term, before, { home, phase: 'promised', joining: 'used' })) return;
     throw new BrokerError('busy', 'The catalogue has changed meanwhile. Try again.');
@@ -145,9 +160,9 @@ export class Forming {
     return [...known].filter((brokerGroup) => brokerGroup !== groupId && brokerGroup !== '');
   }
 
-  async #survey(): Promise<Survey> {
+  async #survey(others = this.#others()): Promise<Survey> {
     const request = { kind: 'catalogueStanding', withDifferences: false } as const;
-    const answers = await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+    const answers = await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
       const tooOld = `${brokerGroup} is below feature level ${CATALOGUE_LEVEL}`;
       try {
         const groups = this.#context.brokerGroups();

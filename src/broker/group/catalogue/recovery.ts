@@ -125,9 +125,13 @@ export class Recovery {
       return contentsOf(own) === contentsOf(item) ? [] : settingCommands(state, item);
     if (own.id === id && contentsOf(own) === contentsOf(item)) return [];
     const extendedUpTo = state.rows(catalogueItems).get(item)?.extendedUpTo ?? 0;
+    // A conversion that was about to happen is announced again, if its plan has survived.
+    const home = placement?.fixedCount ? placement.home : '';
     return [
       ...settingCommands(state, item),
-      ...(placement === undefined ? [] : [{ kind: 'placementPut', ...placement, here } as const]),
+      ...(placement === undefined
+        ? []
+        : [{ kind: 'placementPut', ...placement, home, here } as const]),
       { kind: 'catalogueEnter', topic: splitKey(item.key).name, extendedUpTo, id },
     ];
   }

@@ -23,6 +23,10 @@ export class ClientTable {
     this.#leadingSinceMs = this.#clock.monotonicMs();
   }
 
+  get leadingMs(): number {
+    return this.#clock.monotonicMs() - this.#leadingSinceMs;
+  }
+
   seen(clientId: string): void {
     this.#note(clientId, this.#clock.monotonicMs());
   }

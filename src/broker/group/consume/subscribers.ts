@@ -82,6 +82,14 @@ export class Subscribers {
     if (atMs - sharedAtMs >= LIMITS.silenceMsMax) await this.#put(group, topic, true);
   }
 
+  /** The last pull of each running broadcasting member and queue of the topic. */
+  broadcastPullsOf(topic: string): readonly BroadcastPull[] {
+    const fromMs = this.#options.clock.monotonicMs() - LIMITS.silenceMsMax;
+    return [...this.#broadcastPulls.values()].filter(
+      (pull) => pull.topic === topic && pull.atMs >= fromMs,
+    );
+  }
+
   /**
    * For each running broadcasting member and queue, the physical offset of the message that it pulls next; infinite if none.
    * @param sinceMs monotonic; earlier pulls are left out

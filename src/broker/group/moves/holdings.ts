@@ -7,6 +7,7 @@ import { replays } from '../../../store/state/features/dead-letters/replay-table
 import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
 import { HOLD_KIND, type HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { PULL_LIMITS } from '../../common/limits.ts';
 import { isLiteHome, isReservedKind, liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
@@ -145,6 +146,7 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     storedCount,
     unclaimedCount: withBacklog ? unclaimedCountOf(state, topic, storedCount) : 0,
     consumers: withBacklog ? consumersOf(state, topic) : [],
+    broadcasting: withBacklog && storedCount > 0 ? broadcastingOf(context, topic) : [],
     delayedCount: heldCountOf(state, topic, delivery),
     transactionCount: heldCountOf(state, topic, transaction, parked),
     outboundCount: heldCountOf(state, topic, outbound),
@@ -162,6 +164,23 @@ function consumersOf(state: DerivedState, topic: string): Holding['consumers'] {
     if (config === null) return [];
     return { group, lag: sum(describeQueues(state, config, topic).map(({ lag }) => lag)) };
   });
+}
+
+/** Broadcasting members keep their own offsets, so only their pulls tell, and a new leader has seen none. */
+function broadcastingOf(
+  { clients, state, subscribers }: GroupContext,
+  topic: string,
+): readonly string[] {
+  const groups = groupsReading(state, topic).filter((group) =>
+    state.pulling.isBroadcasting(group, topic),
+  );
+  if (groups.length === 0 || clients.leadingMs < PULL_LIMITS.silenceMsMax) return groups;
+  const behind = subscribers.broadcastPullsOf(topic).filter(({ queueId, queueOffset }) => {
+    const { min, next } = state.queueRange(topic, queueId);
+    const end = state.layout(topic)?.queues[queueId]?.open?.localFirst ?? next;
+    return Math.max(min, queueOffset) < end;
+  });
+  return [...new Set(behind.map(({ group }) => group))];
 }
 
 /** Dead letters are in the first queue of their topic. */

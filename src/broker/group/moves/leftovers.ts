@@ -1,15 +1,33 @@
 /** What a broker group still has of a topic, in words for the operator. Pure. */
-import type { Wait } from '../../../protocol/requests/moves.ts';
+import type { Holding, Wait } from '../../../protocol/requests/moves.ts';
 import { groupOfReservedTopic, groupOfRetryTopic } from '../../common/names.ts';
 import type { TopicFacts } from './survey.ts';
 
 const MS_PER_MINUTE = 60_000;
 
-/** A consumer group that has only polled other broker groups has consumed nothing of this one. */
-export function unconsumedIn({ topic, held }: TopicFacts, brokerGroup: string): readonly Wait[] {
+export function unconsumedIn(facts: TopicFacts, brokerGroup: string): readonly Wait[] {
+  const { topic, held, placement } = facts;
   const here = held.get(brokerGroup);
   if (here === undefined || here.storedCount === 0) return [];
   const purge = `mq-raft topic purge ${word(topic)} --group ${brokerGroup} --keep-delayed`;
+  // A member that is in an earlier span of a fixed queue has yet to come here.
+  const holdings = placement.fixedCount > 0 ? [...held.values()] : [here];
+  const broadcasts = [...new Set(holdings.flatMap(({ broadcasting }) => broadcasting))].map(
+    (group) => ({
+      what: `the broadcasting consumers of ${group} to read ${topic} in ${brokerGroup}`,
+      remedy: `wait, stop them, or give the messages up: ${purge}`,
+    }),
+  );
+  return [...backlogIn(facts, brokerGroup, here, purge), ...broadcasts];
+}
+
+/** A consumer group that has only polled other broker groups has consumed nothing of this one. */
+function backlogIn(
+  { topic, held }: TopicFacts,
+  brokerGroup: string,
+  here: Holding,
+  purge: string,
+): readonly Wait[] {
   const lags = new Map<string, number>();
   for (const { consumers } of held.values()) {
     for (const { group } of consumers) lags.set(group, here.storedCount);

@@ -77,7 +77,8 @@ export class MoveLog {
       if (JSON.stringify(now?.spans ?? []) !== JSON.stringify(facts.placement.spans)) {
         throw new BrokerError('busy', `Topic "${topic}" has just moved.`);
       }
-      return [{ kind: 'topicMovePut', ...planned }, ...notes];
+      const wasOpenIn = facts.placement.fixedCount > 0 ? [] : facts.open;
+      return [{ kind: 'topicMovePut', ...planned, wasOpenIn }, ...notes];
     });
   }
 }
@@ -91,5 +92,13 @@ export function otherMove(topic: string): BrokerError {
 
 /** Takes the place of a cancelled move, until every queue that it has sealed is adopted. */
 export function settling(topic: string): Command {
-  return { kind: 'topicMovePut', topic, openIn: [], makesFixed: false, queues: [], actor: '' };
+  return {
+    kind: 'topicMovePut',
+    topic,
+    openIn: [],
+    makesFixed: false,
+    queues: [],
+    actor: '',
+    wasOpenIn: [],
+  };
 }

@@ -24,14 +24,15 @@ import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { handOverHandlers } from '../placement/hand-over.ts';
+import { cancelMoves, topicsOf } from './cancel.ts';
 import { checkPage, holdingHandlers } from './holdings.ts';
 import { MOVES } from './limits.ts';
 import { LooseSeals } from './loose-seals.ts';
-import { MoveLog, otherMove, settling } from './move-log.ts';
+import { MoveLog, otherMove } from './move-log.ts';
 import { Mover } from './mover.ts';
 import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
 import { planRebalance, requireAll } from './plan-rebalance.ts';
-import { Retirer } from './retirer.ts';
+import { cannotRetire, Retirer } from './retirer.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 
 type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel' | 'moveFinish';
@@ -63,6 +64,7 @@ export class Moves {
       ...handOverHandlers(this.#context, (topic) => this.#seals.watch(topic)),
       movePlan: atHome(async (wish) => ({ kind: 'movePlanned', ...(await this.#plan(wish)) })),
       moveBegin: atHome(async (request) => {
+        await this.#context.catalogue.requireSole();
         await this.#begin(request).finally(() => this.#wake());
         return { kind: 'moveBegun' };
       }),
@@ -89,7 +91,11 @@ export class Moves {
     if (wish.action === 'retire') {
       const { isLeaving, heir } = this.#retiring(wish.brokerGroup);
       if (heir !== '') return { ...NOTHING, state: 'alreadySo' };
-      const look = await this.#retirer.look(wish.brokerGroup, wish.allowsDuplicates);
+      const { obstacles, ...look } = await this.#retirer.look(
+        wish.brokerGroup,
+        wish.allowsDuplicates,
+      );
+      if (!isLeaving && obstacles.length > 0) throw cannotRetire(wish.brokerGroup, obstacles);
       return { ...NOTHING, ...look, state: isLeaving ? 'underWay' : 'new' };
     }
     if (wish.action === 'rebalance' && movingTopics(tables).length > 0) {
@@ -190,8 +196,11 @@ export class Moves {
         log.begin(facts, plannedOf(facts, moves, actor), [note(action, moves)]),
       );
     };
-    if (request.action === 'retire')
+    if (request.action === 'retire') {
+      // For its refusals.
+      await this.#plan(request);
       return log.exclusively(() => this.#beginRetire(log, request, actor));
+    }
     if (request.action === 'move') {
       const { facts, moves } = await this.#planMove(request);
       return record(facts, moves);
@@ -279,7 +288,7 @@ export class Moves {
   }
 
   #progress(wish: Wish): MoveProgress {
-    const topics = this.#topicsOf(wish);
+    const topics = topicsOf(this.#context, wish);
     const topicCount = topics.length;
     if (wish.action !== 'retire') {
       const waits = distinct(topics.flatMap((topic) => this.#mover.waitsOf(topic)));
@@ -292,49 +301,29 @@ export class Moves {
     return { isDone: heir !== '', topicCount, waits, heir };
   }
 
-  /** The moves of a retirement have no actor. */
-  #topicsOf({ action, topic }: Wish): readonly string[] {
-    const { state } = this.#context;
-    if (action === 'move') {
-      checkTopicName(topic);
-      return plannedMoveOf(state.tables, topic) === null ? [] : [topic];
-    }
-    const moving = movingTopics(state.tables);
-    if (action === 'rebalance') return moving;
-    return moving.filter((each) => plannedMoveOf(state.tables, each)?.actor === '');
-  }
-
   #cancel(request: MoveCancelRequest): Promise<boolean> {
-    const { locks, state } = this.#context;
-    const { action, brokerGroup } = request;
+    const { action, brokerGroup, topic } = request;
     const log = new MoveLog(this.#context);
-    const subject = {
-      move: `topic move ${request.topic}`,
-      rebalance: 'rebalance',
-      retire: `retire ${brokerGroup}`,
-    }[action];
-    const note = () =>
+    const note = (subject: string) =>
       log.note({ actor: shortened(request.actor), action: subject, phase: 'cancelled' });
     return log.exclusively(async () => {
-      if (action === 'retire') {
-        const row = this.#member(brokerGroup);
-        if (row.heir !== '')
-          throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
-        if (!row.isLeaving) return false;
-        this.#retirer.cancelCount++;
-        await log.write([
-          { kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false },
-          note(),
-        ]);
+      if (action !== 'retire') {
+        const wasUnderWay = await cancelMoves(this.#context, log, request);
+        if (wasUnderWay)
+          await log.write([note(action === 'move' ? `topic move ${topic}` : action)]);
+        return wasUnderWay;
       }
-      const topics = this.#topicsOf(request);
-      for (const topic of topics) {
-        await locks.withLock(topic, () =>
-          log.write(plannedMoveOf(state.tables, topic) ? [settling(topic)] : []),
-        );
+      const row = this.#member(brokerGroup);
+      if (row.heir !== '') {
+        throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
       }
-      if (action !== 'retire' && topics.length > 0) await log.write([note()]);
-      return action === 'retire' || topics.length > 0;
+      if (!row.isLeaving) return false;
+      this.#retirer.cancelCount++;
+      // The group's row comes last, so that an interrupted cancel can be repeated.
+      await cancelMoves(this.#context, log, request);
+      const stays = { kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false } as const;
+      await log.write([stays, note(`retire ${brokerGroup}`)]);
+      return true;
     });
   }
 }

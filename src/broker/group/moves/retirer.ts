@@ -17,7 +17,7 @@ import { leftoversIn, minutesText, word } from './leftovers.ts';
 import { MOVES } from './limits.ts';
 import { MoveLog } from './move-log.ts';
 import type { Mover } from './mover.ts';
-import { planMove, plannedOf } from './plan-move.ts';
+import { obstacleOf, planMove, plannedOf } from './plan-move.ts';
 import { Rounds } from './rounds.ts';
 import {
   askEach,
@@ -35,6 +35,18 @@ export interface Look {
   /** At most `movesMax` and `waitsMax`. */
   readonly moves: readonly Move[];
   readonly waits: readonly Wait[];
+  /** The waits for topics that cannot move. They never end by themselves. */
+  readonly obstacles: readonly Wait[];
+}
+
+const CLEAR: Look = { moves: [], waits: [], obstacles: [] };
+
+export function cannotRetire(brokerGroup: string, obstacles: readonly Wait[]): BrokerError {
+  const lines = obstacles.map(({ what, remedy }) => `${what} To go on, ${remedy}.`);
+  return new BrokerError(
+    'forbidden',
+    `Broker group ${brokerGroup} cannot retire. ${lines.join(' ')}`,
+  );
 }
 
 type OnMoves = (facts: TopicFacts, moves: readonly Move[]) => Promise<void>;
@@ -65,23 +77,25 @@ export class Retirer {
     const copies = await askEach(membersOf(context), (group) =>
       catalogue.reached(group, MOVES.callMs),
     );
-    if (copies.silences.length > 0) return { moves: [], waits: copies.silences };
+    if (copies.silences.length > 0) return { ...CLEAR, waits: copies.silences };
     const inUse = await askEach([leaving], (group) =>
       groups().ask(group, { kind: 'topicsInUse' }, MOVES.scanMs),
     );
-    const [moves, waits]: [Move[], Wait[]] = [[], [...inUse.silences]];
+    const [moves, waits, obstacles]: [Move[], Wait[], Wait[]] = [[], [...inUse.silences], []];
     const turn = { count: 0 };
     for (const page of pagesOf(inUse.heard.get(leaving)?.topics ?? [])) {
       const all = await factsOf(context, page, true);
       const silences = all[0]?.survey.silences ?? [];
-      if (silences.length > 0) return { moves, waits: silences };
+      if (silences.length > 0) return { moves, waits: silences, obstacles };
       for (const facts of all) {
         const found = await this.#lookAt(facts, leaving, turn, onMoves);
         moves.push(...found.moves.slice(0, MOVES.movesMax - moves.length));
         waits.push(...found.waits.slice(0, Math.max(0, MOVES.waitsMax - waits.length)));
+        if (obstacles.length < MOVES.waitsMax) obstacles.push(...found.obstacles);
       }
     }
-    return { moves, waits: [...waits, ...(await this.#groupWaits(leaving, allowsDuplicates))] };
+    const groupWaits = await this.#groupWaits(leaving, allowsDuplicates);
+    return { moves, waits: [...obstacles, ...waits, ...groupWaits], obstacles };
   }
 
   async #lookAt(
@@ -92,11 +106,11 @@ export class Retirer {
   ): Promise<Look> {
     const { topic } = facts;
     const leftovers = leftoversIn(facts, leaving);
-    if (isReservedKind(topic) || !facts.held.has(leaving)) return { moves: [], waits: leftovers };
+    if (isReservedKind(topic) || !facts.held.has(leaving)) return { ...CLEAR, waits: leftovers };
     if (plannedMoveOf(this.#context.state.tables, topic) !== null) {
       const waits = this.#mover.waitsOf(topic);
       return {
-        moves: [],
+        ...CLEAR,
         waits: waits.length > 0 ? waits : [{ what: `the move of ${topic}`, remedy: '' }],
       };
     }
@@ -106,16 +120,20 @@ export class Retirer {
       const { topicId, isClosed } = facts.held.get(leaving) ?? {};
       const isFixed = facts.placement.fixedCount > 0;
       const follows = isFixed ? topicId === facts.placement.topicId : isClosed && topicId === '';
-      if (moves.length > 0 || follows) return { moves, waits: leftovers };
+      if (moves.length > 0 || follows) return { ...CLEAR, moves, waits: leftovers };
       const what = `${topic}, which differs in ${leaving} from the catalogue`;
-      return { moves, waits: [{ what, remedy: 'mq-raft catalogue show' }] };
+      return { ...CLEAR, waits: [{ what, remedy: 'mq-raft catalogue show' }] };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      const remedy =
-        error.code === 'forbidden'
-          ? `when it is consumed: mq-raft topic delete ${word(topic)}`
-          : '';
-      return { moves: [], waits: [{ what: `${topic} (${error.message})`, remedy }] };
+      if (
+        facts.placement.fixedCount === 0 &&
+        error.code === 'forbidden' &&
+        obstacleOf(facts) !== null
+      ) {
+        const remedy = `let its consumers finish, run \`mq-raft topic delete ${word(topic)}\`, and create it again once the retirement has begun`;
+        return { ...CLEAR, obstacles: [{ what: error.message, remedy }] };
+      }
+      return { ...CLEAR, waits: [{ what: `${topic} (${error.message})`, remedy: '' }] };
     }
   }
 

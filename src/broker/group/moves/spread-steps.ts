@@ -44,6 +44,7 @@ export class SpreadSteps {
       ...this.#planned,
       openIn: [],
       makesFixed: true,
+      wasOpenIn: [],
       queues,
     });
   }
@@ -119,13 +120,20 @@ export class SpreadSteps {
     const { topic } = before;
     const home = homeOf(before);
     const blocked = this.#obstacles(before);
-    if (blocked.length > 0) return blocked;
+    if (blocked.length > 0)
+      return before.placement.home === '' ? blocked : this.#announce(before, '');
     const closing = await this.#openOnly(before, [home]);
     if (closing === 'advanced' || closing.length > 0) return closing;
     const leftIn = (facts: TopicFacts) =>
       [...facts.held.keys()].flatMap((group) => (group === home ? [] : unconsumedIn(facts, group)));
     if (leftIn(before).length > 0) return leftIn(before);
-    // Sends that were under way when a group closed may have been stored after its first answer.
+    if (before.placement.home !== home) return this.#announce(before, home);
+    const { catalogue } = this.#context;
+    const told = await askEach(membersOf(this.#context), (group) =>
+      catalogue.reached(group, MOVES.callMs),
+    );
+    if (told.silences.length > 0) return told.silences;
+    // Sends that were under way when a group closed or was told may have been stored after its first answer.
     const [facts = before] = await factsOf(this.#context, [topic], true);
     const waits = [...facts.survey.silences, ...this.#obstacles(facts), ...leftIn(facts)];
     if (waits.length > 0) return waits;
@@ -139,6 +147,12 @@ export class SpreadSteps {
       stopped: this.#stopped(before.placement, [home]),
     };
     return this.#write(before, fixed, isCountKnown);
+  }
+
+  /** A first priority or lite topic after the last look would end up in a fixed topic. */
+  #announce(facts: TopicFacts, home: string): Promise<Outcome> {
+    const here = this.#context.groupId;
+    return this.#write(facts, { kind: 'placementPut', ...facts.placement, home, here });
   }
 
   #obstacles(facts: TopicFacts): readonly Wait[] {

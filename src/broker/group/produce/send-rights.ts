@@ -5,7 +5,7 @@ import { queueElsewhere, topicClosed } from '../../../protocol/stored-elsewhere.
 import { fixedQueueOf, isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { liteHomeOf } from '../../common/names.ts';
+import { liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { PendingSend } from './pending-send.ts';
 
@@ -38,6 +38,10 @@ export class SendRights {
     if (isFixed(layout)) return this.#refusalOfFixed(send, layout);
     const { groupId, state } = this.#options;
     const { topic, request } = send;
+    if (needsSpread(send) && state.layout(topicOfLiteHome(topic) ?? topic)?.placement.home) {
+      const sentence = `Topic "${topic}" is becoming fixed, and then takes no messages with a priority or a lite topic.`;
+      return new BrokerError('busy', sentence);
+    }
     const closed = layout?.placement.closed ?? [];
     if (this.#heir !== '') return topicClosed(topic, this.#heir);
     const wouldCreate = this.#isLeaving && state.topic(topic) === null;
@@ -56,8 +60,7 @@ export class SendRights {
   }
 
   #refusalOfFixed(send: PendingSend, layout: TopicLayout): BrokerError | null {
-    const first = send.request?.messages[0];
-    if (first?.liteTopic !== undefined || (first?.priority ?? 0) > 0) {
+    if (needsSpread(send)) {
       return new BrokerError(
         'badRequest',
         `Topic "${send.topic}" has fixed queues, so it takes no messages with a priority or a lite topic. Use a topic that was created without --fixed.`,
@@ -78,6 +81,11 @@ export class SendRights {
     const staying = others.filter((brokerGroup) => rows.get({ brokerGroup })?.isLeaving !== true);
     return staying.length > 0 ? staying : others;
   }
+}
+
+function needsSpread({ request }: PendingSend): boolean {
+  const first = request?.messages[0];
+  return first?.liteTopic !== undefined || (first?.priority ?? 0) > 0;
 }
 
 export function fixedQueueOfSend(layout: TopicLayout, send: PendingSend): number {

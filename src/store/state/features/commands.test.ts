@@ -171,6 +171,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       makesFixed: fc.boolean(),
       queues: fc.array(fc.record({ queueId: aU32, epoch: aU32, to: aName }, PLAIN)),
       actor: aName,
+      wasOpenIn: fc.array(aName),
     },
     PLAIN,
   ),

@@ -37,7 +37,7 @@ import { histories } from './placement/histories.ts';
 import { inheritedNames } from './placement/inherited-names.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
-import { queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
+import { formerlyOpen, queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
 import { spanReleases } from './placement/span-releases.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
@@ -288,6 +288,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   brokerGroups,
   topicMoves,
   queueMoves,
+  formerlyOpen,
   retirements,
   catalogueHead,
   catalogueItems,

@@ -76,6 +76,22 @@ export function beginFirstSpans(
   }
 }
 
+/** Forgets the spans that the placement has dropped and that have no message. Each queue keeps its last one. */
+export function dropExpiredSpans(
+  tables: Tables,
+  topicNumber: number,
+  spans: readonly Span[],
+): void {
+  const rows = tables.of(ownSpans);
+  for (const [at, { queueId, epoch: firstEpoch }] of spans.entries()) {
+    if (firstEpoch === 0 || spans[at - 1]?.queueId === queueId) continue;
+    const { min } = tables.queues.range(topicNumber, queueId);
+    for (const { epoch, localEnd } of [...rows.rows({ topicNumber, queueId })].slice(0, -1)) {
+      if (epoch < firstEpoch && localEnd <= min) rows.delete({ topicNumber, queueId, epoch });
+    }
+  }
+}
+
 /** The command does nothing to a topic that was deleted and created again after it was decided. */
 function topicNumberField(number: number) {
   return field(number, optional(u32));

@@ -12,7 +12,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
-import { beginFirstSpans } from './own-spans.ts';
+import { beginFirstSpans, dropExpiredSpans } from './own-spans.ts';
 
 /** A topic without a row is spread, and open in every broker group that has it. */
 export const placements = defineTable({
@@ -70,7 +70,7 @@ export interface PlacementPutResult {
 
 export const placementPut = defineCommand(placementPutFormat, {
   summary:
-    'replaces the placement of a topic, and begins the spans of epoch 0 that are placed here',
+    'replaces the placement of a topic, begins the spans of epoch 0 that are placed here, and forgets expired ones',
   apply: (
     tables,
     { topic, topicId, fixedCount, orderedCount, home, spans, closed, stopped, here },
@@ -85,6 +85,7 @@ export const placementPut = defineCommand(placementPutFormat, {
     tables.of(stoppedGroups).clear({ topicNumber });
     for (const each of stopped) tables.of(stoppedGroups).put({ topicNumber, ...each });
     beginFirstSpans(tables, topicNumber, spans, here);
+    dropExpiredSpans(tables, topicNumber, spans);
     tables.changes.push({ kind: 'topic', name: topic });
     return { kind: 'placementPut' };
   },

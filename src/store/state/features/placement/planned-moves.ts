@@ -26,6 +26,16 @@ export const queueMoves = defineTable({
   valueColumns: { epoch: u32Column, to: textColumn },
 });
 
+/** The broker groups that took a spread topic's messages before its move, or before a retirement. A cancel opens them again. */
+export const formerlyOpen = defineTable({
+  letter: '*',
+  name: 'formerly open broker groups',
+  since: PLACEMENT_LEVEL,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, brokerGroup: textColumn },
+  valueColumns: {},
+});
+
 /** It counts while the broker group is leaving. */
 export const retirements = defineTable({
   letter: '%',
@@ -53,20 +63,22 @@ const topicMovePutFormat = commandFormat(
     queues: field(4, list({ queueId: field(1, u32), epoch: field(2, u32), to: field(3, text) })),
     /** Empty: the end of the move gets no line in the audit trail. */
     actor: field(5, text),
+    wasOpenIn: field(6, listOf(text)),
   },
   { since: PLACEMENT_LEVEL },
 );
 
-export type PlannedMove = Omit<CommandOf<typeof topicMovePutFormat>, 'kind'>;
+export type PlannedMove = Omit<CommandOf<typeof topicMovePutFormat>, 'kind' | 'wasOpenIn'>;
 
 export const topicMovePut = defineCommand(topicMovePutFormat, {
   summary: 'replaces the planned move of a topic',
-  apply: (tables, { topic, openIn, makesFixed, queues, actor }): MovesChangedResult => {
+  apply: (tables, { topic, openIn, makesFixed, queues, actor, wasOpenIn }): MovesChangedResult => {
     const topicNumber = tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return CHANGED;
     tables.of(topicMoves).put({ topicNumber, openIn: openIn.join(), makesFixed, actor });
     tables.of(queueMoves).clear({ topicNumber });
     for (const queue of queues) tables.of(queueMoves).put({ topicNumber, ...queue });
+    for (const brokerGroup of wasOpenIn) tables.of(formerlyOpen).put({ topicNumber, brokerGroup });
     return CHANGED;
   },
   digest: (words) => words.u32(205),
@@ -83,6 +95,9 @@ export const topicMoveEnd = defineCommand(topicMoveEndFormat, {
   summary: 'forgets the planned move of a topic',
   apply: (tables, { topic }): MovesChangedResult => {
     const topicNumber = tables.topics.get(topic)?.number ?? 0;
+    // The moves of a retirement have no actor, and can be taken back until it ends.
+    if (tables.of(topicMoves).get({ topicNumber })?.actor)
+      tables.of(formerlyOpen).clear({ topicNumber });
     tables.of(topicMoves).clear({ topicNumber });
     tables.of(queueMoves).clear({ topicNumber });
     return CHANGED;
