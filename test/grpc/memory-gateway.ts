@@ -161,6 +161,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupPrune':
       case 'spanStates':
       case 'spanReset':
+      case 'subscriptionsTell':
       case 'queueSeal':
       case 'queueAdopt':
       case 'idsKnown':

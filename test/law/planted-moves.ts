@@ -55,13 +55,31 @@ export function ignoresEarlierSends(): Plant {
   return withoutAsking({ kind: 'idsKnown', known: [], earlier: [] });
 }
 
-/** @param answer replaces that of other broker groups to the request of the same name */
-function withoutAsking(answer: BrokerResponse): Plant {
+/** A broker group keeps to itself which consumer groups have polled it. */
+export function tellsNoSubscriptions(): Plant {
+  return withoutAsking({ kind: 'subscriptionsTold', missed: [] }, 'subscriptionsTell');
+}
+
+/** A retirement does not wait for the consumers of the leaving broker group. */
+export function retiresWithBacklog(): Plant {
+  return (options) => {
+    const broker = createBroker(options);
+    const serve: Broker['serve'] = async (request, context) => {
+      const answer = await broker.serve(request, context);
+      if (answer.kind !== 'topicHoldings') return answer;
+      return { ...answer, holdings: answer.holdings.map((each) => ({ ...each, storedCount: 0 })) };
+    };
+    return withOverrides(broker, { serve });
+  };
+}
+
+/** @param answer replaces that of other broker groups to requests of that kind */
+function withoutAsking(answer: BrokerResponse, kind: string = answer.kind): Plant {
   return (options) => {
     const brokerGroups = (): BrokerGroups => {
       const real = options.brokerGroups!();
       const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) =>
-        request.kind === answer.kind
+        request.kind === kind
           ? checkedAnswer(request, answer)
           : real.ask(name, request, timeoutMs);
       return withOverrides(real, { ask });

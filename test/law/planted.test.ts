@@ -16,6 +16,8 @@ import {
   forgetsToSeal,
   ignoresEarlierSends,
   ignoresEarlierSpans,
+  retiresWithBacklog,
+  tellsNoSubscriptions,
   trustsItsCatalogue,
 } from './planted-moves.ts';
 import { reportOf, runSeed } from './run.ts';
@@ -33,6 +35,9 @@ interface Canary {
   readonly fromSeed: number;
   readonly foundBy?: Violation['kind'];
 }
+
+/** Runs with several broker groups cost more for each second. */
+const SHORT = { calmMs: 70_000 };
 
 const FAILING = ['classic sends', 'push', 'failing listeners'];
 const MOVING = ['several groups', 'fixed topics', 'moves', 'grpc push'];
@@ -133,17 +138,31 @@ const CANARIES: readonly Canary[] = [
     fromSeed: 1,
     foundBy: 'twice',
   },
+  {
+    bug: 'a broker group counts no lag for a consumer group that has polled only others',
+    plant: tellsNoSubscriptions,
+    only: ['several groups', 'grpc sends', 'grpc batches', 'grpc push', 'late consumers', 'members come and go', 'group added', 'moves'],
+    fromSeed: 1,
+    foundBy: 'lagTooLow',
+  },
+  {
+    bug: 'a broker group retires with messages that are not consumed',
+    plant: retiresWithBacklog,
+    only: ['several groups', 'grpc sends', 'grpc push', 'members come and go', 'retirement'],
+    fromSeed: 1,
+  },
 ];
 
 for (const { bug, foundBy = 'unaccounted', fromSeed, only, plant } of CANARIES) {
   test(`found: ${bug}`, async (t) => {
+    const options = { only, ...(only.includes('several groups') && SHORT) };
     for (let seed = fromSeed; seed < fromSeed + SEED_COUNT_MAX; seed++) {
-      const { ledger } = await runSeed(seed, { only, plant: plant() });
+      const { ledger } = await runSeed(seed, { ...options, plant: plant() });
       const found = ledger.violations.find(({ kind }) => kind === foundBy);
       if (found === undefined) continue;
       t.diagnostic(`seed ${seed}: ${found.sentence}`);
       if (extent(true, false)) return;
-      const standard = await runSeed(seed, { only });
+      const standard = await runSeed(seed, options);
       equal(standard.ledger.violations.length, 0, reportOf(standard, only));
       return;
     }

@@ -5,7 +5,7 @@ import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
 import { CLUSTER_NAMES, FEATURES, NAMES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
-import { FIXED_TOPICS, fixTopics, WITHOUT_FIXED_TOPICS } from './features/moves.ts';
+import { SWEEP } from './features/moves.ts';
 import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import type { Violation } from './model/facts.ts';
 import { judgeFixedQueues } from './model/fixed-queues.ts';
@@ -20,6 +20,7 @@ import { NO_BUG, type Plant } from './world/broker-node.ts';
 import { TOPICS } from './world/world.ts';
 
 const MINUTE_MS = 60_000;
+const CALM_MS = 150_000;
 const AUDIT_MS = 10_000;
 /** Without any delivery. The longest honest wait is a minute each for a retry, a hand-over between the ports and a lost answer. */
 const QUIET_MS_MAX = 200_000;
@@ -35,6 +36,8 @@ export interface RunOptions {
   /** Counts only where the seed chooses. */
   readonly hasSeveral?: boolean;
   readonly plant?: Plant;
+  /** When faults and new sends end. */
+  readonly calmMs?: number;
 }
 
 export interface RunResult {
@@ -50,11 +53,11 @@ export interface RunResult {
 /** Every fourth seed has everything. The others leave things out, so that a fault or a decision does not hide a loss. */
 export function featuresOf(seed: number, hasSeveral = false): readonly string[] {
   const share = [4, 3, 2, 3][seed % 4]!;
-  const names = [...NAMES, ...(hasSeveral ? CLUSTER_NAMES : [])].filter(
-    (name) => name === SEVERAL_GROUPS || new Prng(seed, name).chance(share, 4),
-  );
-  return names.filter(
-    (name) => !names.includes(FIXED_TOPICS) || !WITHOUT_FIXED_TOPICS.includes(name),
+  // The sweep is a fault from its start to its end, and would hide every refused send.
+  return [...NAMES, ...(hasSeveral ? CLUSTER_NAMES : [])].filter(
+    (name) =>
+      name === SEVERAL_GROUPS ||
+      (name === SWEEP.name ? seed % 8 === 7 : new Prng(seed, name).chance(share, 4)),
   );
 }
 
@@ -62,7 +65,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const marks = new Map<string, number>();
   const saw = (mark: string): void => void marks.set(mark, (marks.get(mark) ?? 0) + 1);
   const features = new Set(options.only ?? featuresOf(seed, options.hasSeveral));
-  const stage = await openStage({ seed, features, saw, plant: options.plant ?? NO_BUG });
+  const { calmMs = CALM_MS, plant = NO_BUG } = options;
+  const stage = await openStage({ seed, features, saw, plant, calmMs });
   const { cluster, ledger } = stage;
   const {
     hasSeveral,
@@ -95,7 +99,6 @@ async function play(stage: Stage, seed: number): Promise<void> {
   // The broker groups find each other.
   if (stage.cluster.hasSeveral) await timeline.sleep(OTHER_GROUPS.lookPeriodMs + 1_000);
   for (const topic of TOPICS) await operator.createTopic(topic);
-  await fixTopics(stage);
   for (const group of groups) await operator.createGroup(group);
   for (const group of groups) {
     const lateMs = stage.has('late consumers') ? random.pick([0, 30_000, 90_000]) : 0;
@@ -118,15 +121,20 @@ async function play(stage: Stage, seed: number): Promise<void> {
     for (const seat of group.seats) group[seat === (kept ?? seat) ? 'start' : 'stop'](seat);
   }
   const fromMs = ledger.nowMs();
+  let movedMs = -Infinity;
   for (;;) {
     const { lag, listedMs } = await audit(stage);
     for (const group of groups) group.makeWayForRetries();
-    const isDone = lag === 0 && entriesOf(ledger).every(({ fate }) => fate !== 'open');
+    if (stage.lingering.size > 0) movedMs = ledger.nowMs();
+    const isSettled = lag === 0 && movedMs < listedMs - AUDIT_MS;
+    const isDone = isSettled && entriesOf(ledger).every(({ fate }) => fate !== 'open');
     const patienceMs = Math.min(
       DRAIN_MS_MAX,
       Math.max(0, ledger.lastDeliveryMs - fromMs) + QUIET_MS_MAX,
     );
     if (ledger.nowMs() - fromMs < (isDone ? DRAIN_MS_MIN : patienceMs)) continue;
+    for (const [name, waits] of stage.mover.running)
+      ledger.violate('stuck', `${name} waits for ${waits}`, null, null);
     judgeMessages(ledger, listedMs);
     judgeLag(ledger);
     judgeOrder(ledger);

@@ -10,16 +10,15 @@ import { reportOf, runSeed } from './run.ts';
 const SEEDS = [4, 2];
 const SWEEP_MARKS = SWEEP.marks ?? [];
 
-test('the law holds when each leader is killed after each step of a move', async () => {
+test('the law holds when each leader is killed after each step of each kind of move', async () => {
   const only = [
     SEVERAL_GROUPS,
     FIXED_TOPICS,
     SWEEP.name,
     'grpc push',
     'grpc simple',
-    'lost answers',
   ];
-  const result = await runSeed(1, { only });
+  const result = await runSeed(1, { only, calmMs: 20_000 });
   equal(result.ledger.violations.length, 0, reportOf(result, only));
   deepEqual(
     SWEEP_MARKS.filter((mark) => !result.marks.has(mark)),

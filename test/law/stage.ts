@@ -6,8 +6,8 @@ import { ClassicProducer } from './clients/classic-producer.ts';
 import { ClassicWire } from './clients/classic-wire.ts';
 import { ConsumerGroup, type ConsumerKind } from './clients/consumer-group.ts';
 import { GrpcProducer } from './clients/grpc-producer.ts';
+import { Mover } from './clients/mover.ts';
 import { Operator } from './clients/operator.ts';
-import { Placer } from './clients/placer.ts';
 import { Program } from './clients/program.ts';
 import { CONSUMER_KINDS } from './features/consumers.ts';
 import type { Stage } from './features/feature.ts';
@@ -20,7 +20,6 @@ import { GROUP_NAMES } from './world/names.ts';
 import { Timeline } from './world/timeline.ts';
 import type { World } from './world/world.ts';
 
-const CALM_MS = 150_000;
 const GROUP_COUNT = 4;
 
 export interface StageOptions {
@@ -28,23 +27,24 @@ export interface StageOptions {
   readonly features: ReadonlySet<string>;
   readonly plant: Plant;
   readonly saw: World['saw'];
+  readonly calmMs: number;
 }
 
-export async function openStage({ seed, features, plant, saw }: StageOptions): Promise<Stage> {
+export async function openStage(options: StageOptions): Promise<Stage> {
+  const { calmMs, features, plant, saw, seed } = options;
   const hasSeveral = features.has(SEVERAL_GROUPS);
   const logs: GroupLogs[] = [];
   while (logs.length < (hasSeveral ? GROUP_NAMES.length : 1))
     logs.push(await openLogs(features.has('follower reads')));
   const [timeline, random] = [new Timeline(), new Prng(seed, 'world')];
-  const ledger = new Ledger(() => timeline.monotonicMs());
+  const ledger = new Ledger(() => timeline.monotonicMs(), hasSeveral);
   const onBug = (error: unknown): void =>
     ledger.violate('crash', String(error instanceof Error ? error.stack : error), null, null);
   const autoCreateTopics = random.chance(1, 2) && !features.has(FIXED_TOPICS);
   const cluster = new Cluster({ timeline, random, logs, autoCreateTopics, plant, saw, onBug });
   // A cluster that grows may begin as a lone group.
-  const firstCount = hasSeveral ? (features.has('group added') ? 1 : 2) + random.below(2) : 1;
-  while (cluster.groups.length < (features.has(FIXED_TOPICS) ? logs.length : firstCount))
-    cluster.add();
+  const firstCount = hasSeveral ? (features.has('group added') ? 1 + random.below(2) : logs.length) : 1;
+  while (cluster.groups.length < firstCount) cluster.add();
   const world: World = {
     timeline,
     random,
@@ -54,12 +54,13 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
     troubleMs: new Map(),
     isCalm: false,
     cluster,
-    calmMs: CALM_MS,
+    calmMs,
     has: (feature) => features.has(feature),
     spawn: (work) => void work().catch(onBug),
   };
   const programAt = (host: number) => new Program(world, `10.2.0.${host}`);
   const operator = new Operator(world);
+  const lingering = new Set<unknown>();
   return Object.assign(world, {
     classicProducers: [1, 2].map(
       (host) => new ClassicProducer(new ClassicWire(programAt(host)), 'shop'),
@@ -70,7 +71,12 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
       (_, at) => new ConsumerGroup(world, at, kindsOfGroup(world)),
     ),
     operator,
-    placer: new Placer(world, operator),
+    mover: new Mover(world, operator),
+    lingering,
+    linger: (work: () => Promise<unknown>) => {
+      lingering.add(work);
+      world.spawn(() => work().finally(() => lingering.delete(work)));
+    },
   });
 }
 

@@ -201,6 +201,18 @@ export const ORDER_GATE = {
   subscriptionsAtOnce: 64,
 } as const;
 
+/** A leader tells the other broker groups which consumer groups consume a topic. */
+export const SUBSCRIPTION_TELLING = {
+  callMs: 2_000,
+  perCallMax: 256,
+  /** Consumers that start together share a call. */
+  gatherMs: 50,
+  /** The pause before what was missed is told again is this share of the time since the last news, within these bounds. */
+  pauseShare: 0.05,
+  pauseMsMin: 500,
+  pauseMsMax: 30_000,
+} as const;
+
 /** Limits for messages that a pulling consumer failed to consume. */
 export const SEND_BACK = {
   /** RocketMQ's: 10 s after the first attempt, then one level more with each. */

@@ -94,6 +94,7 @@ import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/ret
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
 import { spanHandlers } from './spans/handlers.ts';
+import { SubscriptionTeller } from './spans/subscription-teller.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
 import { accessHandlers } from './users/handlers.ts';
@@ -208,7 +209,7 @@ export class Broker {
       this.#holding,
       checker,
       lite,
-      ...(options.joinsCatalogue ? [catalogue, ...moves.tasks] : []),
+      ...(options.joinsCatalogue ? [catalogue, ...moves.tasks, new SubscriptionTeller(context)] : []),
     ];
 
     const sending = { ...context, lite, meters: this.meters };

@@ -82,7 +82,7 @@ import { quotaList, quotaPut } from './quotas.ts';
 import { historyPut, spanList } from './rejoin.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
-import { spanReset, spanStates } from './span-order.ts';
+import { spanReset, spanStates, subscriptionsTell } from './span-order.ts';
 import { status } from './status.ts';
 import {
   groupProducers,
@@ -159,6 +159,7 @@ const REQUESTS = [
   ...MOVE_REQUESTS,
   spanStates,
   spanReset,
+  subscriptionsTell,
   historyPut,
   spanList,
   idsKnown,

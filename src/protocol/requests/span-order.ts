@@ -1,4 +1,4 @@
-/** What the broker groups of a fixed queue ask each other to keep a consumer group's order across moves (ADR-23). */
+/** What the broker groups of a topic ask each other to keep a consumer group's order and lag across moves (ADR-23). */
 import {
   field,
   flag,
@@ -86,6 +86,28 @@ export const spanReset = defineRequest('spanReset', 1021, {
   routeBy: 'namedGroup',
 });
 
+/** The ids are those of the catalogue's items. */
+const subscription = {
+  topic: field(1, text),
+  topicId: field(2, u64),
+  group: field(3, text),
+  /** 0: a client has created the consumer group. */
+  groupId: field(4, u64),
+  /** The asked broker group takes no messages of the topic, as far as the caller knows. */
+  isClosed: field(5, flag),
+};
+
+/** Consumer groups that consume a topic in the caller's broker group. */
+export const subscriptionsTell = defineRequest('subscriptionsTell', 1070, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { subscriptions: field(1, list(subscription)) },
+  /** The positions of those that have to be told again. */
+  answer: answer('subscriptionsTold', 1070, { missed: field(1, u32List) }),
+  routeBy: 'namedGroup',
+});
+
+export type ToldSubscription = ValueOf<typeof subscription>;
 export type SpanState = ValueOf<typeof spanState>;
 export type SpanStatesRequest = RequestOf<typeof spanStates>;
 export type SpanResetRequest = RequestOf<typeof spanReset>;

@@ -96,7 +96,7 @@ export class ClassicListener {
     // A priority goes with neither a delay nor a fixed topic, and a message group not with a delay.
     sends[0]!.mayBeRefused =
       (isLap && message.properties.has(MESSAGE_GROUP_PROPERTY)) ||
-      ((isLap || world.ledger.fixings.length > 0) &&
+      ((isLap || (world.cluster.placementOf(message.topic)?.fixedCount ?? 0) > 0) &&
         message.properties.has(MESSAGE_PROPERTY.priority));
     world.ledger.tell(sends[0]!, `it is ${send.name}, sent on as it was received`);
     if (answer !== null) world.saw('forwarding');

@@ -26,7 +26,8 @@ interface Poll {
 }
 
 interface GroupQueue {
-  readonly brokerGroup: string;
+  /** null: the queue is fixed. */
+  readonly brokerGroup: string | null;
   readonly id: number;
 }
 
@@ -167,37 +168,50 @@ export function startGrpcPulling(member: Member): void {
   const known = new Set<string>();
   program.every(program.world.cluster.hasSeveral ? CALL_MS : SYNC_MS, async () => {
     for (const topic of reader.topics) {
-      for (const { brokerGroup, id } of queuesOf(wire, topic)) {
-        if (known.has(`${topic} ${brokerGroup} ${id}`)) continue;
-        known.add(`${topic} ${brokerGroup} ${id}`);
-        pullQueue(member, wire, topic, { brokerGroup, id });
+      for (const queue of queuesOf(wire, topic)) {
+        const key = `${topic} ${queue.brokerGroup} ${queue.id}`;
+        if (known.has(key)) continue;
+        known.add(key);
+        program.world.spawn(async () => {
+          await pullQueue(member, wire, topic, queue);
+          known.delete(key);
+        });
       }
     }
   });
 }
 
+/** No route says that a topic is fixed. The application knows it, and then reads each queue id once. */
 function queuesOf(wire: GrpcWire, topic: string): readonly GroupQueue[] {
   const { cluster } = wire.program.world;
-  if (cluster.hasSeveral) {
-    const route = wire.route(topic, 'read');
-    return route.map((each) => ({ brokerGroup: groupOfNode(nodesOf([each])[0]!), id: each.id }));
+  const all = (length: number, brokerGroup: string | null) =>
+    Array.from({ length }, (_, id) => ({ brokerGroup, id }));
+  if (!cluster.hasSeveral) {
+    const { log, name } = cluster.pick().options;
+    return all(log.state.topic(topic)?.queueCount ?? 0, name);
   }
-  const { log, name: brokerGroup } = cluster.pick().options;
-  const length = log.state.topic(topic)?.queueCount ?? 0;
-  return Array.from({ length }, (_, id) => ({ brokerGroup, id }));
+  const fixedCount = cluster.placementOf(topic)?.fixedCount ?? 0;
+  if (fixedCount > 0) return all(fixedCount, null);
+  const route = wire.route(topic, 'read');
+  return route.map((each) => ({ brokerGroup: groupOfNode(nodesOf([each])[0]!), id: each.id }));
 }
 
-function pullQueue(
+/** @returns when the topic has no such queue any more */
+async function pullQueue(
   member: Member,
   wire: GrpcWire,
   topic: string,
   { brokerGroup, id }: GroupQueue,
-): void {
+): Promise<void> {
   const { program } = member;
-  const next = () => wire.among(nodeIdsOf(brokerGroup));
+  const next = () =>
+    brokerGroup === null ? wire.next(topic, 'read') : wire.among(nodeIdsOf(brokerGroup));
+  const isWanted = () =>
+    !program.world.cluster.hasSeveral ||
+    queuesOf(wire, topic).some((each) => each.brokerGroup === brokerGroup && each.id === id);
   const poll = pollOf(member, topic, id);
   let offset: number | null = null;
-  program.every(1, async () => {
+  const pull = async () => {
     if (offset === null) {
       const saved = await wire.call<{ offset: number }>('getOffset', poll, next());
       if (saved?.status.code === OK) offset = saved.offset;
@@ -216,7 +230,8 @@ function pullQueue(
       return program.sleep(CALL_MS);
     for (const { delivery } of messages ?? []) await consume(member, delivery, false);
     offset = elements?.at(-1)?.nextOffset ?? offset;
-    await wire.call('updateOffset', { ...poll, offset }, next());
+    if (isWanted()) await wire.call('updateOffset', { ...poll, offset }, next());
     if (messages === null) await program.sleep(PAUSE_MS);
-  });
+  };
+  for (; isWanted(); await program.sleep(1)) await pull();
 }

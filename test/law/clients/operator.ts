@@ -15,7 +15,7 @@ import { routeOf } from '../../../src/protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts';
 import type { Letter, Send } from '../model/facts.ts';
 import type { Caller } from '../world/cluster.ts';
-import type { World } from '../world/world.ts';
+import { TOPICS, type World } from '../world/world.ts';
 import { tokenOf } from './bodies.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 
@@ -32,6 +32,10 @@ export interface KnownLetter {
 export class Operator {
   /** When a request last had to be repeated. */
   repeatedMs = -1;
+  /** Topics between their deletion and their creation. */
+  readonly remade = new Set<string>();
+  /** The ids of the fixed topics that the model has been told of. */
+  readonly fixedIds = new Set<string>();
   readonly #world: World;
   readonly #client: MqClient;
   readonly #queueCounts = new Map<string, number>();
@@ -111,11 +115,36 @@ export class Operator {
   }
 
   async createTopic(topic: string): Promise<void> {
-    this.#queueCounts.set(topic, 1 + this.#world.random.below(4));
-    await this.extendTopic(topic);
+    const { cluster, has, ledger, random, saw } = this.#world;
+    const [queueCount, fromMs] = [1 + random.below(4), ledger.nowMs()];
+    this.#queueCounts.set(topic, queueCount);
+    // Priorities, lite topics and spread moves need a spread topic.
+    if (!has('fixed topics') || (this.remade.has(topic) ? random.chance(1, 3) : topic !== TOPICS[0]))
+      return this.extendTopic(topic);
+    const change = { topic, queueCount, messageTypes: [], mayCreate: true, isFixed: true };
+    if ((await this.ask({ kind: 'topicChange', ...change })) === null) return;
+    const { spans = [], topicId = '' } = cluster.placementOf(topic) ?? {};
+    this.fixedIds.add(topicId);
+    ledger.fixings.push({ topic, isNew: true, fromMs, untilMs: ledger.nowMs() });
+    ledger.tell(null, `${topic} is fixed at ${spans.map(({ brokerGroup }) => brokerGroup)}`);
+    saw('fixed topics');
   }
 
-  /** `topic create` again gives a spread topic to the broker groups that lack it. */
+  /** After a command that may have converted topics. */
+  async noteFixings(fromMs: number): Promise<void> {
+    const { ledger } = this.#world;
+    for (const topic of TOPICS) {
+      const askedMs = ledger.nowMs();
+      if (this.remade.has(topic) || ledger.fixingOf(topic, askedMs, askedMs)) continue;
+      const answer = await this.ask({ kind: 'topicDescribe', topic });
+      const untilMs = ledger.nowMs();
+      if (answer?.topic.isFixed !== true || ledger.isDeleted(topic, askedMs, untilMs)) continue;
+      if (ledger.fixingOf(topic, untilMs, untilMs) === undefined)
+        ledger.fixings.push({ topic, isNew: false, fromMs, untilMs });
+    }
+  }
+
+  /** `topic create` again opens a spread topic in the broker groups that have come since. */
   async extendTopic(topic: string): Promise<void> {
     await this.ask({ kind: 'topicPut', topic, queueCount: this.#queueCounts.get(topic) ?? 1 });
   }
@@ -128,11 +157,11 @@ export class Operator {
   async listLetters(group: ConsumerGroup): Promise<readonly KnownLetter[]> {
     const known: KnownLetter[] = [];
     for (const { options } of [...this.#world.cluster.groups])
-      known.push(...(await this.#lettersIn(options.name, group)));
+      known.push(...(await this.lettersIn(options.name, group)));
     return known;
   }
 
-  async #lettersIn(brokerGroup: string, { name: group, reader }: ConsumerGroup) {
+  async lettersIn(brokerGroup: string, { name: group, reader }: ConsumerGroup) {
     const { has, ledger, timeline } = this.#world;
     const asked = { group, countMax: 256, ...(has('follower reads') && { allowsFollower: true }) };
     const known: KnownLetter[] = [];

@@ -1,11 +1,12 @@
 /** Everything that a run can have, and everything that the sample must reach. */
 import { FATES } from '../model/law.ts';
+import { CATALOGUE_FEATURES } from './catalogue.ts';
 import { CONSUMER_KINDS, CONSUMING } from './consumers.ts';
 import { DECISIONS } from './decisions.ts';
 import { FAULTS } from './faults.ts';
 import type { Feature } from './feature.ts';
 import { FOLLOWER_READS } from './follower-reads.ts';
-import { MOVES } from './moves.ts';
+import { MOVES, SWEEP } from './moves.ts';
 import { SENDS } from './sends.ts';
 import { CLUSTER_FEATURES, SEVERAL_GROUPS } from './several-groups.ts';
 
@@ -16,7 +17,7 @@ const OF_ANY_RUN: readonly Feature[] = [
   ...FAULTS,
   FOLLOWER_READS,
 ];
-const OF_SEVERAL: readonly Feature[] = [...CLUSTER_FEATURES, ...MOVES];
+const OF_SEVERAL: readonly Feature[] = [...CLUSTER_FEATURES, ...CATALOGUE_FEATURES, ...MOVES, SWEEP];
 
 export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL];
 
@@ -26,8 +27,8 @@ export const CLUSTER_NAMES = [SEVERAL_GROUPS, ...OF_SEVERAL.map(({ name }) => na
 export const MARKS = [
   ...NAMES,
   ...OF_ANY_RUN.flatMap(({ marks = [] }) => marks),
-  // The deletion of a group takes a message only in the rare case that a retry waits.
-  ...FATES.filter((fate) => fate !== 'open' && fate !== 'groupDeletion').map(
+  // The deletion of a group takes a message only in the rare case that a retry waits. One broker group leaves nothing behind.
+  ...FATES.filter((fate) => !['open', 'groupDeletion', 'leftBehind'].includes(fate)).map(
     (fate) => `fate ${fate}`,
   ),
 ];

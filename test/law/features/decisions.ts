@@ -49,12 +49,31 @@ function retain(stage: Stage, subject: Subject, limit: Partial<Stage['cluster'][
 export async function makeTopicAnew(stage: Stage): Promise<boolean> {
   const { operator, random, timeline } = stage;
   const topic = random.pick(TOPICS);
+  // Else nobody knows which creation has made the topic that exists.
+  if (stage.cluster.hasSeveral && operator.remade.has(topic)) return false;
+  operator.remade.add(topic);
   await decide(stage, { kind: 'topicDeletion', topic }, () =>
     operator.ask({ kind: 'topicDelete', topic }),
   );
   await timeline.sleep(random.pick([0, 500, 5_000]));
   await operator.createTopic(topic);
+  operator.remade.delete(topic);
   return true;
+}
+
+/** @param only left out: in every broker group */
+export function purge(stage: Stage, topic: string, withDelayed: boolean, only?: string) {
+  const { operator } = stage;
+  return decide(stage, { kind: 'purge', topic, withDelayed }, async () => {
+    const planned = await operator.ask({ kind: 'topicPurgePlan', topic }, only);
+    const plans: readonly Located<PurgePlan>[] = planned?.plans ?? [];
+    let isPurged = false;
+    for (const { beforeOffset, brokerGroup = only } of plans) {
+      const request = { kind: 'topicPurge', topic, beforeOffset, withDelayed } as const;
+      if ((await operator.ask(request, brokerGroup)) !== null) isPurged = true;
+    }
+    return isPurged;
+  });
 }
 
 export const DECISIONS: readonly Feature[] = [
@@ -63,7 +82,7 @@ export const DECISIONS: readonly Feature[] = [
     perMinute: 1.5,
     marks: ['offset moved'],
     act: async (stage) => {
-      const { operator, random, timeline } = stage;
+      const { ledger, operator, random, timeline } = stage;
       const { name: group, reader } = random.pick(stage.groups);
       if (reader.isBroadcasting || reader.isLite) return false;
       const topic = random.pick(reader.topics);
@@ -76,10 +95,13 @@ export const DECISIONS: readonly Feature[] = [
       const to: Extract<Decision, { kind: 'reset' }>['to'] = [];
       return decide(stage, { kind: 'reset', group, topic, beforeMs, to }, async () => {
         const request = { group, topic, queueId: null, to: target, dryRun: false };
+        const fromMs = ledger.nowMs();
         const answer = await operator.ask({ kind: 'resetOffset', ...request });
+        // The offsets of a topic that was converted also exist in the queues that it has left behind.
+        const isEverywhere = ledger.fixingOf(topic, fromMs, ledger.nowMs())?.isNew === true;
         const queues: readonly Located<QueueReset>[] = answer?.queues ?? [];
         for (const { brokerGroup, queueId, to: queueOffset } of queues)
-          to.push({ queueId, queueOffset, ...(brokerGroup !== undefined && { brokerGroup }) });
+          to.push({ queueId, queueOffset, ...(brokerGroup && !isEverywhere && { brokerGroup }) });
         return answer !== null;
       });
     },
@@ -87,20 +109,7 @@ export const DECISIONS: readonly Feature[] = [
   {
     name: 'purge',
     perMinute: 0.5,
-    act: async (stage) => {
-      const { operator, random } = stage;
-      const [topic, withDelayed] = [random.pick(TOPICS), random.chance(1, 2)];
-      return decide(stage, { kind: 'purge', topic, withDelayed }, async () => {
-        const planned = await operator.ask({ kind: 'topicPurgePlan', topic });
-        const plans: readonly Located<PurgePlan>[] = planned?.plans ?? [];
-        let isPurged = false;
-        for (const { beforeOffset, brokerGroup } of plans) {
-          const purge = { kind: 'topicPurge', topic, beforeOffset, withDelayed } as const;
-          if ((await operator.ask(purge, brokerGroup)) !== null) isPurged = true;
-        }
-        return isPurged;
-      });
-    },
+    act: (stage) => purge(stage, stage.random.pick(TOPICS), stage.random.chance(1, 2)),
   },
   {
     name: 'replay',

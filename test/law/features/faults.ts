@@ -38,6 +38,7 @@ export async function failOver(
   stage: Stage,
   brokers: BrokerGroup,
   isKilled: boolean,
+  downMsMax = DOWN_MS_MAX,
 ): Promise<boolean> {
   const { random, timeline } = stage;
   const { leader } = brokers;
@@ -55,7 +56,7 @@ export async function failOver(
   trouble(stage, `${brokers.elect().nodeId} leads`);
   stage.ledger.electionsMs.push(stage.ledger.nowMs());
   if (!isKilled) return true;
-  await timeline.sleep(random.below(DOWN_MS_MAX));
+  await timeline.sleep(random.below(downMsMax));
   brokers.start(leader.nodeId);
   return true;
 }

@@ -2,8 +2,8 @@
 import type { ClassicProducer } from '../clients/classic-producer.ts';
 import type { ConsumerGroup } from '../clients/consumer-group.ts';
 import type { GrpcProducer } from '../clients/grpc-producer.ts';
+import type { Mover } from '../clients/mover.ts';
 import type { Operator } from '../clients/operator.ts';
-import type { Placer } from '../clients/placer.ts';
 import type { World } from '../world/world.ts';
 
 export interface Stage extends World {
@@ -11,7 +11,10 @@ export interface Stage extends World {
   readonly grpcProducers: readonly GrpcProducer[];
   readonly groups: readonly ConsumerGroup[];
   readonly operator: Operator;
-  readonly placer: Placer;
+  readonly mover: Mover;
+  /** Work that may go on in the calm. The run ends after it. */
+  readonly lingering: ReadonlySet<unknown>;
+  linger(work: () => Promise<unknown>): void;
 }
 
 export interface Feature {

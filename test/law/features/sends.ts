@@ -81,7 +81,8 @@ export async function sendGrpc(
   const [producer, topic] = [random.pick(stage.grpcProducers), chosenTopic ?? random.pick(TOPICS)];
   // A fixed topic refuses priorities and lite topics.
   const needsSpread = 'priority' in system || 'liteTopic' in system;
-  const taken = needsSpread && stage.placer.placements.has(topic) ? TOPICS[1] : topic;
+  const isFixed = (name: string) => (stage.cluster.placementOf(name)?.fixedCount ?? 0) > 0;
+  const taken = needsSpread && isFixed(topic) ? TOPICS[1] : topic;
   const sends = Array.from({ length: count }, () =>
     ledger.begin(taken, newContents(stage), 'liteTopic' in system),
   );
@@ -90,6 +91,7 @@ export async function sendGrpc(
   if (prepare !== undefined) sends.forEach(prepare);
   mayLoseAnswer(stage, producer.wire.program);
   const entry = await producer.send(sends, system, random.chance(1, 5) ? 'gzip' : 'none');
+  for (const send of sends) send.mayBeRefused = needsSpread && isFixed(taken);
   return { producer, send: sends[0]!, entry };
 }
 

@@ -45,12 +45,16 @@ export interface Send extends Contents {
 /** A try that got no OK. */
 export interface Failure extends Span {
   readonly host: string;
+  /** Of the node that was asked. */
+  readonly brokerGroup: string;
   readonly why: string;
 }
 
 export interface Fault extends Span {
   /** The client that it hit. null: it hit brokers. */
   readonly host: string | null;
+  /** It hit one broker group, which these topics do not need when another one is asked. */
+  readonly spares?: { readonly topics: readonly string[]; readonly outside: string };
 }
 
 /** From `untilMs` until it is deleted, the topic has a fixed number of queues in the whole cluster. */
@@ -109,6 +113,8 @@ export interface Letter {
   readonly diedMs: number;
   lastSeenMs: number;
   isReplayed: boolean;
+  /** An operator has purged it, so that its broker group can retire. */
+  isGivenUp: boolean;
 }
 
 /** A request takes effect at some moment between its start and its answer. */
@@ -139,6 +145,8 @@ export type Decision = Span &
     /** In force for the span. `topic` null: in all topics. */
     | { readonly kind: 'expiry'; readonly topic: string | null; readonly ageMs: number }
     | { readonly kind: 'sizeLimit' }
+    /** The topic has become fixed, and only one broker group's queues go on. `topic` null: a broker group has retired. */
+    | { readonly kind: 'leftBehind'; readonly topic: string | null }
   );
 
 /** A request of a reader for messages that got an answer, with or without any. */

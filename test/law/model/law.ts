@@ -7,12 +7,15 @@ import type { Ledger } from './ledger.ts';
 
 export const FATES = [
   ...['open', 'consumed', 'dead', 'filter', 'rollback', 'recall'],
-  ...['reset', 'purge', 'topicDeletion', 'groupDeletion', 'expiry', 'sizeLimit'],
+  ...['reset', 'purge', 'topicDeletion', 'groupDeletion', 'expiry', 'sizeLimit', 'leftBehind'],
 ] as const;
 export type Fate = (typeof FATES)[number];
 
 /** A slow listener, the delay of a retry and a fail-over: so long a message may be in no queue. */
 const UNQUEUED_MS_MAX = 25_000;
+
+/** A call that fails, a pause, and the next call. */
+const TELLING_MS = 4_000;
 
 const SAME_DEATH_MS_MAX = 60_000 + SKEW_MS_MAX;
 
@@ -52,7 +55,23 @@ function fateOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   const inTime = ledger.decisions.filter(
     (each) => each !== owed && each.untilMs >= owed.fromMs && each.fromMs <= missedMs,
   );
-  return inTime.find((each) => takes(ledger, each, reader, send))?.kind ?? 'open';
+  return (
+    inTime.find((each) => takes(ledger, each, reader, send))?.kind ??
+    (isOutOfReach(ledger, send, owed) ? 'leftBehind' : 'open')
+  );
+}
+
+/** A reset or a replay does not bring back what a conversion or a retirement leaves behind. */
+function isOutOfReach(ledger: Ledger, send: Send, owed: Span): boolean {
+  const isReopened = owed.fromMs > send.firstTryMs;
+  return ledger.decisions.some(
+    (each) =>
+      each.kind === 'leftBehind' &&
+      (each.topic ?? send.topic) === send.topic &&
+      isReopened &&
+      send.firstTryMs <= each.untilMs &&
+      each.fromMs <= owed.untilMs,
+  );
 }
 
 /** A new leader knows no resets, so a message that dies again within a minute stays the dead letter that it is. */
@@ -136,6 +155,13 @@ function takes(ledger: Ledger, decision: Decision, reader: Reader, send: Send): 
       return queuedFromMs(send) + decision.ageMs <= decision.untilMs + SKEW_MS_MAX;
     case 'sizeLimit':
       return wasInQueue && !holdsBack(ledger, reader, send);
+    case 'leftBehind':
+      // It waits for every consumer group that has polled the topic.
+      return (
+        wasInQueue &&
+        (reader.isBroadcasting ||
+          knownFromMs(ledger, reader, send.topic, decision.untilMs) >= decision.fromMs)
+      );
   }
 }
 
@@ -171,7 +197,19 @@ export function knownFromMs(ledger: Ledger, reader: Reader, topic: string, atMs:
   const first = ledger.polls.find(
     (poll) => poll.reader === reader && poll.topic === topic && poll.fromMs > madeMs,
   );
-  return first?.untilMs ?? Infinity;
+  return first === undefined ? Infinity : toldFromMs(ledger, first.untilMs);
+}
+
+/** The broker group that was polled tells the others, which takes a while without a fault. */
+function toldFromMs({ faults, hasSeveral, staleCopies }: Ledger, polledMs: number): number {
+  if (!hasSeveral) return polledMs;
+  const obstacles = [...faults.filter(({ host }) => host === null), ...staleCopies];
+  return obstacles
+    .sort((a, b) => a.fromMs - b.fromMs)
+    .reduce(
+      (atMs, { fromMs, untilMs }) => (fromMs <= atMs ? Math.max(atMs, untilMs + TELLING_MS) : atMs),
+      polledMs + TELLING_MS,
+    );
 }
 
 /** @param listedMs when the last complete listing of dead letters began */
@@ -179,13 +217,13 @@ export function judgeMessages(ledger: Ledger, listedMs: number): void {
   for (const { reader, send, fate } of entriesOf(ledger)) {
     if (fate === 'open')
       ledger.violate('unaccounted', `${reader.name} lacks ${send.name}`, send, reader);
-    for (const { isReplayed, lastSeenMs } of ledger.accountOf(reader, send).letters) {
+    for (const { isGivenUp, isReplayed, lastSeenMs } of ledger.accountOf(reader, send).letters) {
       const takesLetter = (each: Decision) =>
         each.untilMs >= lastSeenMs &&
         ((each.kind === 'groupDeletion' && each.withTopics && each.group === reader.group) ||
-          (each.kind === 'sizeLimit' && isReplayed) ||
+          (['sizeLimit', 'leftBehind'].includes(each.kind) && isReplayed) ||
           (each.kind === 'expiry' && each.topic === null && takes(ledger, each, reader, send)));
-      if (lastSeenMs >= listedMs || ledger.decisions.some(takesLetter)) continue;
+      if (lastSeenMs >= listedMs || isGivenUp || ledger.decisions.some(takesLetter)) continue;
       const what = `the letter of ${reader.name} for ${send.name}, last seen at ${lastSeenMs} ms, is gone`;
       ledger.violate('letterLost', what, send, reader);
     }

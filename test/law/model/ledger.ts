@@ -14,6 +14,7 @@ import {
   type Reader,
   type Send,
   SKEW_MS_MAX,
+  type Span,
   type Violation,
 } from './facts.ts';
 
@@ -36,6 +37,8 @@ export class Ledger {
   readonly decisions: Decision[] = [];
   readonly faults: Fault[] = [];
   readonly fixings: Fixing[] = [];
+  /** While a broker group copied nothing from the catalogue. No send may fail for that. */
+  readonly staleCopies: Span[] = [];
   /** When a leader was elected. */
   readonly electionsMs: number[] = [];
   readonly polls: Poll[] = [];
@@ -45,11 +48,14 @@ export class Ledger {
   readonly violations: Violation[] = [];
   lastDeliveryMs = 0;
   readonly nowMs: () => number;
+  /** Whether the run has several broker groups. */
+  readonly hasSeveral: boolean;
   readonly #stamps = new Map<string, Send>();
   readonly #accounts = new Map<Reader, Map<Send, Account>>();
   readonly #letters = new Map<string, Letter>();
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, hasSeveral: boolean) {
+    this.hasSeveral = hasSeveral;
     this.nowMs = nowMs;
   }
 
@@ -89,8 +95,8 @@ export class Ledger {
     send.asked.push(brokerGroup);
   }
 
-  failed(send: Send, failure: Omit<Failure, 'untilMs'>): void {
-    send.failures.push({ ...failure, untilMs: this.nowMs() });
+  failed(send: Send, failure: Omit<Failure, 'untilMs' | 'brokerGroup'>): void {
+    send.failures.push({ ...failure, brokerGroup: send.asked.at(-1) ?? '', untilMs: this.nowMs() });
     this.tell(send, `a try of ${failure.host} failed at ${failure.why}`);
   }
 
@@ -177,7 +183,7 @@ export class Ledger {
   letterSeen(reader: Reader, send: Send, name: string, diedMs: number): Letter {
     const atMs = this.nowMs();
     const key = `${reader.name} ${send.name} ${name}`;
-    const letter = this.#letters.get(key) ?? { diedMs, lastSeenMs: atMs, isReplayed: false };
+    const letter = this.#letters.get(key) ?? { diedMs, lastSeenMs: atMs, isReplayed: false, isGivenUp: false };
     letter.lastSeenMs = atMs;
     if (this.#letters.has(key)) return letter;
     this.#letters.set(key, letter);
@@ -227,7 +233,7 @@ export class Ledger {
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.
-      const takesNew = ['purge', 'topicDeletion', 'sizeLimit'].includes(each.kind);
+      const takesNew = ['purge', 'topicDeletion', 'sizeLimit', 'leftBehind'].includes(each.kind);
       return takesNew && each.untilMs >= firstTryMs && each.fromMs <= untilMs;
     });
   }

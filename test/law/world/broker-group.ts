@@ -44,6 +44,8 @@ export class BrokerGroup {
   lagging: { readonly node: BrokerNode; readonly isCutOff: boolean } | null = null;
   /** Nothing commits before. */
   stalledUntilMs = 0;
+  /** Its copy of the catalogue does not advance before. */
+  staleUntilMs = 0;
   readonly #segments: SegmentExtent[] = [];
   #endOffset = PhysicalOffset(0);
   /** Their kinds, since the last commit began. */
@@ -141,7 +143,7 @@ export class BrokerGroup {
       this.#isCommitting = false;
       this.#results = [];
       log.commitOpen();
-      for (const listener of [...this.cluster.onCommit]) listener(this.#results);
+      for (const listener of [...this.cluster.onCommit]) listener(this, this.#results);
       if (log.state.unflushedEntries >= FLUSHED_ENTRIES) log.state.flush();
     });
   }

@@ -88,6 +88,7 @@ export class BrokerNode {
       retentionPeriodMs: RETENTION_PERIOD_MS,
       ...(group.options.copy !== null && { followerReads: FOLLOWER_READS }),
       ...(cluster.hasSeveral && {
+        joinsCatalogue: true,
         brokerGroups: () => this.#membership?.brokerGroups ?? NO_BROKER_GROUPS,
         liveNodes: () => this.gateway.local.liveNodes(),
       }),

@@ -6,6 +6,7 @@ import { MqClient, type MqClientOptions } from '../../../src/client/mq-client.ts
 import { NodeDirectory } from '../../../src/client/node-directory.ts';
 import type { Clock } from '../../../src/io/clock.ts';
 import type { BrokerCall } from '../../../src/protocol/broker-api.ts';
+import type { TopicPlacement } from '../../../src/protocol/requests/placement.ts';
 import { BrokerGroup, type BrokerGroupOptions } from './broker-group.ts';
 import type { BrokerNode } from './broker-node.ts';
 import type { Link } from './link.ts';
@@ -33,15 +34,15 @@ export interface Caller {
 
 export class Cluster {
   readonly options: ClusterOptions;
-  /** Those that run. */
+  /** Those that have not retired. */
   readonly groups: BrokerGroup[] = [];
-  /** Also those that were stopped. */
+  /** Also those that have retired or were stopped. */
   readonly everStarted: BrokerGroup[] = [];
   readonly nameServer: SimulatedNameServer | null;
   /** In force for calls and for their answers. */
   readonly barriers = new Set<Barrier>();
   /** Told the kinds of the results of what a broker group has just committed, before its proposers are. */
-  readonly onCommit = new Set<(results: readonly string[]) => void>();
+  readonly onCommit = new Set<(group: BrokerGroup, results: readonly string[]) => void>();
   readonly retention: { -readonly [Key in keyof RetentionLimits]: RetentionLimits[Key] } = {
     ageMsMax: null,
     sizeBytesMax: null,
@@ -67,9 +68,13 @@ export class Cluster {
     return group;
   }
 
+  /** It has retired: operators and faults leave it alone, and its nodes still run. */
+  dismiss(group: BrokerGroup): void {
+    this.groups.splice(this.groups.indexOf(group), 1);
+  }
+
   /** Its nodes leave the name server and end. No fault of the group may be under way. */
   async stop(group: BrokerGroup): Promise<void> {
-    this.groups.splice(this.groups.indexOf(group), 1);
     group.depose('vanish');
     const nodes = [...group.nodes.values()];
     const left = nodes.map((node) => node.unregister());
@@ -86,7 +91,12 @@ export class Cluster {
   }
 
   node(nodeId: NodeId): BrokerNode | undefined {
-    return this.named(groupOfNode(nodeId))?.nodes.get(nodeId);
+    return this.everStarted[GROUP_NAMES.indexOf(groupOfNode(nodeId))]?.nodes.get(nodeId);
+  }
+
+  /** What the catalogue says. The first broker group has it. */
+  placementOf(topic: string): TopicPlacement | null {
+    return this.groups[0]!.options.log.state.layout(topic)?.placement ?? null;
   }
 
   /** The production client that nodes and the command line call broker groups with. */

@@ -8,10 +8,13 @@ import {
   startRegistration,
 } from '../../../src/broker/cluster/registration.ts';
 import { WholeCluster } from '../../../src/broker/cluster/whole-cluster.ts';
-import type { BrokerGateway } from '../../../src/broker/common/broker-api.ts';
+import { BrokerError, type BrokerGateway } from '../../../src/broker/common/broker-api.ts';
 import type { BrokerGroups } from '../../../src/broker/common/broker-groups.ts';
 import { OTHER_GROUPS } from '../../../src/broker/common/limits.ts';
 import type { StateCopy } from '../../../src/broker/front/state-copy.ts';
+import { awaitsCatalogue } from '../../../src/store/state/features/catalogue/tables.ts';
+import { rosterOf } from '../../../src/store/state/features/placement/histories.ts';
+import { listedGroups } from '../../../src/store/state/features/placement/listed-groups.ts';
 import { withOverrides } from '../../stack/planted/with-overrides.ts';
 import type { BrokerNode } from './broker-node.ts';
 import { CLUSTER_NAME } from './names.ts';
@@ -39,11 +42,14 @@ export function joinCluster(node: BrokerNode, own: Gateway, copy: StateCopy): Me
     nameServers: [nameServer.address],
     connect: () => nameServer,
     classic: { address: `${nodeId}:10911`, createsTopics },
+    awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
+    roster: () => rosterOf(replica.state.tables, CLUSTER_NAME),
   });
   const caller = { brokerGroup: groupId, clock, isAlive: () => !node.isDead };
   const client = cluster.client(caller, OTHER_GROUPS.routeCallMs);
   const clusterId = CLUSTER_NAME;
-  const others = new OtherGroups({ clusterId, groupId, client, hasNameServers: true, clock });
+  const known = { hasNameServers: true, listed: listedGroups(replica.state) };
+  const others = new OtherGroups({ clusterId, groupId, client, ...known, clock });
   others.start().catch(onBug);
   const soon = (run: () => void) => void clock.setTimer(0, run);
   const gateway = new ClusterGateway({ own, groupId, others, clock, soon });
@@ -52,6 +58,16 @@ export function joinCluster(node: BrokerNode, own: Gateway, copy: StateCopy): Me
     gateway,
     registration,
     linked: { ...linkFront(state, gateway, copy.take), local: copy },
-    brokerGroups: new WholeCluster({ gateway: own, groupId, others, clock }),
+    brokerGroups: withStaleCopy(node, new WholeCluster({ gateway: own, groupId, others, clock })),
   };
+}
+
+/** Only the answers of the catalogue are lost. A broken link would also fail the calls beside them. */
+function withStaleCopy({ group }: BrokerNode, real: BrokerGroups): BrokerGroups {
+  const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) => {
+    const answer = await real.ask(name, request, timeoutMs);
+    if (request.kind !== 'catalogueRead' || group.options.timeline.monotonicMs() >= group.staleUntilMs) return answer;
+    throw new BrokerError('timeout', 'The answer of the catalogue is lost.');
+  };
+  return withOverrides(real, { ask });
 }

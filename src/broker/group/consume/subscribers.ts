@@ -35,9 +35,20 @@ export class Subscribers {
   readonly #sharedAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
   /** The last pull of each broadcasting member and queue, the oldest first. */
   readonly #broadcastPulls = new Map<string, BroadcastPull>();
+  #onNew: (group: string, topic: string) => void = () => {};
 
   constructor(options: SubscribersOptions) {
     this.#options = options;
+  }
+
+  /** The listener hears when a client has made a consumer group a consumer of a topic here. */
+  onNew(listener: (group: string, topic: string) => void): void {
+    this.#onNew = listener;
+  }
+
+  /** A member has got its first offset in a queue, which stands for a subscription. */
+  began({ group, topic }: GroupQueue): void {
+    this.#onNew(group, topic);
   }
 
   /** Records the subscriptions that a client announced. Ignores topics that do not exist. */
@@ -114,6 +125,7 @@ export class Subscribers {
       if (isSo()) return;
       const command = { kind: 'subscriptionPut', group, topic, isBroadcasting } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
+      this.#onNew(group, topic);
     });
   }
 }

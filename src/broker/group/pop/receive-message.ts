@@ -22,7 +22,6 @@ import { PERMISSION, topicNotFound, topicNotReadable } from '../metadata/metadat
 import type { PullTurns } from '../pull/pull-turns.ts';
 import type { RetryHandOver } from '../pull/retry-hand-over.ts';
 import { OrderGate } from '../spans/order-gate.ts';
-import { subscribeAtHolders } from '../spans/subscriptions.ts';
 import { LostAnswers } from './lost-answers.ts';
 import { Poll } from './poll.ts';
 import { PopDispatcher } from './pop-dispatcher.ts';
@@ -74,9 +73,7 @@ export class ReceiveMessage {
     const topic = replica.state.topic(request.topic);
     if (topic === null) throw topicNotFound(request.topic);
     await metadata.groupForReceive(request.group);
-    const isFirst = replica.state.pulling.isBroadcasting(request.group, request.topic) !== false;
     await this.#context.subscribers.share(request.group, request.topic);
-    if (isFirst) subscribeAtHolders(this.#context, request.group, request.topic);
     turns.giveBackIfSilent(request.group, request.topic);
     retries.begin(request.group);
     subscriptions.polled(request, matcher.condition);

@@ -77,6 +77,7 @@ export class PullTurns {
     ];
     if (!isKnown) commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset: from });
     await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+    if (pulled.size === 0) this.#context.subscribers.began(queue);
     return null;
   }
 

@@ -6,6 +6,7 @@
 import { QueueOffset } from '../../../base/units.ts';
 import type { QueueLayout } from '../../../protocol/topic-layout.ts';
 import { localOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
+import { spanReleaseOf } from '../../../store/state/features/placement/span-releases.ts';
 import type { AnswerTo, OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
@@ -39,6 +40,7 @@ export async function putAtSpans(
   if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
     return { ...kept, isOverruled: true };
   await metadata.groupForReceive(group);
+  await withdrawRelease(context, own, request);
   if (!isInside) {
     await subscribers.share(group, topic);
     // No pull will come to this offset, so the save stands for the member's arrival.
@@ -55,6 +57,19 @@ export async function putAtSpans(
   await offsets.put(local);
   await subscribers.savesOffset(request);
   return kept;
+}
+
+/** The consumer group goes back into an earlier span, so the order gate must ask its owner again. */
+async function withdrawRelease(
+  { proposer, state }: GroupContext,
+  own: QueueLayout['own'],
+  { group, topic, queueId, queueOffset }: OffsetPutRequest,
+): Promise<void> {
+  const release = spanReleaseOf(state.tables, group, topic, queueId);
+  if (!own.some(({ epoch, first }) => epoch <= release.releasedEpoch && queueOffset < first)) return;
+  const { resetId, resetEpoch, resetTo } = release;
+  const queues = [{ queueId, resetId, resetEpoch, resetTo }];
+  await proposer.proposeCommand(proposer.requireTerm(), { kind: 'spanReset', group, topic, queues });
 }
 
 /**

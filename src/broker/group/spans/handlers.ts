@@ -6,11 +6,12 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { type ResetServices, resetOffset } from '../pull/reset-offset.ts';
 import { resetFixed, resetSpans } from './fixed-reset.ts';
 import { spanStatesOf } from './span-states.ts';
+import { recordSubscriptions } from './subscriptions.ts';
 
 export function spanHandlers(
   context: GroupContext,
   services: ResetServices,
-): Handlers<'resetOffset' | 'spanStates' | 'spanReset'> {
+): Handlers<'resetOffset' | 'spanStates' | 'spanReset' | 'subscriptionsTell'> {
   const { state } = context;
   return {
     resetOffset: read(async (request) => {
@@ -32,5 +33,9 @@ export function spanHandlers(
       await resetSpans(context, services, request);
       return { kind: 'spansReset' };
     }),
+    subscriptionsTell: read(async ({ subscriptions }) => ({
+      kind: 'subscriptionsTold',
+      missed: await recordSubscriptions(context, subscriptions),
+    })),
   };
 }

@@ -2,10 +2,16 @@
  * A broker group counts lag, and spares messages from retention by size, only for the consumer groups that it knows to
  * consume a topic. So one that takes a topic over learns them first, also those whose consumers are stopped.
  */
-import { ORDER_GATE as LIMITS } from '../../common/limits.ts';
+import type { ToldSubscription } from '../../../protocol/requests/span-order.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { catalogueItems, itemKey, STANDING } from '../../../store/state/features/catalogue/tables.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { ORDER_GATE as LIMITS, SUBSCRIPTION_TELLING } from '../../common/limits.ts';
+import { checkGroupName, checkTopicName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
-import { runInBackground } from '../leader/background.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
+import { topicRoleOf } from '../metadata/topic-role.ts';
 
 /** Repeating it writes nothing. @throws BrokerError */
 export async function shareSubscriptions(
@@ -29,17 +35,66 @@ export async function shareSubscriptions(
   }
 }
 
-/** For a consumer group's first poll of a fixed topic. A broker group that misses this learns it when a poll reaches it. */
-export function subscribeAtHolders(
-  { brokerGroups, groupId, state }: Pick<GroupContext, 'brokerGroups' | 'groupId' | 'state'>,
-  group: string,
-  topic: string,
-): void {
-  const holders = new Set(state.layout(topic)?.placement.spans.map((span) => span.brokerGroup));
-  if (holders.size === 0) return;
-  const request = { kind: 'subscribe', group, topics: [topic] } as const;
-  for (const holder of brokerGroups().groups) {
-    if (holder === groupId || !holders.has(holder)) continue;
-    runInBackground(async () => void (await brokerGroups().ask(holder, request, LIMITS.callMs)));
+/** Its id in the catalogue, which a later item of that name does not have. 0: it is this broker group's own. */
+export function itemIdOf(state: DerivedState, kind: 'topic' | 'group', name: string): number {
+  const row = state.rows(catalogueItems).get({ key: itemKey(kind, name) });
+  return row?.standing === STANDING.same || row?.standing === STANDING.kept ? row.id : 0;
+}
+
+export function consumes(state: DerivedState, group: string, topic: string): boolean {
+  if (state.group(group) === null) return false;
+  const isBroadcasting = state.pulling.isBroadcasting(group, topic);
+  return isBroadcasting === null ? state.topicsOf(group).includes(topic) : !isBroadcasting;
+}
+
+/**
+ * Takes what another broker group has told (subscription-teller.ts). What this group knows itself stays.
+ *
+ * @returns the positions of those that have to be told again, since one of the two copies of the catalogue is behind
+ */
+export async function recordSubscriptions(
+  context: GroupContext,
+  subscriptions: readonly ToldSubscription[],
+): Promise<readonly number[]> {
+  const { metadata, proposer, state } = context;
+  if (subscriptions.length > SUBSCRIPTION_TELLING.perCallMax) {
+    const sentence = `Tell ${SUBSCRIPTION_TELLING.perCallMax} subscriptions at most.`;
+    throw new BrokerError('badRequest', sentence);
   }
+  for (const { group, topic } of subscriptions) {
+    checkGroupName(group);
+    checkTopicName(topic);
+  }
+  const term = proposer.requireTerm();
+  const verdictOf = (told: ToldSubscription) => verdictOn(context, told);
+  const lacking = subscriptions.filter((each) => verdictOf(each) === 'needsGroup');
+  for (const group of new Set(lacking.map((each) => each.group))) {
+    try {
+      await metadata.groupForReceive(group);
+    } catch (error) {
+      // At its limit of consumer groups. The others are recorded, and this one is told again.
+      if (!(error instanceof BrokerError)) throw error;
+    }
+  }
+  const verdicts = subscriptions.map(verdictOf);
+  const records = subscriptions
+    .filter((_, at) => verdicts[at] === 'new')
+    .map(({ group, topic }) =>
+      commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting: false }),
+    );
+  if (records.length > 0) await proposer.propose(term, records);
+  return verdicts.flatMap((each, at) => (each === 'differs' || each === 'needsGroup' ? at : []));
+}
+
+function verdictOn(
+  { groupId: here, state }: GroupContext,
+  { group, groupId, isClosed, topic, topicId }: ToldSubscription,
+): 'new' | 'needless' | 'differs' | 'needsGroup' {
+  if (topicId === 0 || itemIdOf(state, 'topic', topic) !== topicId) return 'differs';
+  if (isClosed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
+  // Only the copy creates a consumer group of the catalogue. Else a late call would bring a deleted one back.
+  if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
+  if (state.group(group) === null) return 'needsGroup';
+  const isKnown = state.pulling.isBroadcasting(group, topic) !== null;
+  return isKnown || consumes(state, group, topic) ? 'needless' : 'new';
 }

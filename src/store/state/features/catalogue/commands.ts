@@ -15,6 +15,7 @@ import {
   itemKey,
   REQUIREMENT_KEY,
   STANDING,
+  splitKey,
 } from './tables.ts';
 
 export interface CatalogueResult {
@@ -115,6 +116,7 @@ export const catalogueEnter = defineCommand(catalogueEnterFormat, {
     // The journal gives a new row its id.
     const row = items.get({ key }) ?? { id: 0, version: 0, standing: STANDING.same, note: '' };
     items.put({ key, ...row, id: id ?? row.id, extendedUpTo });
+    tables.changes.push({ kind: 'topic', name: topic });
     return CHANGED;
   },
   digest: (words) => words.u32(185),
@@ -173,6 +175,8 @@ export const catalogueAdvance = defineCommand(catalogueAdvanceFormat, {
     for (const row of command.rows) {
       if (row.standing === '') items.delete(row);
       else items.put({ ...row, extendedUpTo: items.get(row)?.extendedUpTo ?? 0 });
+      const { kind, name } = splitKey(row.key);
+      if (kind === 'topic' && tables.topics.get(name) !== null) tables.changes.push({ kind, name });
     }
     tables.of(catalogueHead).put(command);
     const { phase, version, mark } = command;

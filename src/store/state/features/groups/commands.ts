@@ -81,12 +81,14 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     tables.of(exclusiveGroups).delete({ group });
     tables.subscribers.deleteGroup(group);
     if (withOffsets) tables.of(formerQueues).clear({ group });
-    for (const topicNumber of withOffsets ? tables.consumerOffsets.topicNumbersOf(group) : []) {
+    for (const topicNumber of tables.consumerOffsets.topicNumbersOf(group)) {
+      // Also where the offsets stay: an earlier owner of the queue may have dropped its own, and deliver again.
+      tables.of(spanReleases).clear({ topicNumber, group });
+      if (!withOffsets) continue;
       tables.consumerOffsets.forgetGroup(group, topicNumber);
       tables.of(pulledQueues).clear({ topicNumber, group });
       tables.of(queueLocks).clear({ topicNumber, group });
       tables.of(queueResets).clear({ topicNumber, group });
-      tables.of(spanReleases).clear({ topicNumber, group });
       tables.of(popModes).clear({ topicNumber, group });
     }
     return { kind: 'groupDeleted', existed };

@@ -1,0 +1,162 @@
+/**
+ * Tells the other broker groups which consumer groups consume a topic of the catalogue. Each counts lag, and spares
+ * messages from retention by size, only for those that it knows, and a consumer may never have polled it.
+ *
+ * What is still to be told is kept in memory only, so a new leader tells everything again. That writes nothing.
+ */
+import { mapBounded } from '../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
+import type { Timer } from '../../../io/clock.ts';
+import type { ToldSubscription } from '../../../protocol/requests/span-order.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { SUBSCRIPTION_TELLING as LIMITS } from '../../common/limits.ts';
+import { forEachInSlices } from '../../common/slices.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
+import { groupsConsuming } from '../metadata/group-topics.ts';
+import { consumes, itemIdOf } from './subscriptions.ts';
+
+interface Debt {
+  readonly topic: string;
+  readonly group: string;
+  /** null: all that have or take messages of the topic. */
+  readonly to: ReadonlySet<string> | null;
+}
+
+/** Stands for one leadership. */
+interface Run {
+  /** All their consumer groups are to be told. null: all topics. */
+  topics: Set<string> | null;
+  /** By topic and consumer group. */
+  debts: Map<string, Debt>;
+  /** null during a round, and while nothing is owed. */
+  timer: Timer | null;
+  isBusy: boolean;
+  hasNews: boolean;
+  /** Monotonic. */
+  newsAtMs: number;
+}
+
+export class SubscriptionTeller implements LeaderTask {
+  readonly #context: GroupContext;
+  #run: Run | null = null;
+
+  constructor(context: GroupContext) {
+    const { replica, state, subscribers } = context;
+    this.#context = context;
+    subscribers.onNew((group, topic) =>
+      this.#note(({ debts }) => debts.set(`${topic} ${group}`, { topic, group, to: null })),
+    );
+    state.watch((changes) => {
+      for (const change of changes ?? []) {
+        if (change.kind === 'topic') this.#note(({ topics }) => topics?.add(change.name));
+      }
+    });
+    replica.onApplied((_entry, results) => {
+      if (results.some(({ kind }) => kind === 'brokerGroupPut')) this.#noteAll();
+    });
+  }
+
+  start(): void {
+    this.stop();
+    const idle = { timer: null, isBusy: false, hasNews: false, newsAtMs: 0 };
+    this.#run = { ...idle, topics: new Set(), debts: new Map() };
+    this.#noteAll();
+  }
+
+  stop(): void {
+    this.#run?.timer?.cancel();
+    this.#run = null;
+  }
+
+  #noteAll(): void {
+    this.#note((run) => {
+      run.topics = null;
+    });
+  }
+
+  #note(add: (run: Run) => void): void {
+    const { catalogue, clock } = this.#context;
+    const run = this.#run;
+    if (run === null || catalogue.home === null) return;
+    add(run);
+    run.newsAtMs = clock.monotonicMs();
+    if (!run.isBusy && !run.hasNews) this.#schedule(run, LIMITS.gatherMs);
+    run.hasNews = true;
+  }
+
+  #schedule(run: Run, pauseMs: number): void {
+    run.timer?.cancel();
+    // It rejects only on a bug, which ends the process.
+    run.timer = this.#context.clock.setTimer(pauseMs, () => void this.#round(run));
+  }
+
+  async #round(run: Run): Promise<void> {
+    const { clock, groupId, state } = this.#context;
+    const { debts, topics } = run;
+    Object.assign(run, { topics: new Set(), debts: new Map(), timer: null });
+    [run.isBusy, run.hasNews] = [true, false];
+    const others = [...state.rows(brokerGroups).rows()].flatMap(({ brokerGroup, heir }) =>
+      heir === '' && brokerGroup !== groupId ? brokerGroup : [],
+    );
+    if (others.length > 0) {
+      await forEachInSlices(clock, topics ?? state.topics().map(({ topic }) => topic), (topic) => {
+        for (const group of groupsConsuming(state, topic))
+          debts.set(`${topic} ${group}`, { topic, group, to: null });
+      });
+      const [all, silent] = [[...debts.values()], new Set<string>()];
+      for (let at = 0; at < all.length && this.#run === run; at += LIMITS.perCallMax) {
+        await this.#tell(run, all.slice(at, at + LIMITS.perCallMax), others, silent);
+        await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+      }
+    }
+    run.isBusy = false;
+    if (this.#run !== run) return;
+    const pauseMs = (clock.monotonicMs() - run.newsAtMs) * LIMITS.pauseShare;
+    if (run.hasNews) this.#schedule(run, LIMITS.gatherMs);
+    else if (run.debts.size > 0)
+      this.#schedule(run, Math.min(LIMITS.pauseMsMax, Math.max(LIMITS.pauseMsMin, pauseMs)));
+  }
+
+  /** @param silent broker groups that have not answered in this round; they are not asked again in it */
+  async #tell(run: Run, page: readonly Debt[], others: readonly string[], silent: Set<string>) {
+    const { state } = this.#context;
+    const live = page.flatMap((debt) => {
+      const [topicId, layout] = [itemIdOf(state, 'topic', debt.topic), state.layout(debt.topic)];
+      if (topicId === 0 || !consumes(state, debt.group, debt.topic)) return [];
+      const holders = isFixed(layout)
+        ? new Set(layout.placement.spans.map(({ brokerGroup }) => brokerGroup))
+        : null;
+      const ids = { topicId, groupId: itemIdOf(state, 'group', debt.group) };
+      return { ...debt, ...ids, holders, closed: state.layout(debt.topic)?.placement.closed ?? [] };
+    });
+    const failed = new Map(live.map((debt) => [debt, new Set<string>()]));
+    await mapBounded(others, GROUPS_AT_ONCE_MAX, async (other) => {
+      const own = live.filter(({ holders, to }) => (to?.has(other) ?? true) && (holders?.has(other) ?? true));
+      if (own.length === 0) return;
+      const told = own.map(({ closed, group, groupId, topic, topicId }) => {
+        return { topic, topicId, group, groupId, isClosed: closed.includes(other) };
+      });
+      const missed = silent.has(other) ? null : await this.#ask(other, told);
+      if (missed === null) silent.add(other);
+      for (const [at, debt] of own.entries()) if (missed?.has(at) ?? true) failed.get(debt)?.add(other);
+    });
+    for (const [{ group, topic }, to] of failed) {
+      const key = `${topic} ${group}`;
+      if (to.size > 0 && !run.debts.has(key)) run.debts.set(key, { topic, group, to });
+    }
+  }
+
+  /** @returns the positions of those that it could not record; null: it did not answer */
+  async #ask(brokerGroup: string, subscriptions: readonly ToldSubscription[]) {
+    try {
+      const request = { kind: 'subscriptionsTell', subscriptions } as const;
+      const groups = this.#context.brokerGroups();
+      return new Set((await groups.ask(brokerGroup, request, LIMITS.callMs)).missed);
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      return null;
+    }
+  }
+}

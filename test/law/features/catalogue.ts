@@ -1,0 +1,55 @@
+/** The catalogue is down, or a broker group's copy of it is behind. */
+import { GROUP_NAMES } from '../world/names.ts';
+import { TOPICS } from '../world/world.ts';
+import { trouble } from './faults.ts';
+import type { Feature, Stage } from './feature.ts';
+
+const STALE_MS = [2_000, 25_000];
+const OUTAGE_MS = [6_000, 25_000];
+const [HOME] = GROUP_NAMES;
+
+/** Spread over all broker groups and never moved, or fixed and never in the catalogue's group. */
+function isIndependent({ cluster }: Stage, topic: string): boolean {
+  const placement = cluster.placementOf(topic);
+  if (placement === null) return true;
+  const { closed, home, spans, stopped } = placement;
+  const isInHome = [home, ...spans.map(({ brokerGroup }) => brokerGroup)].includes(HOME);
+  const hasRetired = cluster.groups.length < cluster.everStarted.length;
+  return closed.length + stopped.length === 0 && !isInHome && !hasRetired;
+}
+
+export const CATALOGUE_FEATURES: readonly Feature[] = [
+  {
+    name: 'stale catalogue',
+    perMinute: 2,
+    act: async ({ cluster, ledger, random }) => {
+      const [group, forMs] = [cluster.pick(), random.pick(STALE_MS)];
+      if (group.options.name === HOME) return false;
+      const [fromMs, untilMs] = [ledger.nowMs(), ledger.nowMs() + forMs];
+      group.staleUntilMs = Math.max(group.staleUntilMs, untilMs);
+      ledger.staleCopies.push({ fromMs, untilMs });
+      ledger.tell(null, `${group.options.name} copies nothing from the catalogue for ${forMs} ms`);
+      return true;
+    },
+  },
+  {
+    name: 'catalogue outage',
+    perMinute: 0.4,
+    act: async (stage) => {
+      const { cluster, ledger, mover, random, timeline } = stage;
+      const brokers = cluster.named(HOME)!;
+      if (brokers.leader === null || !brokers.isWhole) return false;
+      const topics = TOPICS.filter((each) => mover.running.size === 0 && isIndependent(stage, each));
+      const spares = { topics, outside: HOME };
+      const fault = { host: null, fromMs: ledger.nowMs(), untilMs: Infinity, spares };
+      ledger.faults.push(fault);
+      trouble(stage, `${HOME}, which has the catalogue, has no leader; ${topics} must work`);
+      brokers.depose(random.pick(['survive', 'vanish'] as const));
+      await timeline.sleep(random.pick(OUTAGE_MS));
+      trouble(stage, `${brokers.elect().nodeId} leads`);
+      ledger.electionsMs.push(ledger.nowMs());
+      fault.untilMs = ledger.nowMs();
+      return true;
+    },
+  },
+];
