@@ -21,6 +21,7 @@ const { values: options } = parseArgs({
     from: { type: 'string' },
     seed: { type: 'string' },
     groups: { type: 'string' },
+    pace: { type: 'string', default: '1' },
     story: { type: 'string' },
     only: { type: 'string' },
     without: { type: 'string' },
@@ -55,7 +56,7 @@ async function main(): Promise<number> {
     for (const size of sizes) {
       const all = only ?? featuresOf(seed, size === 'several');
       const features = all.filter((name) => without?.includes(name) !== true);
-      const result = await runSeed(seed, { only: features });
+      const result = await runSeed(seed, { only: features, pace: Number(options.pace) });
       const kinds = new Set(result.ledger.violations.map(({ kind }) => kind));
       sendCount += result.ledger.sends.length;
       for (const mark of result.marks.keys()) reached.add(mark);

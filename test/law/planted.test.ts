@@ -37,7 +37,7 @@ interface Canary {
 }
 
 /** Runs with several broker groups cost more for each second. */
-const SHORT = { calmMs: 70_000 };
+const SHORT = { pace: 3 };
 
 const FAILING = ['classic sends', 'push', 'failing listeners'];
 const MOVING = ['several groups', 'fixed topics', 'moves', 'grpc push'];
@@ -148,7 +148,7 @@ const CANARIES: readonly Canary[] = [
   {
     bug: 'a broker group retires with messages that are not consumed',
     plant: retiresWithBacklog,
-    only: ['several groups', 'grpc sends', 'grpc push', 'members come and go', 'retirement'],
+    only: ['several groups', 'grpc sends', 'grpc simple', 'failing listeners', 'retirement'],
     fromSeed: 1,
   },
 ];

@@ -36,13 +36,14 @@ export interface RunOptions {
   /** Counts only where the seed chooses. */
   readonly hasSeveral?: boolean;
   readonly plant?: Plant;
-  /** When faults and new sends end. */
-  readonly calmMs?: number;
+  /** So many times as much happens in a minute, and the calm comes so much sooner. Idle polls are most of a run's cost. */
+  readonly pace?: number;
 }
 
 export interface RunResult {
   readonly seed: number;
   readonly hasSeveral: boolean;
+  readonly pace: number;
   readonly ledger: Ledger;
   readonly marks: ReadonlyMap<string, number>;
   /** Equal for equal runs. */
@@ -65,8 +66,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const marks = new Map<string, number>();
   const saw = (mark: string): void => void marks.set(mark, (marks.get(mark) ?? 0) + 1);
   const features = new Set(options.only ?? featuresOf(seed, options.hasSeveral));
-  const { calmMs = CALM_MS, plant = NO_BUG } = options;
-  const stage = await openStage({ seed, features, saw, plant, calmMs });
+  const { pace = 1, plant = NO_BUG } = options;
+  const stage = await openStage({ seed, features, saw, plant, calmMs: CALM_MS / pace });
   const { cluster, ledger } = stage;
   const {
     hasSeveral,
@@ -87,6 +88,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   return {
     seed,
     hasSeveral,
+    pace,
     ledger,
     marks,
     eventCount: stage.timeline.eventCount,
@@ -156,7 +158,7 @@ async function act(stage: Stage, feature: Feature, seed: number): Promise<void> 
   const random = new Prng(seed, `times of ${name}`);
   const begun: Promise<void>[] = [];
   for (;;) {
-    const pauseMs = (-Math.log((random.nextU32() + 1) / 2 ** 32) * MINUTE_MS) / perMinute;
+    const pauseMs = (-Math.log((random.nextU32() + 1) / 2 ** 32) * MINUTE_MS) / (perMinute * (CALM_MS / calmMs));
     if (ledger.nowMs() + pauseMs >= calmMs) break;
     await timeline.sleep(pauseMs);
     begun.push(once());
@@ -178,7 +180,7 @@ async function audit({ groups, ledger, operator, timeline }: Stage) {
 
 /** The first violation of each kind, and the command that shows them again. */
 export function reportOf(
-  { hasSeveral, ledger, seed }: RunResult,
+  { hasSeveral, ledger, pace, seed }: RunResult,
   only?: readonly string[],
 ): string {
   const firsts = new Map<Violation['kind'], Violation>();
@@ -189,6 +191,6 @@ export function reportOf(
       : ` --only '${only.join(',')}'`;
   return [
     ...[...firsts.values()].map((violation) => storyOf(ledger, violation)),
-    `FAILED ${[...firsts.keys()].join(' ')}: npm run sim:law -- --seed ${seed}${chosen}`,
+    `FAILED ${[...firsts.keys()].join(' ')}: npm run sim:law -- --seed ${seed}${chosen}${pace === 1 ? '' : ` --pace ${pace}`}`,
   ].join('\n');
 }

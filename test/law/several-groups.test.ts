@@ -18,7 +18,7 @@ test('the law holds when each leader is killed after each step of each kind of m
     'grpc push',
     'grpc simple',
   ];
-  const result = await runSeed(1, { only, calmMs: 20_000 });
+  const result = await runSeed(1, { only, pace: 6 });
   equal(result.ledger.violations.length, 0, reportOf(result, only));
   deepEqual(
     SWEEP_MARKS.filter((mark) => !result.marks.has(mark)),
