@@ -79,9 +79,7 @@ function withoutAsking(answer: BrokerResponse, kind: string = answer.kind): Plan
     const brokerGroups = (): BrokerGroups => {
       const real = options.brokerGroups!();
       const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) =>
-        request.kind === kind
-          ? checkedAnswer(request, answer)
-          : real.ask(name, request, timeoutMs);
+        request.kind === kind ? checkedAnswer(request, answer) : real.ask(name, request, timeoutMs);
       return withOverrides(real, { ask });
     };
     return createBroker({ ...options, brokerGroups });

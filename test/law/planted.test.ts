@@ -141,7 +141,16 @@ const CANARIES: readonly Canary[] = [
   {
     bug: 'a broker group counts no lag for a consumer group that has polled only others',
     plant: tellsNoSubscriptions,
-    only: ['several groups', 'grpc sends', 'grpc batches', 'grpc push', 'late consumers', 'members come and go', 'group added', 'moves'],
+    only: [
+      'several groups',
+      'grpc sends',
+      'grpc batches',
+      'grpc push',
+      'late consumers',
+      'members come and go',
+      'group added',
+      'moves',
+    ],
     fromSeed: 1,
     foundBy: 'lagTooLow',
   },

@@ -158,7 +158,8 @@ async function act(stage: Stage, feature: Feature, seed: number): Promise<void> 
   const random = new Prng(seed, `times of ${name}`);
   const begun: Promise<void>[] = [];
   for (;;) {
-    const pauseMs = (-Math.log((random.nextU32() + 1) / 2 ** 32) * MINUTE_MS) / (perMinute * (CALM_MS / calmMs));
+    const pauseMs =
+      (-Math.log((random.nextU32() + 1) / 2 ** 32) * MINUTE_MS) / (perMinute * (CALM_MS / calmMs));
     if (ledger.nowMs() + pauseMs >= calmMs) break;
     await timeline.sleep(pauseMs);
     begun.push(once());

@@ -11,13 +11,7 @@ const SEEDS = [4, 2];
 const SWEEP_MARKS = SWEEP.marks ?? [];
 
 test('the law holds when each leader is killed after each step of each kind of move', async () => {
-  const only = [
-    SEVERAL_GROUPS,
-    FIXED_TOPICS,
-    SWEEP.name,
-    'grpc push',
-    'grpc simple',
-  ];
+  const only = [SEVERAL_GROUPS, FIXED_TOPICS, SWEEP.name, 'grpc push', 'grpc simple'];
   const result = await runSeed(1, { only, pace: 6 });
   equal(result.ledger.violations.length, 0, reportOf(result, only));
   deepEqual(

@@ -43,7 +43,11 @@ export async function openStage(options: StageOptions): Promise<Stage> {
   const autoCreateTopics = random.chance(1, 2) && !features.has(FIXED_TOPICS);
   const cluster = new Cluster({ timeline, random, logs, autoCreateTopics, plant, saw, onBug });
   // A cluster that grows may begin as a lone group.
-  const firstCount = hasSeveral ? (features.has('group added') ? 1 + random.below(2) : logs.length) : 1;
+  const firstCount = hasSeveral
+    ? features.has('group added')
+      ? 1 + random.below(2)
+      : logs.length
+    : 1;
   while (cluster.groups.length < firstCount) cluster.add();
   const world: World = {
     timeline,

@@ -209,7 +209,9 @@ export class Broker {
       this.#holding,
       checker,
       lite,
-      ...(options.joinsCatalogue ? [catalogue, ...moves.tasks, new SubscriptionTeller(context)] : []),
+      ...(options.joinsCatalogue
+        ? [catalogue, ...moves.tasks, new SubscriptionTeller(context)]
+        : []),
     ];
 
     const sending = { ...context, lite, meters: this.meters };

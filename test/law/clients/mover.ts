@@ -89,7 +89,8 @@ export class Mover {
         isCancelled = (await this.#operator.ask(cancel)) !== null;
       }
       // The moves of a cancelled retirement still have to settle.
-      const asked = isCancelled && wish.action === 'retire' ? wishOf({ action: 'rebalance' }) : wish;
+      const asked =
+        isCancelled && wish.action === 'retire' ? wishOf({ action: 'rebalance' }) : wish;
       const progress = await this.#operator.ask({ kind: 'moveProgress', ...asked }, GROUP_NAMES[0]);
       this.#noteLeftBehind(lookedMs - LOOK_MS, progress?.heir ? wish.brokerGroup : null);
       if (progress === null || progress.isDone) return isCancelled ? 'cancelled' : 'done';

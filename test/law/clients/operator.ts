@@ -119,7 +119,10 @@ export class Operator {
     const [queueCount, fromMs] = [1 + random.below(4), ledger.nowMs()];
     this.#queueCounts.set(topic, queueCount);
     // Priorities, lite topics and spread moves need a spread topic.
-    if (!has('fixed topics') || (this.remade.has(topic) ? random.chance(1, 3) : topic !== TOPICS[0]))
+    if (
+      !has('fixed topics') ||
+      (this.remade.has(topic) ? random.chance(1, 3) : topic !== TOPICS[0])
+    )
       return this.extendTopic(topic);
     const change = { topic, queueCount, messageTypes: [], mayCreate: true, isFixed: true };
     if ((await this.ask({ kind: 'topicChange', ...change })) === null) return;

@@ -17,7 +17,12 @@ const OF_ANY_RUN: readonly Feature[] = [
   ...FAULTS,
   FOLLOWER_READS,
 ];
-const OF_SEVERAL: readonly Feature[] = [...CLUSTER_FEATURES, ...CATALOGUE_FEATURES, ...MOVES, SWEEP];
+const OF_SEVERAL: readonly Feature[] = [
+  ...CLUSTER_FEATURES,
+  ...CATALOGUE_FEATURES,
+  ...MOVES,
+  SWEEP,
+];
 
 export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL];
 

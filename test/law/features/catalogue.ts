@@ -39,7 +39,9 @@ export const CATALOGUE_FEATURES: readonly Feature[] = [
       const { cluster, ledger, mover, random, timeline } = stage;
       const brokers = cluster.named(HOME)!;
       if (brokers.leader === null || !brokers.isWhole) return false;
-      const topics = TOPICS.filter((each) => mover.running.size === 0 && isIndependent(stage, each));
+      const topics = TOPICS.filter(
+        (each) => mover.running.size === 0 && isIndependent(stage, each),
+      );
       const spares = { topics, outside: HOME };
       const fault = { host: null, fromMs: ledger.nowMs(), untilMs: Infinity, spares };
       ledger.faults.push(fault);

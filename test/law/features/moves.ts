@@ -95,7 +95,9 @@ async function move(stage: Stage, topic: string, manner: Manner, more: Partial<W
   const { cluster, random, saw } = stage;
   const { fixedCount = 0, spans = [] } = cluster.placementOf(topic) ?? {};
   const first = random.below(Math.max(1, fixedCount));
-  const owners = spans.flatMap(({ brokerGroup, queueId }) => (queueId === first ? brokerGroup : []));
+  const owners = spans.flatMap(({ brokerGroup, queueId }) =>
+    queueId === first ? brokerGroup : [],
+  );
   const names = cluster.groups.map(({ options }) => options.name);
   const others = names.filter((name) => name !== owners.at(-1));
   if (others.length === 0) return 'refused';

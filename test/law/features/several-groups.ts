@@ -96,7 +96,8 @@ export const CLUSTER_FEATURES: readonly Feature[] = [
       if (group === null) return false;
       ledger.tell(null, `${group.options.name} is started`);
       await timeline.sleep(random.pick([1_000, 12_000]));
-      for (const topic of TOPICS) if (random.chance(1, 2) && !operator.remade.has(topic)) await operator.extendTopic(topic);
+      for (const topic of TOPICS)
+        if (random.chance(1, 2) && !operator.remade.has(topic)) await operator.extendTopic(topic);
       return true;
     },
   },

@@ -183,7 +183,12 @@ export class Ledger {
   letterSeen(reader: Reader, send: Send, name: string, diedMs: number): Letter {
     const atMs = this.nowMs();
     const key = `${reader.name} ${send.name} ${name}`;
-    const letter = this.#letters.get(key) ?? { diedMs, lastSeenMs: atMs, isReplayed: false, isGivenUp: false };
+    const letter = this.#letters.get(key) ?? {
+      diedMs,
+      lastSeenMs: atMs,
+      isReplayed: false,
+      isGivenUp: false,
+    };
     letter.lastSeenMs = atMs;
     if (this.#letters.has(key)) return letter;
     this.#letters.set(key, letter);

@@ -63,7 +63,8 @@ function isOvertaken(ledger: Ledger, reader: Reader, earlier: Send, later: Send)
   if (leftMs <= laterMs) return false;
   // A decision may have taken or skipped the earlier one, or its dead letter before anybody saw it.
   return !ledger.decisions.some((each) => {
-    if (each.kind === 'leftBehind' || each.untilMs < earlier.firstTryMs - DELIVERY_MS_MAX) return false;
+    if (each.kind === 'leftBehind' || each.untilMs < earlier.firstTryMs - DELIVERY_MS_MAX)
+      return false;
     if ('group' in each && each.group !== reader.group) return false;
     if ('topic' in each && (each.topic ?? later.topic) !== later.topic) return false;
     return each.fromMs <= laterMs || leftMs === Infinity;

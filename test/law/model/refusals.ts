@@ -11,7 +11,10 @@ export function judgeRefusals(ledger: Ledger): void {
       const sinceMs = fromMs - RECOVERY_MS;
       const isHit = ledger.faults
         .filter(({ spares }) => !isSpared(send, brokerGroup, spares))
-        .some((each) => (each.host ?? host) === host && each.untilMs >= sinceMs && each.fromMs <= untilMs);
+        .some(
+          (each) =>
+            (each.host ?? host) === host && each.untilMs >= sinceMs && each.fromMs <= untilMs,
+        );
       if (isHit || ledger.isDeleted(send.topic, sinceMs - RECOVERY_MS, untilMs)) continue;
       ledger.violate('refused', `${send.name} failed at ${fromMs} ms at ${why}; found`, send, null);
     }

@@ -66,7 +66,11 @@ export function joinCluster(node: BrokerNode, own: Gateway, copy: StateCopy): Me
 function withStaleCopy({ group }: BrokerNode, real: BrokerGroups): BrokerGroups {
   const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) => {
     const answer = await real.ask(name, request, timeoutMs);
-    if (request.kind !== 'catalogueRead' || group.options.timeline.monotonicMs() >= group.staleUntilMs) return answer;
+    if (
+      request.kind !== 'catalogueRead' ||
+      group.options.timeline.monotonicMs() >= group.staleUntilMs
+    )
+      return answer;
     throw new BrokerError('timeout', 'The answer of the catalogue is lost.');
   };
   return withOverrides(real, { ask });

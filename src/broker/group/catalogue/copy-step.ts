@@ -73,7 +73,12 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   const taken = step(STANDING.same, settingCommands(state, item));
   if (item.membership !== undefined) return taken;
   // Deleted and created again since the last read. What the deletion removes must not reach the new consumer group.
-  if (item.group !== undefined && occasion === 'journal' && isTheCatalogues(row) && row?.id !== item.id)
+  if (
+    item.group !== undefined &&
+    occasion === 'journal' &&
+    isTheCatalogues(row) &&
+    row?.id !== item.id
+  )
     return step(STANDING.same, [...removalCommands(item.key), ...taken.commands]);
   const note = exists(own) ? differenceOf(own, item, sealKey) : '';
   const isOrdered = occasion === 'settle' || row?.standing === STANDING.same;

@@ -66,10 +66,16 @@ async function withdrawRelease(
   { group, topic, queueId, queueOffset }: OffsetPutRequest,
 ): Promise<void> {
   const release = spanReleaseOf(state.tables, group, topic, queueId);
-  if (!own.some(({ epoch, first }) => epoch <= release.releasedEpoch && queueOffset < first)) return;
+  if (!own.some(({ epoch, first }) => epoch <= release.releasedEpoch && queueOffset < first))
+    return;
   const { resetId, resetEpoch, resetTo } = release;
   const queues = [{ queueId, resetId, resetEpoch, resetTo }];
-  await proposer.proposeCommand(proposer.requireTerm(), { kind: 'spanReset', group, topic, queues });
+  await proposer.proposeCommand(proposer.requireTerm(), {
+    kind: 'spanReset',
+    group,
+    topic,
+    queues,
+  });
 }
 
 /**

@@ -133,14 +133,17 @@ export class SubscriptionTeller implements LeaderTask {
     });
     const failed = new Map(live.map((debt) => [debt, new Set<string>()]));
     await mapBounded(others, GROUPS_AT_ONCE_MAX, async (other) => {
-      const own = live.filter(({ holders, to }) => (to?.has(other) ?? true) && (holders?.has(other) ?? true));
+      const own = live.filter(
+        ({ holders, to }) => (to?.has(other) ?? true) && (holders?.has(other) ?? true),
+      );
       if (own.length === 0) return;
       const told = own.map(({ closed, group, groupId, topic, topicId }) => {
         return { topic, topicId, group, groupId, isClosed: closed.includes(other) };
       });
       const missed = silent.has(other) ? null : await this.#ask(other, told);
       if (missed === null) silent.add(other);
-      for (const [at, debt] of own.entries()) if (missed?.has(at) ?? true) failed.get(debt)?.add(other);
+      for (const [at, debt] of own.entries())
+        if (missed?.has(at) ?? true) failed.get(debt)?.add(other);
     });
     for (const [{ group, topic }, to] of failed) {
       const key = `${topic} ${group}`;

@@ -4,7 +4,11 @@
  */
 import type { ToldSubscription } from '../../../protocol/requests/span-order.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { catalogueItems, itemKey, STANDING } from '../../../store/state/features/catalogue/tables.ts';
+import {
+  catalogueItems,
+  itemKey,
+  STANDING,
+} from '../../../store/state/features/catalogue/tables.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { ORDER_GATE as LIMITS, SUBSCRIPTION_TELLING } from '../../common/limits.ts';
 import { checkGroupName, checkTopicName } from '../../common/names.ts';
@@ -56,7 +60,7 @@ export async function recordSubscriptions(
   context: GroupContext,
   subscriptions: readonly ToldSubscription[],
 ): Promise<readonly number[]> {
-  const { metadata, proposer, state } = context;
+  const { metadata, proposer } = context;
   if (subscriptions.length > SUBSCRIPTION_TELLING.perCallMax) {
     const sentence = `Tell ${SUBSCRIPTION_TELLING.perCallMax} subscriptions at most.`;
     throw new BrokerError('badRequest', sentence);
