@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { NodeId, Term } from '../base/units.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
 import { clusterInfo, systemTopics, topicRoute } from './classic-routes.ts';
+import { SILENCE_MS_MAX } from './limits.ts';
 import { RouteTable } from './route-table.ts';
 
 let sequence = 0;
@@ -137,4 +138,23 @@ test('a fixed topic keeps the name of its home, which passes to the heir of a re
     deepEqual(Object.keys(tables.brokerAddrTable), [heir, 'b']);
     deepEqual(tables.clusterAddrTable, { c: [heir] });
   }
+});
+
+test('routes are derived once for each state of the table, and again after every kind of change', () => {
+  const table = new RouteTable();
+  const addresses = () =>
+    (topicRoute(table.lastSaid(0), 'pay') as Route | null)?.brokerDatas[0]?.brokerAddrs;
+  const [first, second] = [registration('n1', 1), registration('n2', 1)];
+  table.register(first, 0);
+  equal(table.lastSaid(0), table.lastSaid(1_000));
+  table.register(second, 1);
+  equal(Object.keys(addresses() ?? {}).length, 2);
+  table.unregister({ ...first, sequence: ++sequence });
+  deepEqual(addresses(), { 0: 'n2:10911' });
+  table.drop(second);
+  equal(addresses(), undefined);
+  table.register(first, 0);
+  deepEqual(addresses(), { 0: 'n1:10911' });
+  table.expire(SILENCE_MS_MAX);
+  equal(addresses(), undefined);
 });

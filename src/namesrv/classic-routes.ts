@@ -153,11 +153,18 @@ function homeOf(node: ClassicNode, topic: string): string | undefined {
   return byPosition.get(topicPlacesOf(node).get(topic) ?? -1);
 }
 
+const knownGroups = new WeakMap<readonly GroupRegistrations[], readonly ClassicGroup[]>();
+
+/** Computed once for each state of the table, because the rosters cost the square of the number of groups. */
 function classicGroups(said: readonly GroupRegistrations[]): readonly ClassicGroup[] {
+  const known = knownGroups.get(said);
+  if (known !== undefined) return known;
   const retired = new Set(withRosters(said).flatMap((each) => (each.isRetired ? each.group : [])));
-  return said
+  const groups = said
     .flatMap(classicGroup)
     .map((group) => ({ ...group, isRetired: retired.has(group.name) }));
+  knownGroups.set(said, groups);
+  return groups;
 }
 
 function classicGroup({

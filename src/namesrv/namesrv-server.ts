@@ -91,7 +91,7 @@ export interface RunningNameServer {
 /** @throws FatalError when the address cannot be listened on. */
 export async function startNameServer(options: NameServerOptions): Promise<RunningNameServer> {
   const service = new NameServerService(options);
-  const classic = new ClassicPort((nowMs) => service.said(nowMs), options.clock, options);
+  const classic = new ClassicPort((nowMs) => service.lastSaid(nowMs), options.clock, options);
   const door = createSortingDoor({
     door: options.door ?? null,
     isOther: isClassic,
@@ -209,11 +209,11 @@ class NameServerService {
   }
 
   groups(): readonly GroupRoute[] {
-    return withRosters(this.said(this.#clock.monotonicMs()));
+    return withRosters(this.#table.said(this.#clock.monotonicMs()));
   }
 
-  said(nowMs: number): readonly GroupRegistrations[] {
-    return this.#table.said(nowMs);
+  lastSaid(nowMs: number): readonly GroupRegistrations[] {
+    return this.#table.lastSaid(nowMs);
   }
 
   startScanning(): void {

@@ -63,6 +63,7 @@ export function topicPlacesOf(registration: Registration): TopicPlaces {
 export class RouteTable {
   readonly #groups = new Map<string, Group>();
   #nodeCount = 0;
+  #lastSaid: readonly GroupRegistrations[] | null = null;
 
   get nodeCount(): number {
     return this.#nodeCount;
@@ -78,6 +79,7 @@ export class RouteTable {
 
   /** Takes all nodes of the group out of the routes. */
   drop(name: GroupName): void {
+    this.#lastSaid = null;
     this.#nodeCount -= this.#groups.get(keyOf(name))?.nodes.size ?? 0;
     this.#groups.delete(keyOf(name));
   }
@@ -89,6 +91,7 @@ export class RouteTable {
     if (known !== undefined && registration.sequence <= known.registration.sequence) {
       return { kind: 'stale', sequenceSeen: known.registration.sequence };
     }
+    this.#lastSaid = null;
     if (known === undefined) this.#nodeCount++;
     const outcome = registration.claimsLeadership ? considerClaim(group, registration) : RECORDED;
     group.nodes.set(registration.nodeId, { registration, heardAtMs: nowMs });
@@ -134,6 +137,12 @@ export class RouteTable {
     });
   }
 
+  /** Like `said`, but the same array until the table changes. So its `silentMs` tell only which node was heard last. */
+  lastSaid(nowMs: number): readonly GroupRegistrations[] {
+    this.#lastSaid ??= this.said(nowMs);
+    return this.#lastSaid;
+  }
+
   /** @param topics none: all of them */
   routes(topics: readonly string[], nowMs: number): Routes {
     const groups = this.groups(nowMs);
@@ -164,6 +173,7 @@ export class RouteTable {
   }
 
   #remove(group: Group, nodeId: NodeId): void {
+    this.#lastSaid = null;
     group.nodes.delete(nodeId);
     this.#nodeCount--;
     if (group.nodes.size === 0) this.#groups.delete(keyOf(group));
