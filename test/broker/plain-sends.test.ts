@@ -1,5 +1,5 @@
 /** A classic send is stored and answered in the same way, whether it reaches the leader as a draft or decoded. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import * as api from '@opentelemetry/api';
@@ -103,11 +103,13 @@ const aName = fc.oneof(
     'UNIQ_KEY',
   ),
 );
+/** A send without an id gets a random one, so neither its two answers nor its retry can be compared. */
+const aProperty = fc.tuple(aName, aValue).filter(([name, value]) => name !== 'UNIQ_KEY' || value !== '');
 const aSend = fc.record({
   topic: fc.constantFrom(TOPIC, TOPIC, TOPIC, 'new', 'no name!', ''),
   queueId: fc.nat(20),
   body: fc.constantFrom('x', 'x', 'y', ''),
-  others: fc.array(fc.tuple(aName, aValue), { maxLength: 3 }),
+  others: fc.array(aProperty, { maxLength: 3 }),
   end: fc.constantFrom('', '\x02'),
 });
 
@@ -134,6 +136,20 @@ test('each send has the same answer and record on both paths, and its retry on t
     { numRuns: 600 },
   );
   ok(shortCount > 60, `${shortCount} sends travelled only as drafts`);
+});
+
+test('a send with an empty id gets a new one each time, on both paths', async (t) => {
+  const port = await openPort(t);
+  const ids = new Set();
+  for (const isShort of [true, true, false, false]) {
+    port.path.isShort = isShort;
+    const answer = await port.send({ properties: 'UNIQ_KEY\x01a\x02UNIQ_KEY\x01' });
+    const id = answer.fields.get('transactionId');
+    match(id ?? '', /^[0-9a-f-]{36}$/);
+    equal((await outcomeOf(port, answer)).stored?.properties.get('UNIQ_KEY'), id);
+    ids.add(id);
+  }
+  equal(ids.size, 4);
 });
 
 test('sends that arrive together share a request, and equal ones among them are all stored', async (t) => {
