@@ -1,25 +1,40 @@
 /**
- * `node dist/bench/many-topics.js [--topics 10000] [--groups 5000] [--runs 3]`: how long commands and metrics take on a
- * broker with many names. Each topic has 4 queues and a message; each group lags in two topics, and one in 1,000.
- * Times include the start of the command's process. Exits with 1 if a median is over a second.
+ * `node dist/bench/many-topics.js [--topics 10000] [--groups 5000] [--broker-groups 1] [--runs 3]`: how long commands,
+ * routes and metrics take with many names. Each broker group is one node, and has 4 queues of every topic. Each topic has a
+ * message; each consumer group lags in two topics, and one in 1,000. Times include the start of the command's process.
+ * With one broker group, it exits with 1 if a median is over a second.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
-import type { MqClient } from '../src/client/mq-client.ts';
+import { mapBounded } from '../src/base/map-bounded.ts';
+import { KIB, MIB } from '../src/base/sizes.ts';
+import { createBrokerCallClient } from '../src/client/broker-call-client.ts';
+import { MqClient } from '../src/client/mq-client.ts';
+import { NameServerClient } from '../src/client/name-server-client.ts';
+import { NodeDirectory } from '../src/client/node-directory.ts';
 import { NodeClock } from '../src/io/node/node-clock.ts';
-import { openDevClient } from '../src/node/dev/dev-client.ts';
 import { outgoing, receiveRequest } from '../test/broker/broker-fixture.ts';
-import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
-import { cpuSecondsOf } from './process-stats.ts';
+import { RawClient } from '../test/grpc/raw-client.ts';
+import type { RouteAnswer } from '../test/grpc/requests.ts';
+import { type NodePlan, TestCluster } from '../test/interop/helpers/test-cluster.ts';
+import { medianBy } from './median.ts';
+import { cpuSecondsOf, ownBytesOf } from './process-stats.ts';
 
 const PROGRAM = fileURLToPath(new URL('../src/bin/mq-raft.js', import.meta.url));
 const ANSWER_MS_MAX = 1_000;
 const PARALLEL = 200;
 const WIDE_TOPIC_COUNT = 1_000;
+const QUEUE_COUNT = 4;
+const ROUTE_COUNT = 100;
+/** Two registrations of each node. */
+const IDLE_MS = 60_000;
+const REPORT_PEAK =
+  'data:text/javascript,process.on("exit",()=>console.error("peak "+process.resourceUsage().maxRSS))';
 const PATIENT = { timeoutMs: 120_000 };
 const COMMANDS = [
   'version',
@@ -42,17 +57,26 @@ const COMMANDS = [
   'definitions apply all.json --dry-run',
   'support-bundle --overwrite bundle.tar.gz',
 ];
+const CLUSTER_COMMANDS = [
+  'catalogue show',
+  'topic create more',
+  'topic move topic-7 --to broker-1 --dry-run',
+  'cluster rebalance --dry-run',
+  'cluster retire broker-1 --dry-run',
+];
 
 const { values } = parseArgs({
   options: {
     topics: { type: 'string', default: '10000' },
     groups: { type: 'string', default: '5000' },
+    'broker-groups': { type: 'string', default: '1' },
     runs: { type: 'string', default: '3' },
   },
 });
-const [topicCount, groupCount, runCount] = [
+const [topicCount, groupCount, brokerGroupCount, runCount] = [
   Number(values.topics),
   Number(values.groups),
+  Number(values['broker-groups']),
   Number(values.runs),
 ];
 
@@ -64,14 +88,21 @@ async function times(count: number, act: (i: number) => Promise<unknown>): Promi
   }
 }
 
-async function fill(client: MqClient): Promise<void> {
+async function fill(client: MqClient, brokerGroups: readonly string[]): Promise<void> {
   const topicOf = (i: number): string => `topic-${i % topicCount}`;
-  const hold = (group: string, i: number) =>
-    client.receive(receiveRequest({ group, topic: topicOf(i), invisibleMs: 3_600_000 }), PATIENT);
-  // Topics and groups are created by their first use.
-  await times(topicCount, (i) =>
-    client.send([outgoing({ topic: topicOf(i), keys: [`key-${i}`] })], PATIENT),
-  );
+  const ownerOf = (i: number): string => brokerGroups[(i % topicCount) % brokerGroups.length]!;
+  const hold = (group: string, i: number) => {
+    const request = receiveRequest({ group, topic: topicOf(i), invisibleMs: 3_600_000 });
+    return client.askGroup(ownerOf(i), request, PATIENT);
+  };
+  await client.groupPut('wide', 16, PATIENT);
+  await times(topicCount, (i) => client.topicPut(topicOf(i), QUEUE_COUNT, PATIENT));
+  console.log(`Topics created after ${Math.round(process.uptime())} s`);
+  await times(topicCount, (i) => {
+    const messages = [outgoing({ topic: topicOf(i), keys: [`key-${i}`] })];
+    return client.askGroup(ownerOf(i), { kind: 'send', clientId: 'bench', messages }, PATIENT);
+  });
+  // Consumer groups are created by their first poll.
   await times(2 * groupCount, (i) => hold(`group-${i % groupCount}`, i));
   await times(Math.min(topicCount, WIDE_TOPIC_COUNT), (i) => hold('wide', i));
 }
@@ -86,49 +117,106 @@ function printRow(numbers: readonly (string | number)[], name: string): void {
   console.log(`${numbers.map((each) => String(each).padStart(11)).join('')}  ${name}`);
 }
 
-async function measure(
-  name: string,
-  brokerPid: number,
-  answer: () => Promise<string>,
-): Promise<void> {
-  const clocks = () => [performance.now(), childrenCpuMs(), 1_000 * cpuSecondsOf(brokerPid)];
-  const runs: number[][] = [];
-  let text = '';
-  for (let run = 0; run < runCount; run++) {
-    const before = clocks();
-    text = await answer();
-    runs.push(clocks().map((ms, i) => Math.round(ms - before[i]!)));
-  }
-  const medians = [0, 1, 2].map(
-    (i) => runs.map((run) => run[i]!).sort((a, b) => a - b)[runCount >> 1]!,
-  );
-  printRow([...medians, text.split('\n').length - 1], name);
-  if (medians[0]! > ANSWER_MS_MAX) process.exitCode = 1;
+/** What a command printed, or a port answered, and the most memory that the command's process had. */
+interface Answer {
+  readonly sizeBytes: number;
+  readonly peakBytes?: number;
 }
 
-const cluster = await TestCluster.start({ nodeCount: 1 });
-const client = openDevClient(cluster.nodes, new NodeClock());
-const cwd = mkdtempSync(join(tmpdir(), 'mq-raft-many-'));
-try {
-  const node = cluster.node(await cluster.leader());
-  const pid = cluster.pidOf(node.nodeId);
-  await client.groupPut('wide', 16, PATIENT);
-  await fill(client);
-  console.log(
-    `${topicCount} topics and ${groupCount} groups, filled with ${cpuSecondsOf(pid).toFixed(1)} s of broker CPU`,
-  );
-  const run = async (words: string): Promise<string> => {
-    const args = [PROGRAM, ...words.split(' '), '--namesrv', cluster.nameServer, '--timeout', '1m'];
-    return (await promisify(execFile)(process.execPath, args, { cwd, maxBuffer: Infinity })).stdout;
-  };
-  writeFileSync(join(cwd, 'all.json'), await run('definitions export -o json'));
-  printRow(['wall ms', 'CLI CPU', 'broker CPU', 'lines'], `median of ${runCount}`);
-  for (const words of COMMANDS) await measure(words, pid, () => run(words));
-  for (const path of ['/metrics', '/metrics/detailed']) {
-    await measure(path, pid, async () => (await fetch(`http://${node.http}${path}`)).text());
+const clusters: TestCluster[] = [];
+const brokerPids = (): number[] => clusters.map((each) => each.pidOf('n1'));
+const brokersCpuMs = (): number => brokerPids().reduce((ms, pid) => ms + cpuMsOf(pid), 0);
+const cpuMsOf = (pid: number): number => 1_000 * cpuSecondsOf(pid);
+
+async function measure(name: string, answer: () => Promise<Answer>): Promise<void> {
+  const clocks = () => [performance.now(), childrenCpuMs(), brokersCpuMs()];
+  const runs: number[][] = [];
+  for (let run = 0; run < runCount; run++) {
+    const before = clocks();
+    const { sizeBytes, peakBytes = 0 } = await answer();
+    const spent = clocks().map((ms, i) => ms - before[i]!);
+    runs.push([...spent, peakBytes / MIB, sizeBytes / KIB]);
   }
+  const medians = runs[0]!.map((_, i) => Math.round(medianBy(runs, (run) => run[i]!)[i]!));
+  printRow(medians, name);
+  if (brokerGroupCount === 1 && medians[0]! > ANSWER_MS_MAX) process.exitCode = 1;
+}
+
+async function run(words: string): Promise<Answer & { readonly text: string }> {
+  const target = ['--namesrv', clusters[0]!.nameServer, '--timeout', '1m'];
+  const args = ['--import', REPORT_PEAK, PROGRAM, ...words.split(' '), ...target];
+  const options = { cwd, maxBuffer: Infinity };
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, options);
+  const peakBytes = KIB * Number(/^peak (\d+)$/m.exec(stderr)?.[1]);
+  return { text: stdout, sizeBytes: stdout.length, peakBytes };
+}
+
+/** Each run asks for other topics, so that no node has their routes cached. */
+async function measureRoutes({ grpc }: NodePlan): Promise<void> {
+  const client = new RawClient(grpc, 'bench');
+  let asked = 0;
+  const ask = async (): Promise<void> => {
+    const topic = { name: `topic-${asked++ % topicCount}` };
+    const { messageQueues } = await client.call<RouteAnswer>('queryRoute', { topic });
+    if (messageQueues.length !== QUEUE_COUNT * brokerGroupCount) throw new Error('A short route');
+  };
+  try {
+    await measure(`${ROUTE_COUNT} gRPC routes, one at a time`, async () => {
+      await mapBounded(Array.from({ length: ROUTE_COUNT }), 1, ask);
+      return { sizeBytes: 0 };
+    });
+  } finally {
+    client.close();
+  }
+}
+
+async function printIdle(): Promise<void> {
+  const nameServerPid = clusters[0]!.pidOf('namesrv');
+  const before = [brokersCpuMs(), cpuMsOf(nameServerPid)] as const;
+  await delay(IDLE_MS);
+  const percent = (ms: number): string => ((100 * ms) / IDLE_MS).toFixed(1);
+  const mib = (pid: number): number => Math.round(ownBytesOf(pid) / MIB);
+  const brokers = brokerPids().map(mib);
+  console.log(
+    `Idle: a broker takes ${percent((brokersCpuMs() - before[0]) / brokerGroupCount)} % of a core and ` +
+      `${Math.min(...brokers)} to ${Math.max(...brokers)} MiB of its own, the name server ` +
+      `${percent(cpuMsOf(nameServerPid) - before[1])} % and ${mib(nameServerPid)} MiB`,
+  );
+}
+
+const cwd = mkdtempSync(join(tmpdir(), 'mq-raft-many-'));
+const first = await TestCluster.start({ nodeCount: 1, groupId: 'broker-0' });
+clusters.push(first);
+const { nameServer } = first;
+const clock = new NodeClock();
+const nameServers = [new NameServerClient(nameServer)];
+const directory = new NodeDirectory({ nameServers, endpoints: [], clock });
+const client = new MqClient({ directory, connect: createBrokerCallClient, clock, ...PATIENT });
+try {
+  const brokerGroups = Array.from({ length: brokerGroupCount }, (_, i) => `broker-${i}`);
+  for (const groupId of brokerGroups.slice(1)) {
+    clusters.push(await TestCluster.start({ nodeCount: 1, groupId, nameServer }));
+  }
+  await fill(client, brokerGroups);
+  console.log(
+    `${topicCount} topics and ${groupCount} consumer groups in ${brokerGroupCount} broker groups, ` +
+      `filled with ${(brokersCpuMs() / 1_000).toFixed(1)} s of broker CPU`,
+  );
+  writeFileSync(join(cwd, 'all.json'), (await run('definitions export -o json')).text);
+  printRow(['wall ms', 'CLI CPU', 'broker CPU', 'CLI MiB', 'answer KiB'], `median of ${runCount}`);
+  const commands = brokerGroupCount === 1 ? COMMANDS : [...COMMANDS, ...CLUSTER_COMMANDS];
+  for (const words of commands) await measure(words, () => run(words));
+  const node = first.node('n1');
+  await measureRoutes(node);
+  for (const path of ['/metrics', '/metrics/detailed']) {
+    await measure(path, async () => {
+      const answer = await fetch(`http://${node.http}${path}`);
+      return { sizeBytes: (await answer.text()).length };
+    });
+  }
+  await printIdle();
 } finally {
   client.close();
-  await cluster.close();
+  await Promise.all(clusters.map((each) => each.close()));
   rmSync(cwd, { recursive: true, force: true });
 }

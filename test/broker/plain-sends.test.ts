@@ -104,7 +104,9 @@ const aName = fc.oneof(
   ),
 );
 /** A send without an id gets a random one, so neither its two answers nor its retry can be compared. */
-const aProperty = fc.tuple(aName, aValue).filter(([name, value]) => name !== 'UNIQ_KEY' || value !== '');
+const aProperty = fc
+  .tuple(aName, aValue)
+  .filter(([name, value]) => name !== 'UNIQ_KEY' || value !== '');
 const aSend = fc.record({
   topic: fc.constantFrom(TOPIC, TOPIC, TOPIC, 'new', 'no name!', ''),
   queueId: fc.nat(20),
