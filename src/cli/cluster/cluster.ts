@@ -145,7 +145,14 @@ Examples:
         const change = { kind: 'resume', keepsMessages: options.keepMessages === true } as const;
         return run(
           self,
-          (invocation) => changeEachGroup(invocation, change, options, { confirm: null }),
+          (invocation) =>
+            changeEachGroup(
+              invocation,
+              change,
+              options,
+              { confirm: null },
+              { beginsAtCatalogue: true },
+            ),
           'change',
         );
       }),

@@ -5,6 +5,7 @@
 import { mapBounded } from '../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
+import { BrokerError } from '../../protocol/broker-api.ts';
 import { withBrokerGroup } from '../output/json.ts';
 import { CliError, troubleOf } from './cli-error.ts';
 import type { Output } from './environment.ts';
@@ -23,6 +24,8 @@ export interface Manner {
   readonly usesClient?: true;
   /** Only the groups that may have this node. */
   readonly nodeId?: string;
+  /** The catalogue's group comes first. */
+  readonly beginsAtCatalogue?: true;
 }
 
 export const IN_TURN: Manner = { atOnceMax: 1 };
@@ -48,7 +51,23 @@ export async function inEachGroup(invocation: Invocation, manner: Manner, work: 
     throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo: null });
   }
   const names = fitting.map(({ group }) => group);
+  const home = manner.beginsAtCatalogue ? await catalogueHomeOf(invocation, names) : null;
+  names.sort((a, b) => Number(b === home) - Number(a === home));
   return inGroups(invocation, names, manner, work);
+}
+
+/** Any group may be the one that was restored to a time before the catalogue, so all are asked until one knows. */
+async function catalogueHomeOf({ client, signal }: Invocation, names: readonly string[]) {
+  for (const name of names) {
+    try {
+      const { home } = await client().askGroup(name, { kind: 'catalogueState' }, { signal });
+      if (home !== '') return home;
+    } catch (error) {
+      // The work itself reports a group that is silent or too old.
+      if (!(error instanceof BrokerError)) throw error;
+    }
+  }
+  return null;
 }
 
 /** null: the command is about one group. If no name server answers, the command's own request says so. */
@@ -107,7 +126,7 @@ export async function inGroups(
   return exits.find((exit) => exit !== CLI_EXIT.ok) ?? CLI_EXIT.ok;
 }
 
-/** Shows the output of the groups in the order of their names. */
+/** Shows the output of the groups in the order in which they are named. */
 class Sections {
   readonly #invocation: Invocation;
   readonly #names: readonly string[];

@@ -93,6 +93,10 @@ const registration = {
   topics: ['a', 'b'],
   topicsVersion: 9,
 };
+const roster = {
+  groups: [{ group: 'h', isRetired: true }],
+  replaced: [{ cluster: 'c', group: 'g' }],
+};
 const nodes = [{ nodeId: 'n1', storeUuid: 'u', term: 3, addresses, silentMs: 40 }];
 const route = { cluster: 'c', group: 'g', claimTerm: 2, topicsVersion: 9, nodes };
 const [led, ledValue] = [
@@ -223,10 +227,7 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
   ],
   '/mqraft.NameServer/Register': [
     [
-      [
-        { ...registration, classic, standing: 'served' },
-        { ...registration, classic, standing: 'served', roster: undefined },
-      ],
+      [{ ...registration, classic, standing: 'served', roster }],
       [
         registration,
         { ...registration, classic: undefined, standing: undefined, roster: undefined },
@@ -238,6 +239,10 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
       [
         { isHistoryRefused: true, otherClusters: ['x'] },
         { kind: 'historyRefused', served: 'x' },
+      ],
+      [
+        { isHistoryRefused: true, isReplaced: true },
+        { kind: 'historyRefused', served: null, isReplaced: true },
       ],
       [{ staleSequenceSeen: 4 }, { kind: 'stale', sequenceSeen: 4 }],
       [
@@ -260,8 +265,8 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
     nothing,
     [
       [
-        { groups: [led, { ...route, masterNodeId: '' }] },
-        [ledValue, { ...ledValue, master: null }],
+        { groups: [led, { ...route, masterNodeId: '', isRetired: true }] },
+        [ledValue, { ...ledValue, master: null, isRetired: true }],
       ],
     ],
   ],

@@ -102,11 +102,17 @@ const moveCancel = defineRequest('moveCancel', 1043, {
   routeBy: 'catalogue',
 });
 
-/** A broker group has sealed queues of these topics, and the placement has no next span. The mover hands them over. */
+const sealed = {
+  topic: field(1, text),
+  topicId: field(2, text),
+  queues: field(3, list({ queueId: field(1, u32), epoch: field(2, u32) })),
+};
+
+/** A broker group has sealed these spans, and its copy of the placement has no next one. The mover hands them over. */
 const moveFinish = defineRequest('moveFinish', 1078, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
-  fields: { topics: field(1, listOf(text)) },
+  fields: { topics: field(1, list(sealed)) },
   answer: answer('moveFinishing', 1078, {}),
   routeBy: 'namedGroup',
 });
@@ -209,6 +215,7 @@ export const MOVE_REQUESTS = [
 
 export type Wish = ValueOf<typeof wish>;
 export type Move = ValueOf<typeof move>;
+export type Sealed = ValueOf<typeof sealed>;
 export type Wait = ValueOf<typeof wait>;
 export type MovePlan = ValueOf<typeof plan>;
 export type MoveProgress = ValueOf<typeof progress>;

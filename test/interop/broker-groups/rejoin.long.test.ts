@@ -12,7 +12,7 @@ import { TestCluster, type TestClusterOptions, waitFor } from '../helpers/test-c
 
 const PAGE = 'docs/operations/backup.md';
 
-async function openScene(owner: Owner) {
+async function openScene(owner: Owner, startsA = true) {
   const cwd = aWorkingDirectory(owner);
   const key = join(cwd, 'access.key');
   writeFileSync(key, `${CLUSTER_KEY}\n`);
@@ -30,7 +30,7 @@ async function openScene(owner: Owner) {
   const directoryOf = (nodeId: string) => join(cwd, 'new', nodeId);
   const restored = await plan({ ...ofB, nodePrefix: 'm', directoryOf });
   await startNameServer();
-  await Promise.all([a.startNode('n1'), b.startNode('n1')]);
+  await Promise.all([startsA && a.startNode('n1'), b.startNode('n1')]);
   const attempt = (line: string, ...more: readonly string[]) =>
     mqRaft(
       owner,
@@ -52,7 +52,15 @@ async function openScene(owner: Owner) {
       `${line} to show ${shown}`,
       async () => shown.test((await attempt(line)).stdout) || null,
     );
-  return { a, b, restored, startNameServer, attempt, run, until };
+  /** Replaces a group of one node. */
+  const restoreOne = async (groupId: string, backup: string, nodePrefix: string) => {
+    const group = await plan({ groupId, nameServer, nodeCount: 1, nodePrefix, directoryOf });
+    const { nodeId, raft } = group.nodes[0]!;
+    const line = `restore ${backup} --group ${groupId} --rejoin --cluster-id test.2 --to new`;
+    await run(`${line} --node ${nodeId}=${raft}`);
+    await group.startRenamed(nodeId, 'test.2');
+  };
+  return { a, b, restored, restoreOne, startNameServer, attempt, run, until };
 }
 
 test('a restored or recovered group rejoins, and its former nodes stop', { timeout: 240_000 }, () =>
@@ -120,4 +128,35 @@ test('a restored or recovered group rejoins, and its former nodes stop', { timeo
     );
     match(await run('message find kept'), /before/);
   }),
+);
+
+test(
+  'one resume takes in a catalogue from before a move, and another restored group',
+  { timeout: 240_000 },
+  () =>
+    owning(async (owner) => {
+      const { a, b, restoreOne, run, until } = await openScene(owner, false);
+      await until('features -o json', /"level":3/);
+      // So the catalogue is in the group that comes last by name.
+      await run('topic create orders --fixed --queues 1');
+      await a.startNode('n1');
+      await until('catalogue show', /broker-a follows broker-b/);
+      await run('backup backups/monday');
+      await run('topic move orders --to broker-a --yes');
+      await run('send orders moved');
+      await run('backup backups/tuesday');
+      await Promise.all([a.kill('n1', 'SIGTERM'), b.kill('n1', 'SIGTERM')]);
+      await Promise.all([
+        restoreOne('broker-a', 'backups/tuesday', 'p'),
+        restoreOne('broker-b', 'backups/monday', 'q'),
+      ]);
+      await until('status', /(of test\.2, leader.*){2}/s);
+      match(
+        await run('resume'),
+        /== broker-b .*later changes from broker-a.*== broker-a .*done: resumed/,
+      );
+      await run('topic move orders --to broker-b --yes');
+      await run('send orders back');
+      match(await run('consume orders --until-empty'), /moved.*back/);
+    }),
 );

@@ -28,6 +28,7 @@ export const CANARY_IDS = [
   'commits-always',
   'asks-again',
   'classic-ack-unheard',
+  'span-ends-early',
 ] as const;
 export type CanaryId = (typeof CANARY_IDS)[number];
 
@@ -238,6 +239,14 @@ export const CANARIES: readonly CanaryCase[] = [
     finds: ['acked-redelivered'],
     workloads: ['classic'],
     seconds: 8,
+    steps: [],
+  },
+  {
+    id: 'span-ends-early',
+    bug: "A queue's new owner continues one offset too early, so pull consumers skip its first message",
+    finds: ['unseen', 'out-of-turn'],
+    workloads: ['moves'],
+    seconds: 30,
     steps: [],
   },
 ];

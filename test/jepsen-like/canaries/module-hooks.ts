@@ -5,6 +5,7 @@ const REPLACED: readonly (readonly [original: string, planted: string])[] = [
   ['/src/broker/group/broker.js', './planted-broker.js'],
   ['/src/broker/cluster/gateway.js', './planted-gateway.js'],
   ['/src/broker/group/pop/turn-order.js', './planted-turn-order.js'],
+  ['/src/broker/group/placement/hand-over.js', './planted-hand-over.js'],
   ['/src/broker/group/messages/delivery-time.js', './planted-delivery-time.js'],
   ['/src/broker/group/holds/recall-message.js', './planted-recall.js'],
   ['/src/broker/front/sessions/producer-streams.js', './planted-producers.js'],

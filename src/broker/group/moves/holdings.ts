@@ -51,7 +51,7 @@ export function holdingHandlers(
 }
 
 /** @throws BrokerError */
-export function checkPage(topics: readonly string[]): void {
+export function checkPage(topics: readonly unknown[]): void {
   if (topics.length > MOVES.topicsPerPageMax) {
     throw new BrokerError('badRequest', `Name ${MOVES.topicsPerPageMax} topics at most.`);
   }

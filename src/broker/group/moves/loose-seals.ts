@@ -2,6 +2,7 @@
  * Tells the catalogue of the queues that this broker group has sealed, until the placement has their next span. No plan
  * need explain a seal: it may have arrived after its move was cancelled, or the catalogue may have been restored.
  */
+import type { Sealed } from '../../../protocol/requests/moves.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
@@ -43,10 +44,15 @@ export class LooseSeals implements LeaderTask {
     }
     const topics = this.#topics ?? new Set(this.#fixedTopics());
     this.#topics = topics;
-    await forEachInSlices(clock, topics, (topic) => this.#isLoose(topic) || topics.delete(topic));
+    const loose: Sealed[] = [];
+    await forEachInSlices(clock, topics, (topic) => {
+      const sealed = this.#looseOf(topic);
+      if (sealed.queues.length > 0) loose.push(sealed);
+      else topics.delete(topic);
+    });
     const { home } = catalogue;
     if (topics.size === 0 || home === null) return MOVES.sweepPeriodMs;
-    for (const page of pagesOf([...topics])) {
+    for (const page of pagesOf(loose)) {
       await brokerGroups().ask(home, { kind: 'moveFinish', topics: page }, MOVES.callMs);
     }
     return MOVES.pauseMs;
@@ -61,10 +67,13 @@ export class LooseSeals implements LeaderTask {
     });
   }
 
-  #isLoose(topic: string): boolean {
-    return (this.#context.state.layout(topic)?.queues ?? []).some(({ own, spans }) => {
+  #looseOf(topic: string): Sealed {
+    const layout = this.#context.state.layout(topic);
+    const queues = (layout?.queues ?? []).flatMap(({ own, spans }, queueId) => {
       const placedEpoch = spans.at(-1)?.epoch ?? 0;
-      return own.some(({ epoch, to }) => to !== '' && epoch >= placedEpoch);
+      const loose = own.filter(({ epoch, to }) => to !== '' && epoch >= placedEpoch);
+      return loose.map(({ epoch }) => ({ queueId, epoch }));
     });
+    return { topic, topicId: layout?.placement.topicId ?? '', queues };
   }
 }

@@ -1,5 +1,5 @@
 /** Carries out the planned moves, and keeps the placements of fixed topics up to date. Runs in the catalogue's leader. */
-import type { Wait } from '../../../protocol/requests/moves.ts';
+import type { Sealed, Wait } from '../../../protocol/requests/moves.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
 import {
@@ -30,14 +30,22 @@ export class Mover {
     return this.#waits.get(topic) ?? [];
   }
 
-  /** Begins a move without a target for each fixed topic that has none, which hands over what is sealed. */
-  async finish(topics: readonly string[]): Promise<void> {
+  /** Begins a move without a target, which hands over what is sealed. Not if only the caller's copy is behind. */
+  async finish(all: readonly Sealed[]): Promise<void> {
     const { locks, state } = this.#context;
     const log = new MoveLog(this.#context);
-    const isIdle = (topic: string): boolean =>
-      isFixed(state.layout(topic)) && plannedMoveOf(state.tables, topic) === null;
-    for (const topic of topics.filter(isIdle)) {
-      await locks.withLock(topic, () => log.write(isIdle(topic) ? [settling(topic)] : []));
+    const isLoose = ({ topic, topicId, queues }: Sealed): boolean => {
+      const layout = state.layout(topic);
+      if (layout?.placement.topicId !== topicId || plannedMoveOf(state.tables, topic) !== null)
+        return false;
+      return queues.some(
+        ({ queueId, epoch }) => layout.queues[queueId]?.spans.at(-1)?.epoch === epoch,
+      );
+    };
+    for (const sealed of all.filter(isLoose)) {
+      await locks.withLock(sealed.topic, () =>
+        log.write(isLoose(sealed) ? [settling(sealed.topic)] : []),
+      );
       this.rounds.wake();
     }
   }

@@ -75,6 +75,7 @@ export class Moves {
       })),
       moveFinish: atHome(async ({ topics }) => {
         checkPage(topics);
+        for (const { topic } of topics) checkTopicName(topic);
         await this.#mover.finish(topics);
         return { kind: 'moveFinishing' };
       }),

@@ -7,6 +7,7 @@ import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../../base/uni
 import { COMMAND_HEADER_SIZE_BYTES, sealCommand } from '../../../protocol/log/command-header.ts';
 import { levelOfRecords } from '../../../protocol/log/records.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../protocol/quota.ts';
+import { PHASES } from '../../../protocol/requests/catalogue.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import {
   field,
@@ -20,7 +21,7 @@ import {
 import type { AdminOperation } from '../tables/admin/formats.ts';
 import { type CommandOf, commandFormat } from '../tables/command-format.ts';
 import { CommandSet } from './command-set.ts';
-import { type Command, decodeCommandRecord, encodeCommandRecord } from './commands.ts';
+import { COMMANDS, type Command, decodeCommandRecord, encodeCommandRecord } from './commands.ts';
 import { defineCommand } from './define-command.ts';
 
 /** As decoders make them. */
@@ -30,6 +31,20 @@ const anOffset = fc.oneof(fc.maxSafeNat(), fc.constant(0)).map(QueueOffset);
 const aTimeMs = fc.oneof(fc.maxSafeNat(), fc.constant(0));
 const aU32 = fc.nat(2 ** 31 - 1);
 
+const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
+const some = <T>(fields: { [Name in keyof T]: fc.Arbitrary<T[Name]> }) =>
+  fc.array(fc.record(fields, PLAIN), { maxLength: 3 });
+
+const aHead = {
+  catalogueId: aName,
+  version: fc.maxSafeNat(),
+  mark: aU32,
+  home: aName,
+  phase: fc.constantFrom(...PHASES),
+  joining: aName,
+  next: aName,
+};
+const aHandOver = { queueId: aU32, epoch: aU32, first: anOffset };
 const aReplay = {
   deadLetterTopic: aName,
   letterQueueId: aU32,
@@ -499,13 +514,83 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record(
-    { kind: fc.constant('catalogueEnter' as const), topic: aName, extendedUpTo: fc.nat() },
+    {
+      kind: fc.constant('catalogueEnter' as const),
+      topic: aName,
+      extendedUpTo: fc.nat(),
+      id: maybe(fc.maxSafeNat()),
+    },
     PLAIN,
   ),
   fc.record(
     { kind: fc.constant('catalogueClose' as const), brokerGroup: aName, topics: fc.array(aName) },
     PLAIN,
   ),
+  fc.record(
+    {
+      kind: fc.constant('catalogueBegin' as const),
+      ...aHead,
+      localPrefixes: fc.array(aName),
+      maxAttemptsDefault: aU32,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('catalogueAdvance' as const),
+      ...aHead,
+      rows: some({ key: aName, id: anOffset, version: anOffset, standing: aName, note: aName }),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('brokerGroupPut' as const),
+      brokerGroup: aName,
+      number: aU32,
+      isLeaving: fc.boolean(),
+      heir: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('placementPut' as const),
+      topic: aName,
+      topicId: aName,
+      fixedCount: aU32,
+      home: aName,
+      spans: some({ ...aHandOver, brokerGroup: aName }),
+      closed: fc.array(aName),
+      orderedCount: aU32,
+      stopped: some({ brokerGroup: aName, atMs: aTimeMs }),
+      here: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('queueSeal' as const),
+      topic: aName,
+      queues: some({ queueId: aU32, epoch: aU32 }),
+      to: aName,
+      topicNumber: maybe(aU32),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('queueAdopt' as const),
+      topic: aName,
+      handOvers: some(aHandOver),
+      from: aName,
+      atMs: maybe(aTimeMs),
+      topicNumber: maybe(aU32),
+      history: maybe(aName),
+    },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('groupUse' as const), group: aName, atMs: aTimeMs }, PLAIN),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   fc.record(
     { kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName },
@@ -558,6 +643,16 @@ test('decode() gives back every command', () => {
     fc.property(aCommand, (command) => {
       assert.deepEqual(decodeCommandRecord(encodeCommandRecord(command)), command);
     }),
+  );
+});
+
+test('every command has a generator', () => {
+  const drawn = new Set<string>(
+    fc.sample(aCommand, { numRuns: 2_000, seed: 1 }).map(({ kind }) => kind),
+  );
+  assert.deepEqual(
+    COMMANDS.all.map(({ format }) => format.kind).filter((kind) => !drawn.has(kind)),
+    [],
   );
 });
 

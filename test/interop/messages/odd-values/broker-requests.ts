@@ -23,7 +23,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   moveBegin: MOVE,
   moveProgress: MOVE,
   moveCancel: MOVE,
-  moveFinish: { topics: ['t'] },
+  moveFinish: { topics: [{ topic: 't', topicId: 'i', queues: [{ queueId: 0, epoch: 0 }] }] },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
