@@ -107,9 +107,12 @@ export async function openBroker(
     readonly featureLevel?: number;
     /** It was a standby that had these entries, and leads in this term. */
     readonly survives?: { readonly entries: readonly CommittedEntry[]; readonly term: Term };
+    /** The entries that it starts with, as after a restore. */
+    readonly log?: MemoryReplica['applied'];
   } = {},
 ): Promise<Fixture> {
   const replica = await MemoryReplica.open(options.windowBounds, options.kv);
+  for (const entry of options.log ?? []) replica.follow(entry);
   const watcher = new LogWatcher(replica);
   replica.groupId = options.groupId ?? replica.groupId;
   replica.clusterId = options.clusterId ?? replica.clusterId;

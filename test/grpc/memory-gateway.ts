@@ -143,6 +143,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'moveBegin':
       case 'moveProgress':
       case 'moveCancel':
+      case 'moveFinish':
+      case 'catalogueCopyRead':
       case 'topicHoldings':
       case 'topicsInUse':
       case 'topicLoads':
@@ -165,6 +167,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'termHistory':
       case 'lostResend':
       case 'spanReset':
+      case 'subscriptionsTell':
       case 'queueSeal':
       case 'queueAdopt':
       case 'idsKnown':

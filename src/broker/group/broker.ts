@@ -80,7 +80,6 @@ import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
 import { GroupUses } from './metadata/group-uses.ts';
 import { Metadata } from './metadata/metadata.ts';
 import { Moves } from './moves/moves.ts';
-import { handOverHandlers } from './placement/hand-over.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
@@ -100,6 +99,7 @@ import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/ret
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
 import { spanHandlers } from './spans/handlers.ts';
+import { SubscriptionTeller } from './spans/subscription-teller.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
 import { accessHandlers } from './users/handlers.ts';
@@ -215,7 +215,9 @@ export class Broker {
       this.#holding,
       new TransactionChecker(context, options.onTransactionParked ?? (() => undefined)),
       lite,
-      ...(options.joinsCatalogue ? [catalogue, ...moves.tasks] : []),
+      ...(options.joinsCatalogue
+        ? [catalogue, ...moves.tasks, new SubscriptionTeller(context)]
+        : []),
     ];
 
     const sending = { ...context, lite, meters: this.meters };
@@ -242,7 +244,6 @@ export class Broker {
       ...accessHandlers(context, options.keys ?? null),
       ...metadataHandlers(context),
       ...purger.handlers(),
-      ...handOverHandlers(context),
       ...catalogue.handlers(),
       ...moves.handlers(),
       ...spreadHandlers(context, options.spreadsLeaders === true),

@@ -84,7 +84,7 @@ import { lostResend, termHistory } from './reconcile.ts';
 import { historyPut, spanList } from './rejoin.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
-import { spanReset, spanStates } from './span-order.ts';
+import { spanReset, spanStates, subscriptionsTell } from './span-order.ts';
 import { status } from './status.ts';
 import {
   groupProducers,
@@ -162,6 +162,7 @@ const REQUESTS = [
   ...FAIL_OVER_REQUESTS,
   spanStates,
   spanReset,
+  subscriptionsTell,
   historyPut,
   spanList,
   idsKnown,
@@ -264,7 +265,7 @@ export function allowsFollower(request: BrokerRequest): boolean {
   return isAllowed && BROKER_CALLS.formOf(request).answeredBy === 'replica';
 }
 
-export function routeOf(request: BrokerRequest): Route<BrokerRequest> {
+export function routeOf(request: BrokerRequest): Route {
   return BROKER_CALLS.formOf(request).routing.routeOf(request);
 }
 

@@ -102,6 +102,21 @@ const moveCancel = defineRequest('moveCancel', 1043, {
   routeBy: 'catalogue',
 });
 
+const sealed = {
+  topic: field(1, text),
+  topicId: field(2, text),
+  queues: field(3, list({ queueId: field(1, u32), epoch: field(2, u32) })),
+};
+
+/** A broker group has sealed these spans, and its copy of the placement has no next one. The mover hands them over. */
+const moveFinish = defineRequest('moveFinish', 1078, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { topics: field(1, list(sealed)) },
+  answer: answer('moveFinishing', 1078, {}),
+  routeBy: 'namedGroup',
+});
+
 /** What one broker group has of a topic. */
 const holding = {
   topic: field(1, text),
@@ -129,6 +144,8 @@ const holding = {
   outboundCount: field(17, u64),
   /** For how long the topic's minimum retention still keeps a message. */
   keptMs: field(18, u64),
+  /** Consumer groups with a broadcasting member that has not pulled everything, leaving out open spans. */
+  broadcasting: field(19, listOf(text)),
 };
 
 const holdings = {
@@ -190,6 +207,7 @@ export const MOVE_REQUESTS = [
   moveBegin,
   moveProgress,
   moveCancel,
+  moveFinish,
   topicHoldings,
   topicsInUse,
   topicLoads,
@@ -197,6 +215,7 @@ export const MOVE_REQUESTS = [
 
 export type Wish = ValueOf<typeof wish>;
 export type Move = ValueOf<typeof move>;
+export type Sealed = ValueOf<typeof sealed>;
 export type Wait = ValueOf<typeof wait>;
 export type MovePlan = ValueOf<typeof plan>;
 export type MoveProgress = ValueOf<typeof progress>;

@@ -3,6 +3,7 @@ import type { Timer } from '../../../io/clock.ts';
 import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import { catalogueItems, STANDING } from '../../../store/state/features/catalogue/tables.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { historyOf } from '../../../store/state/features/placement/histories.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { quoted } from '../../common/names.ts';
@@ -15,7 +16,8 @@ import { Forming, hasJoined, seniorityOf } from './forming.ts';
 import { Head, positionOf, type Surroundings } from './head.ts';
 import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { checkKeys, readCatalogue } from './reads.ts';
+import { checkKeys, readCatalogue, readCopy } from './reads.ts';
+import { Recovery, type Standings } from './recovery.ts';
 
 export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly head: Head;
@@ -23,6 +25,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly admissions: Admissions;
   readonly #context: Surroundings;
   readonly #forming: Forming;
+  readonly #tools: CopyTools;
   /** Stands for one leadership. A round of an earlier one schedules no further round. */
   #run: { timer: Timer | null; lookCount: number } | null = null;
   #trouble = '';
@@ -33,6 +36,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     this.copy = new Copy(context, this.head, tools);
     this.admissions = new Admissions(context);
     this.#forming = new Forming(context, this.head);
+    this.#tools = tools;
+    context.gate.alsoRequire(() => this.#requireCurrent());
   }
 
   get home(): string | null {
@@ -53,6 +58,14 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     if (!this.isHere) await this.#forming.found();
   }
 
+  async requireSole(): Promise<void> {
+    const rival = await this.#forming.rival();
+    if (rival === null) return;
+    const [kept, other] = [this.#context.groupId, rival].sort();
+    const sentence = `The cluster has two catalogues, in ${kept} and ${other}, and takes no changes. To keep the first, run \`mq-raft catalogue rejoin ${other}\`, then the same for each group that followed it.`;
+    throw new BrokerError('forbidden', sentence);
+  }
+
   async reached(brokerGroup: string, timeoutMs: number): Promise<void> {
     if (brokerGroup === this.home) return;
     await this.#context.brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, timeoutMs);
@@ -61,6 +74,42 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   async enterTopic(topic: string): Promise<void> {
     await this.requireHere();
     await this.admissions.enterTopic(topic);
+  }
+
+  async recover(standings: Standings): Promise<readonly string[]> {
+    const { groupId } = this.#context;
+    const others = [...standings.values()];
+    const isElsewhere = others.some(({ phase }) => phase === 'home');
+    const isFollowed = others.some(({ home, phase }) => home === groupId && hasJoined(phase));
+    if (this.isHere || (isFollowed && !isElsewhere)) {
+      return new Recovery(this.#context, this.head, this.#tools).run(standings);
+    }
+    if (this.home === null && !isElsewhere) return [];
+    await this.#forming.seek();
+    try {
+      await this.copy.catchUp();
+    } catch (error) {
+      if (error !== this.copy.refusal) throw error;
+      await this.#joinAgain();
+    }
+    const count = differencesIn(this.#context.state).length;
+    return count === 0
+      ? []
+      : [`Items that differ from the catalogue: ${count}, see \`mq-raft catalogue show\``];
+  }
+
+  async #joinAgain(): Promise<void> {
+    await this.#forming.leave();
+    await this.#forming.seek();
+    await this.copy.catchUp();
+  }
+
+  /** A restored log may take a topic for spread that has become fixed, or lack one that a send would create. */
+  #requireCurrent(): void {
+    const { awaitsRejoin, groupId } = this.#context;
+    if (!awaitsRejoin() || this.home === null || this.copy.hasCaughtUp) return;
+    const sentence = `Broker group ${groupId} was restored, and stores nothing until it has the present catalogue. Run: mq-raft resume`;
+    throw new BrokerError('busy', sentence);
   }
 
   /** Lets a request wait while this group is new and lacks the catalogue. @throws BrokerError busy */
@@ -86,6 +135,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   stop(): void {
     this.#run?.timer?.cancel();
     this.#run = null;
+    this.copy.hasCaughtUp = false;
   }
 
   handlers(): Handlers<CatalogueKind> {
@@ -120,6 +170,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         checkKeys([request.key]);
         await this.#requireKnown(request.from);
         await this.requireHere();
+        await this.requireSole();
         await this.admissions.take(request);
         return { kind: 'catalogueTaken' };
       }),
@@ -128,10 +179,12 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         sentence: await this.#settle(key),
       })),
       catalogueRejoin: read(async () => {
-        await this.#forming.leave();
-        await this.#forming.seek();
-        await this.copy.catchUp();
+        await this.#joinAgain();
         return { kind: 'catalogueRejoined' };
+      }),
+      catalogueCopyRead: read(({ from }) => {
+        checkKeys([from]);
+        return readCopy(state, this.head.row, from);
       }),
     };
   }
@@ -148,7 +201,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     if (this.#context.awaitsRejoin()) await this.requireHere();
     const waitMs = Math.min(request.waitMs, CATALOGUE.pollMs, remainingMs / 2);
     await this.head.until(({ version }) => version !== request.position.version, waitMs, signal);
-    return readCatalogue(this.#context.state, this.head.row, request);
+    const { replica, state } = this.#context;
+    return {
+      ...readCatalogue(state, this.head.row, request),
+      history: historyOf(replica.status()),
+    };
   }
 
   async #settle(key: string): Promise<string> {
@@ -171,7 +228,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
 
   #schedule(pauseMs: number): void {
     const run = this.#run;
-    if (run === null || this.isHere) return;
+    if (run === null) return;
     const next = (afterMs: number): void => {
       if (this.#run === run) this.#schedule(afterMs);
     };
@@ -182,10 +239,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   /** @returns the pause before the next round */
   async #round(run: { lookCount: number }): Promise<number> {
     const isJoined = (): boolean => hasJoined(this.head.row.phase);
-    const isEager = !isJoined() && run.lookCount++ < CATALOGUE.eagerLooksMax;
+    const isEager = this.home === null && run.lookCount++ < CATALOGUE.eagerLooksMax;
     try {
       if (isEager) await this.#context.brokerGroups().refresh?.();
-      await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
+      if (this.isHere) await this.requireSole();
+      else await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
       this.#trouble = '';
       if (isJoined()) return 0;
     } catch (error) {
@@ -193,6 +251,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
       if (error instanceof BrokerError) this.#trouble = error.message;
     }
     if (isEager) return CATALOGUE.eagerLookPauseMs;
-    return this.head.row.phase === 'none' ? CATALOGUE.lookPauseMs : CATALOGUE.retryPauseMs;
+    return this.isHere || this.head.row.phase === 'none'
+      ? CATALOGUE.lookPauseMs
+      : CATALOGUE.retryPauseMs;
   }
 }

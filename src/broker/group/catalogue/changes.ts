@@ -22,6 +22,7 @@ import { CATALOGUE } from './limits.ts';
 const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = [
   'status',
   'historyPut',
+  'spanList',
   'catalogueStanding',
   'catalogueJoin',
   'catalogueRejoin',
@@ -89,6 +90,7 @@ export class Changes {
   async #atHome(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
     const { admissions } = this.#catalogue;
     await this.#catalogue.requireHere();
+    await this.#catalogue.requireSole();
     const answer = await this.#here(request, call);
     if (
       request.kind === 'topicPut' ||

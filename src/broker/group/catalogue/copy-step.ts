@@ -1,8 +1,9 @@
 /**
  * Decides what a broker group does with one item of the catalogue.
  *
- * Invariant: a topic is deleted only if it was the catalogue's, and the deletion comes from the journal of the same
- * history. Settings that the group had before it met the item are replaced only at an operator's request.
+ * Invariant: a topic is deleted only if it was the catalogue's, and the journal of the same history says so or the
+ * catalogue has a later topic of that name. Settings that the group had before it met the item are replaced only at an
+ * operator's request.
  */
 import { LogIndex } from '../../../base/units.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
@@ -54,6 +55,11 @@ export function provesDeletion(row: ItemRow | null, item: CatalogueItem): boolea
   return splitKey(item.key).kind === 'topic' && isTheCatalogues(row) && row?.id !== item.id;
 }
 
+/** The only proof of a deletion in a whole copy. Ids grow, also across a restore of the catalogue (recovery.ts). */
+export function isCreatedAgain(row: ItemRow | null, item: CatalogueItem): boolean {
+  return provesDeletion(row, item) && item.id > (row?.id ?? 0);
+}
+
 function isTheCatalogues(row: ItemRow | null): boolean {
   return row?.standing === STANDING.same || row?.standing === STANDING.kept;
 }
@@ -66,6 +72,14 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
   const taken = step(STANDING.same, settingCommands(state, item));
   if (item.membership !== undefined) return taken;
+  // Deleted and created again since the last read. What the deletion removes must not reach the new consumer group.
+  if (
+    item.group !== undefined &&
+    occasion === 'journal' &&
+    isTheCatalogues(row) &&
+    row?.id !== item.id
+  )
+    return step(STANDING.same, [...removalCommands(item.key), ...taken.commands]);
   const note = exists(own) ? differenceOf(own, item, sealKey) : '';
   const isOrdered = occasion === 'settle' || row?.standing === STANDING.same;
   if (item.required !== undefined) {

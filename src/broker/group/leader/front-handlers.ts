@@ -2,7 +2,7 @@
 import type { AskFront, FrontKind } from '../../common/front-requests.ts';
 import { decided, type Handlers } from './handlers.ts';
 
-export function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
+export function frontHandlers(askFront: AskFront): Handlers<Exclude<FrontKind, 'receiptHeard'>> {
   return {
     transactionProducers: decided((request) => askFront(request)),
     transactionCheck: decided((request) => askFront(request)),

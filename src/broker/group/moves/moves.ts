@@ -23,16 +23,19 @@ import { checkTopicName, isReservedKind, quoted } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { holdingHandlers } from './holdings.ts';
+import { handOverHandlers } from '../placement/hand-over.ts';
+import { cancelMoves, topicsOf } from './cancel.ts';
+import { checkPage, holdingHandlers } from './holdings.ts';
 import { MOVES } from './limits.ts';
-import { MoveLog, otherMove, settling } from './move-log.ts';
+import { LooseSeals } from './loose-seals.ts';
+import { MoveLog, otherMove } from './move-log.ts';
 import { Mover } from './mover.ts';
 import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
 import { planRebalance, requireAll } from './plan-rebalance.ts';
-import { Retirer } from './retirer.ts';
+import { cannotRetire, Retirer } from './retirer.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 
-type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel';
+type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel' | 'moveFinish';
 const NOTHING = { moves: [], waits: [], loads: [] } as const;
 
 export class Moves {
@@ -40,15 +43,17 @@ export class Moves {
   readonly #context: GroupContext;
   readonly #mover: Mover;
   readonly #retirer: Retirer;
+  readonly #seals: LooseSeals;
 
   constructor(context: GroupContext) {
     this.#context = context;
     this.#mover = new Mover(context);
     this.#retirer = new Retirer(context, this.#mover);
-    this.tasks = [this.#mover.rounds, this.#retirer.rounds];
+    this.#seals = new LooseSeals(context);
+    this.tasks = [this.#mover.rounds, this.#retirer.rounds, this.#seals];
   }
 
-  handlers(): Handlers<Kind> & ReturnType<typeof holdingHandlers> {
+  handlers(): Handlers<Kind | 'queueSeal' | 'queueAdopt'> & ReturnType<typeof holdingHandlers> {
     const atHome = <R, A>(act: (request: R) => Promise<A> | A) =>
       read(async (request: R) => {
         await this.#context.catalogue.requireHere();
@@ -56,8 +61,10 @@ export class Moves {
       });
     return {
       ...holdingHandlers(this.#context),
+      ...handOverHandlers(this.#context, (topic) => this.#seals.watch(topic)),
       movePlan: atHome(async (wish) => ({ kind: 'movePlanned', ...(await this.#plan(wish)) })),
       moveBegin: atHome(async (request) => {
+        await this.#context.catalogue.requireSole();
         await this.#begin(request).finally(() => this.#wake());
         return { kind: 'moveBegun' };
       }),
@@ -66,6 +73,12 @@ export class Moves {
         kind: 'moveCancelled',
         wasUnderWay: await this.#cancel(request).finally(() => this.#wake()),
       })),
+      moveFinish: atHome(async ({ topics }) => {
+        checkPage(topics);
+        for (const { topic } of topics) checkTopicName(topic);
+        await this.#mover.finish(topics);
+        return { kind: 'moveFinishing' };
+      }),
     };
   }
 
@@ -79,7 +92,11 @@ export class Moves {
     if (wish.action === 'retire') {
       const { isLeaving, heir } = this.#retiring(wish.brokerGroup);
       if (heir !== '') return { ...NOTHING, state: 'alreadySo' };
-      const look = await this.#retirer.look(wish.brokerGroup, wish.allowsDuplicates);
+      const { obstacles, ...look } = await this.#retirer.look(
+        wish.brokerGroup,
+        wish.allowsDuplicates,
+      );
+      if (!isLeaving && obstacles.length > 0) throw cannotRetire(wish.brokerGroup, obstacles);
       return { ...NOTHING, ...look, state: isLeaving ? 'underWay' : 'new' };
     }
     if (wish.action === 'rebalance' && movingTopics(tables).length > 0) {
@@ -180,8 +197,11 @@ export class Moves {
         log.begin(facts, plannedOf(facts, moves, actor), [note(action, moves)]),
       );
     };
-    if (request.action === 'retire')
+    if (request.action === 'retire') {
+      // For its refusals.
+      await this.#plan(request);
       return log.exclusively(() => this.#beginRetire(log, request, actor));
+    }
     if (request.action === 'move') {
       const { facts, moves } = await this.#planMove(request);
       return record(facts, moves);
@@ -269,7 +289,7 @@ export class Moves {
   }
 
   #progress(wish: Wish): MoveProgress {
-    const topics = this.#topicsOf(wish);
+    const topics = topicsOf(this.#context, wish);
     const topicCount = topics.length;
     if (wish.action !== 'retire') {
       const waits = distinct(topics.flatMap((topic) => this.#mover.waitsOf(topic)));
@@ -282,49 +302,29 @@ export class Moves {
     return { isDone: heir !== '', topicCount, waits, heir };
   }
 
-  /** The moves of a retirement have no actor. */
-  #topicsOf({ action, topic }: Wish): readonly string[] {
-    const { state } = this.#context;
-    if (action === 'move') {
-      checkTopicName(topic);
-      return plannedMoveOf(state.tables, topic) === null ? [] : [topic];
-    }
-    const moving = movingTopics(state.tables);
-    if (action === 'rebalance') return moving;
-    return moving.filter((each) => plannedMoveOf(state.tables, each)?.actor === '');
-  }
-
   #cancel(request: MoveCancelRequest): Promise<boolean> {
-    const { locks, state } = this.#context;
-    const { action, brokerGroup } = request;
+    const { action, brokerGroup, topic } = request;
     const log = new MoveLog(this.#context);
-    const subject = {
-      move: `topic move ${request.topic}`,
-      rebalance: 'rebalance',
-      retire: `retire ${brokerGroup}`,
-    }[action];
-    const note = () =>
+    const note = (subject: string) =>
       log.note({ actor: shortened(request.actor), action: subject, phase: 'cancelled' });
     return log.exclusively(async () => {
-      if (action === 'retire') {
-        const row = this.#member(brokerGroup);
-        if (row.heir !== '')
-          throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
-        if (!row.isLeaving) return false;
-        this.#retirer.cancelCount++;
-        await log.write([
-          { kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false },
-          note(),
-        ]);
+      if (action !== 'retire') {
+        const wasUnderWay = await cancelMoves(this.#context, log, request);
+        if (wasUnderWay)
+          await log.write([note(action === 'move' ? `topic move ${topic}` : action)]);
+        return wasUnderWay;
       }
-      const topics = this.#topicsOf(request);
-      for (const topic of topics) {
-        await locks.withLock(topic, () =>
-          log.write(plannedMoveOf(state.tables, topic) ? [settling(topic)] : []),
-        );
+      const row = this.#member(brokerGroup);
+      if (row.heir !== '') {
+        throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
       }
-      if (action !== 'retire' && topics.length > 0) await log.write([note()]);
-      return action === 'retire' || topics.length > 0;
+      if (!row.isLeaving) return false;
+      this.#retirer.cancelCount++;
+      // The group's row comes last, so that an interrupted cancel can be repeated.
+      await cancelMoves(this.#context, log, request);
+      const stays = { kind: 'brokerGroupPut', brokerGroup, ...row, isLeaving: false } as const;
+      await log.write([stays, note(`retire ${brokerGroup}`)]);
+      return true;
     });
   }
 }

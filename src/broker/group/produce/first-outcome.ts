@@ -9,7 +9,7 @@ import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-tab
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { RECENT_SENDS } from '../../common/limits.ts';
-import { originOf } from '../../common/message-identity.ts';
+import { entryGroupOf, originOf } from '../../common/message-identity.ts';
 import { heldPlaceOf, isHeld } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { OUTCOMES } from '../transactions/end-transaction.ts';
@@ -39,7 +39,10 @@ export function firstOutcomesOf(
     if (passed.includes(copy)) continue;
     const { queueId, queueOffset, physicalOffset, bornTimestampMs } = copy;
     const isSameRequest = originOf(copy) === originOf(message);
-    const born = isSameRequest ? {} : { firstBornTimestampMs: bornTimestampMs };
+    const first = {
+      ...(!isSameRequest && { firstBornTimestampMs: bornTimestampMs }),
+      ...(message.isTraced === true && { entryGroup: entryGroupOf(copy) }),
+    };
     if (isHeld(copy)) {
       // A hold that retention copied forward keeps its original offset as its id.
       const holdId = state.holds.nameOf(topic, physicalOffset) ?? physicalOffset;
@@ -50,10 +53,10 @@ export function firstOutcomesOf(
             (isSameRequest || !mayBeCarried(state, message))
           : holdStands(hold, message, isSameRequest, judge);
       if (stands)
-        outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...born });
+        outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...first });
     } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
       const shown = state.shownQueue(topic, queueId).shown(queueOffset);
-      outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...born });
+      outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...first });
     }
   }
   return outcomes;

@@ -38,7 +38,7 @@ import { histories } from './placement/histories.ts';
 import { inheritedNames } from './placement/inherited-names.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
-import { queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
+import { formerlyOpen, queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
 import { spanReleases } from './placement/span-releases.ts';
 import { resentRanges } from './reconcile/resent-ranges.ts';
 import { termRuns } from './reconcile/term-runs.ts';
@@ -291,6 +291,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   brokerGroups,
   topicMoves,
   queueMoves,
+  formerlyOpen,
   retirements,
   catalogueHead,
   catalogueItems,

@@ -36,10 +36,14 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
     survivors: [{ nodeId: 'n2', last: ENTRY, committed: ENTRY, termEnds: [ENTRY] }],
   },
   failOverFinish: { to: 'west', loss: LOSS },
+  moveFinish: { topics: [{ topic: 't', topicId: 'i', queues: [{ queueId: 0, epoch: 0 }] }] },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
   spanReset: { queues: [{ queueId: 0, resetId: 1, resetEpoch: 0, resetTo: 0, isSkipping: false }] },
+  subscriptionsTell: {
+    subscriptions: [{ topic: 'orders', topicId: 1, group: 'billing', groupId: 0, isClosed: false }],
+  },
   queueAdopt: { handOvers: [{ queueId: 0, epoch: 1, first: 1 }] },
 };
 
