@@ -174,3 +174,37 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: n1 }
             exp_annotations: { summary: The TLS certificate of n1 ends in 11d 12h 6m 40s }
+
+  - name: one standby is silent, then both, until the bound is reached
+    interval: 15s
+    input_series:
+      - series: mqraft_standby_connected{instance="n1", peer="s1", region="west"}
+        values: "0x80"
+      - series: mqraft_standby_lag_seconds{instance="n1", peer="s1", region="west"}
+        values: "0+15x80"
+      - series: mqraft_standby_lag_messages{instance="n1", peer="s1", region="west"}
+        values: "5000x80"
+      - series: mqraft_standby_lag_seconds{instance="n1", peer="s2", region="west"}
+        values: "0x40 120x40"
+      - series: mqraft_standby_lag_messages{instance="n1", peer="s2", region="west"}
+        values: "3x40 1000x40"
+      - series: mqraft_standby_lag_max_messages{instance="n1"}
+        values: "1000x80"
+    alert_rule_test:
+      - { eval_time: 9m, alertname: MqRaftStandbyBehind }
+      - { eval_time: 9m, alertname: MqRaftStandbyRefusesSends }
+      - eval_time: 9m
+        alertname: MqRaftStandbyMissing
+        exp_alerts:
+          - exp_labels: { instance: n1, peer: s1, region: west, severity: warning }
+            exp_annotations: { summary: Standby s1 in west does not answer the leader }
+      - eval_time: 15m
+        alertname: MqRaftStandbyBehind
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: No standby of n1 has the messages of the last 2m 0s }
+      - eval_time: 15m
+        alertname: MqRaftStandbyRefusesSends
+        exp_alerts:
+          - exp_labels: { instance: n1, severity: critical }
+            exp_annotations: { summary: "n1 refuses sends, because its best standby lacks 1000 messages" }

@@ -145,6 +145,27 @@ groups:
         annotations:
           summary: The group of {{ $labels.instance }} does not survive what it has declared
 
+  - name: mq-raft-standby
+    rules:
+      - alert: MqRaftStandbyMissing
+        expr: mqraft_standby_connected == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Standby {{ $labels.peer }} in {{ $labels.region }} does not answer the leader
+      - alert: MqRaftStandbyBehind
+        expr: min by (instance) (mqraft_standby_lag_seconds) > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No standby of {{ $labels.instance }} has the messages of the last {{ $value | humanizeDuration }}
+      - alert: MqRaftStandbyRefusesSends
+        expr: min by (instance) (mqraft_standby_lag_messages) >= on (instance) mqraft_standby_lag_max_messages
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses sends, because its best standby lacks {{ $value }} messages"
+
   - name: mq-raft-tls
     rules:
       - alert: MqRaftCertificateEnds

@@ -36,6 +36,8 @@ export const BROKER_ERROR_CODES = [
   'timeout',
   'unsupported',
   'internal',
+  /** Refused before anything was appended: the standby would lack more messages than it may. Try later. */
+  'standbyBehind',
 ] as const;
 export type BrokerErrorCode = (typeof BROKER_ERROR_CODES)[number];
 

@@ -72,6 +72,8 @@ export interface PeerProgress {
   readonly state: ProgressState;
   /** Log bytes above `matchIndex`; an estimate if that entry is old. */
   readonly lagBytes: number;
+  /** Where entry `matchIndex` ends; only for a standby, and unless that entry is old. */
+  readonly matchEndOffset?: PhysicalOffset;
   readonly isLearner: boolean;
   /** Answered within the last election timeout. */
   readonly isActive: boolean;

@@ -3,20 +3,20 @@ import { advance, type NodeId } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
 import type { PeerProgress } from './core-types.ts';
 import { SNAPSHOT_PATIENCE_TICKS } from './limits.ts';
-import { isVoter } from './membership.ts';
+import { isStandby, isVoter } from './membership.ts';
 import { Progress } from './progress.ts';
 import type { LeaderState } from './role-state.ts';
 
 /** For the start of a leadership. */
 export function peersOf(state: CoreState): Map<NodeId, Progress> {
-  return new Map(otherMembers(state).map((peer) => [peer, newProgress(state)]));
+  return new Map(otherMembers(state).map((peer) => [peer, newProgress(state, peer)]));
 }
 
 /** After a change of membership: probes new members and forgets removed ones. */
 export function trackMembers(state: CoreState, leader: LeaderState): void {
   const others = otherMembers(state);
   for (const peer of others) {
-    if (!leader.peers.has(peer)) leader.peers.set(peer, newProgress(state));
+    if (!leader.peers.has(peer)) leader.peers.set(peer, newProgress(state, peer));
   }
   if (!state.rules.forgetsRemovedPeers()) return;
   for (const peer of leader.peers.keys()) {
@@ -40,10 +40,16 @@ export function peerStatuses(state: CoreState): readonly PeerProgress[] {
     nextIndex: progress.nextIndex,
     state: progress.state,
     lagBytes: lagBytesOf(state, progress),
+    ...(isStandby(membership, nodeId) && matchEndOf(state, progress)),
     isLearner: !isVoter(membership, nodeId),
     isActive: progress.isActive(nowTicks),
     isDiskStalled: progress.isDiskStalled,
   }));
+}
+
+function matchEndOf({ log }: CoreState, { matchIndex }: Progress) {
+  const isRecent = matchIndex >= Math.max(log.baseIndex, log.lastOldIndex);
+  return isRecent && { matchEndOffset: log.endOffsetOf(matchIndex) };
 }
 
 function otherMembers(state: CoreState): readonly NodeId[] {
@@ -51,12 +57,16 @@ function otherMembers(state: CoreState): readonly NodeId[] {
   return members.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== state.self);
 }
 
-function newProgress(state: CoreState): Progress {
+function newProgress(state: CoreState, peer: NodeId): Progress {
   const { config, log, nowTicks } = state;
   const limits = {
     inflightCountMax: config.inflightCountMax,
     inflightSizeBytesMax: config.inflightSizeBytesMax,
-    patienceTicks: config.heartbeatTicks,
+    /** Must exceed the round trip, or a whole window is sent again while it is still on its way. */
+    get patienceTicks() {
+      const isFar = isStandby(state.membership.membership, peer);
+      return isFar ? config.electionTimeoutTicksMin : config.heartbeatTicks;
+    },
     lostLogTicks: config.electionTimeoutTicksMax,
     snapshotPatienceTicks: SNAPSHOT_PATIENCE_TICKS,
     activeTicks: config.electionTimeoutTicksMin,

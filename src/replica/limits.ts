@@ -2,6 +2,7 @@
 import { assert } from '../base/assert.ts';
 import { GIB, KIB, MIB } from '../base/sizes.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../raft/entry.ts';
+import { INFLIGHT_SIZE_BYTES_MAX } from '../raft/limits.ts';
 import { MEMBER_COUNT_MAX } from '../raft/membership.ts';
 
 /** Proposals waiting for a place in the log; above this they are refused as `busy`. */
@@ -83,8 +84,8 @@ export const PIN_RETRY_TICKS = 20;
 export const STRANGERS_MAX = MEMBER_COUNT_MAX;
 export const KEEPALIVE_INTERVAL_MS = 1_000;
 export const KEEPALIVE_TIMEOUT_MS = 2_000;
-/** HTTP/2 window per stream: bytes under way on links with some latency. */
-export const FLOW_WINDOW_SIZE_BYTES = 4 * MIB;
+/** HTTP/2 window per stream, for peers that are reached by gRPC. A smaller one than the core's would limit a distant link. */
+export const FLOW_WINDOW_SIZE_BYTES = INFLIGHT_SIZE_BYTES_MAX;
 
 /** How often a damaged replica checks whether the group still needs it. */
 export const DAMAGE_LOOK_MS = 5_000;

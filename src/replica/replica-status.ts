@@ -85,6 +85,7 @@ function peerStatus(nodeId: NodeId, core: CoreStatus, link: PeerLink): PeerStatu
     addresses,
     matchIndex: progress?.matchIndex ?? null,
     lagBytes: progress?.lagBytes ?? null,
+    ...(progress?.matchEndOffset !== undefined && { matchEndOffset: progress.matchEndOffset }),
     isActive: progress?.isActive ?? null,
     isDiskStalled: progress?.isDiskStalled ?? false,
   };

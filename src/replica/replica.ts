@@ -96,6 +96,8 @@ export interface PeerStatus {
   /** Leader only: what the peer is known to have on disk. */
   readonly matchIndex: LogIndex | null;
   readonly lagBytes: number | null;
+  /** Leader only, for a standby: where that entry ends, unless it is old. */
+  readonly matchEndOffset?: PhysicalOffset;
   /** Leader only: it answered within an election timeout. */
   readonly isActive: boolean | null;
   readonly isDiskStalled: boolean;

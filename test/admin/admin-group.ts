@@ -34,6 +34,7 @@ import {
   type Requirement,
   type SecurityReport,
 } from '../../src/protocol/requests/security.ts';
+import type { StandbyReport } from '../../src/protocol/requests/standby.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { SettableClock } from '../memory/settable-clock.ts';
 import { type GroupOptions, ReplicaGroup, type RunningNode } from '../replica/replica-group.ts';
@@ -91,6 +92,7 @@ export class AdminGroup {
   /** Raft goes on meanwhile. */
   areCallsLost = false;
   /** For a test that puts a broker on each node. */
+  standbyReportOf = (_nodeId: NodeId): StandbyReport | null => null;
   timeOf = (_node: RunningNode, clock: Clock): LeaderTime => new LeaderTime(clock);
 
   private constructor(group: ReplicaGroup) {
@@ -134,6 +136,7 @@ export class AdminGroup {
       diskRoom: room,
       tasks: TASKS,
       ...(this.brokerGroups !== null && { brokerGroups: this.brokerGroups }),
+      standbyReport: () => this.standbyReportOf(nodeId),
       capacityUsage: () => this.capacityUsage,
       mixedSubscriptions: () => this.mixedSubscriptions,
       randomBytes: (count) => new Uint8Array(count).fill(++drawn),

@@ -171,6 +171,9 @@ export class Model {
       case 'retirementPut':
         // test/broker/moves.test.ts looks at what follows from them.
         return { kind: 'movesChanged' };
+      case 'standbyMarksPut':
+        // test/admin/standby-lag.test.ts looks at what follows from it.
+        return { kind: 'standbyMarksPut' };
       case 'importAdvance':
         // test/broker/import.test.ts has the model of its rows.
         return { kind: 'importAdvanced' };

@@ -486,6 +486,16 @@ export const IMPORT_LIMITS = {
   sourceLengthMax: 256,
 } as const;
 
+/** The leader's watch over its standbys. */
+export const STANDBYS = {
+  lookPeriodMs: 250,
+  /** After an election, a send that the bound would refuse waits this long for the standbys to answer. */
+  firstWordMsMax: 2_000,
+  firstWordLookMs: 20,
+  /** While messages flow, the positions are written to the log this often, and at once when a standby falls silent. */
+  markPeriodMs: 5_000,
+} as const;
+
 /** Counting messages by topic and consumer group. */
 export const TRAFFIC = {
   /** Topics; and as many pairs of a consumer group with a topic. */

@@ -12,6 +12,7 @@ import type { Clock } from '../../io/clock.ts';
 import { type Capacities, DEFAULT_CAPACITIES } from '../../protocol/capacity.ts';
 import { parseHostAddress } from '../../protocol/message/host-address.ts';
 import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { StandbyReport } from '../../protocol/requests/standby.ts';
 import type { ClusterKeys } from '../../protocol/security/signature.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
@@ -100,6 +101,7 @@ import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
 import { spanHandlers } from './spans/handlers.ts';
 import { SubscriptionTeller } from './spans/subscription-teller.ts';
+import { StandbyLag } from './standby/standby-lag.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
 import { accessHandlers } from './users/handlers.ts';
@@ -209,6 +211,7 @@ export class Broker {
     const purger = new TopicPurger(context);
     const moves = new Moves(context);
     this.#tasks = [
+      context.standbys,
       new TermRecorder(context),
       renewer,
       retentionOf(context, purger, options),
@@ -268,8 +271,11 @@ export class Broker {
   }: BrokerOptions) {
     const { lags } = this;
     const pollers = () => this.#receive.pollers.list();
-    const report = () =>
-      nodeReport(replica, diskRoom?.() ?? null, integrity?.() ?? UNKNOWN_INTEGRITY);
+    const report = () => {
+      const standby = this.standbyReport();
+      const own = nodeReport(replica, diskRoom?.() ?? null, integrity?.() ?? UNKNOWN_INTEGRITY);
+      return standby === null ? own : { ...own, standby };
+    };
     return {
       ...lags.handlers(),
       ...activityHandlers(this.#context, { lags, pollers, diagnostics }),
@@ -302,6 +308,11 @@ export class Broker {
   /** Consumer groups whose members have different filters and so skip messages. Known only to the leader. */
   mixedSubscriptions(): readonly MixedSubscription[] {
     return this.#context.subscriptions.mixed();
+  }
+
+  /** null: this node does not lead, or the group has no standby. */
+  standbyReport(): StandbyReport | null {
+    return this.#context.standbys.report();
   }
 
   describeTopic(topic: string): TopicDescription | null {
@@ -412,6 +423,7 @@ function openContext(
     capacity,
     uses,
     gate,
+    standbys: new StandbyLag({ replica, clock, time, proposer }),
     locks,
     clients: new ClientTable(clock),
     subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),

@@ -18,6 +18,7 @@ import type { MessageLocks } from './leader/message-locks.ts';
 import type { Proposer } from './leader/proposer.ts';
 import type { QueueAppender } from './leader/queue-appender.ts';
 import type { QueueFence } from './leader/queue-fence.ts';
+import type { StandbyLag } from './standby/standby-lag.ts';
 import type { RoomGate } from './leader/room-gate.ts';
 import type { DelayLimits } from './messages/delivery-time.ts';
 import type { TransactionSettings } from './messages/transaction-limits.ts';
@@ -39,6 +40,7 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly capacity: Capacity;
   readonly uses: GroupUses;
   readonly gate: RoomGate;
+  readonly standbys: StandbyLag;
   readonly locks: MessageLocks;
   readonly clients: ClientTable;
   readonly subscribers: Subscribers;

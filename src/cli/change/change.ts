@@ -70,6 +70,8 @@ export interface ChangeKind {
   readonly waitMs?: number;
   /** Risks accepted through dedicated flags such as --allow-even. */
   readonly allow?: readonly Allowance[];
+  /** The command takes risks by --allow only. */
+  readonly hasNoRiskFlags?: true;
   /** The command only prints a plan. */
   readonly isPlanOnly?: true;
   /** The command to suggest, if the plan's action omits some of its arguments. */
@@ -218,7 +220,8 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
     return exit;
   }
   print(planText(plan, columns, paint) + checksText(checks, columns, paint));
-  const typed = [kind.typed ?? plan.action, ...(kind.allow ?? []).map(flagOfAllowance)].join(' ');
+  const flagOf = kind.hasNoRiskFlags ? (risk: Allowance) => `--allow ${risk}` : flagOfAllowance;
+  const typed = [kind.typed ?? plan.action, ...(kind.allow ?? []).map(flagOf)].join(' ');
   const yes = kind.confirm === null ? '' : ' --yes';
   const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}${groupFlag(invocation)}${invocation.targetFlags}`;
   print(`Nothing was changed.${kind.isPlanOnly === true ? '' : `  Run:\n  ${command}`}\n`);

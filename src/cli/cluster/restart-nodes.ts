@@ -1,6 +1,6 @@
 /**
  * Restarts all voters in turn: drain one, wait for its clients to move, restart its process (by a command, or by hand),
- * wait until the group is healthy, undrain.
+ * wait until the group is healthy, undrain. Standbys come before them, and have no clients to drain.
  *
  * Progress is derived from the group: which nodes are drained, and when their processes started. An interrupted run
  * therefore resumes from its start time alone.
@@ -27,7 +27,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 import { groupFlag } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { jsonLine } from '../output/json.ts';
-import { hasStarted, missingWithout, nextToRestart } from './restart-order.ts';
+import { hasStarted, missingOfStandby, missingWithout, nextToRestart, type StartedAt } from './restart-order.ts';
 
 const LOOK_INTERVAL_MS = 1_000;
 /** Polls may fail during an election or after a lost connection. */
@@ -99,7 +99,11 @@ export class RollingRestart {
       const times = await this.#startTimes(report);
       const startedAt = (nodeId: NodeId): number | null => times.get(nodeId) ?? null;
       const nodeId = nextToRestart(report, startedAt, this.#sinceMs);
-      if (nodeId === null) return;
+      if (nodeId === null) return this.#nameSkipped(report, startedAt);
+      if (memberOf(report, nodeId).isStandby) {
+        await this.#restartStandby(memberOf(report, nodeId));
+        continue;
+      }
       const isBack = hasStarted(startedAt(nodeId), this.#sinceMs);
       if (!isBack) await this.#restart(memberOf(report, nodeId));
       await this.#untilWhole(memberOf(report, nodeId));
@@ -108,8 +112,22 @@ export class RollingRestart {
     }
   }
 
+  #nameSkipped({ members }: MembersReport, startedAt: StartedAt): void {
+    for (const { nodeId, isStandby } of members) {
+      if (isStandby && startedAt(nodeId) === null)
+        this.#progress.say(`${nodeId}: this standby does not answer, and was not restarted`);
+    }
+  }
+
+  async #restartStandby(member: MemberReport): Promise<void> {
+    const { nodeId } = member;
+    await this.#restartProcess(member, await this.#health(member));
+    await this.#until(`${nodeId} to catch up`, GATE_MS_MAX, member, async () =>
+      missingOfStandby(memberOf(await this.#members(), nodeId)),
+    );
+  }
+
   async #restart(member: MemberReport): Promise<void> {
-    const { clock } = this.#invocation.environment;
     const { nodeId } = member;
     const before = await this.#health(member);
     const { sentence } = await this.#change({ kind: 'drain', nodeId }, `draining ${nodeId}`);
@@ -119,6 +137,12 @@ export class RollingRestart {
     await this.#until(quorum, GATE_MS_MAX, null, async () =>
       missingWithout(await this.#members(), nodeId),
     );
+    await this.#restartProcess(member, before);
+  }
+
+  async #restartProcess(member: MemberReport, before: NodeHealth | null): Promise<void> {
+    const { clock } = this.#invocation.environment;
+    const { nodeId } = member;
     const leftAtMs = clock.monotonicMs();
     if (this.#command === null) {
       this.#progress.say(`${nodeId}: restart its process now`);
@@ -132,7 +156,8 @@ export class RollingRestart {
     this.#progress.say(`${nodeId}: started again`);
   }
 
-  async #runCommand(command: NodeCommand, { nodeId, raftAddress }: MemberReport): Promise<void> {
+  async #runCommand(command: NodeCommand, member: MemberReport): Promise<void> {
+    const { nodeId, raftAddress, isStandby } = member;
     const { environment, signal } = this.#invocation;
     const host = raftAddress.slice(0, raftAddress.lastIndexOf(':'));
     const words = command.for({ node: nodeId, host, group: this.#groupId });
@@ -143,7 +168,7 @@ export class RollingRestart {
     if (trouble === null) return;
     throw new CliError({
       exit: CLI_EXIT.failure,
-      what: `rolling-restart: ${nodeId} is drained, and its command failed`,
+      what: `rolling-restart: ${nodeId} ${isStandby ? 'is a standby' : 'is drained'}, and its command failed`,
       why: `${words.join(' ')}: ${trouble}`,
       todo: `make sure that the process of ${nodeId} runs, then resume`,
     });

@@ -74,3 +74,22 @@ test('a group of one cannot do without its voter', () => {
     'without n1, 1 of {n1} must be live, and none is',
   );
 });
+
+test('standbys that answer come first, and a silent one is left out', () => {
+  const all = aMembersReport({ leader: NodeId('n1') });
+  const standbys = ['s1', 's2'].map((id) => ({
+    ...all.members[0]!,
+    nodeId: NodeId(id),
+    isStandby: true,
+  }));
+  const report = { ...all, members: [...all.members, ...standbys] };
+  const started = new Map<string, number>([...IDS, 's2'].map((id) => [id, 0]));
+  const order: string[] = [];
+  for (;;) {
+    const nodeId = nextToRestart(report, (id) => started.get(id) ?? null, SINCE_MS);
+    if (nodeId === null) break;
+    order.push(nodeId);
+    started.set(nodeId, SINCE_MS);
+  }
+  deepEqual(order, ['s2', 'n2', 'n3', 'n1']);
+});

@@ -1,12 +1,14 @@
 /** Chooses the next node of a rolling restart. */
 import type { NodeId } from '../../base/units.ts';
-import type { MembersReport } from '../../protocol/admin/admin-report.ts';
+import type { MemberReport, MembersReport } from '../../protocol/admin/admin-report.ts';
+import { INFLIGHT_SIZE_BYTES_MAX } from '../../raft/limits.ts';
 
 /** Start time of a node's process on the caller's clock; null if the node does not answer. */
 export type StartedAt = (nodeId: NodeId) => number | null;
 
 /**
- * A drained node comes first and the leader last, so leadership moves only once. Learners are skipped.
+ * A drained node comes first, then the standbys, and the leader last, so leadership moves only once. Other learners are
+ * skipped, and so are standbys that do not answer: a dead second site must not hold up the first.
  *
  * @param sinceMs processes that started later are done
  * @returns null if no node is left
@@ -22,7 +24,10 @@ export function nextToRestart(
   const halfDone = voters.filter(isDrained);
   const others = voters.filter((nodeId) => !isDone(nodeId));
   const followers = others.filter((nodeId) => nodeId !== leader);
-  return halfDone[0] ?? followers[0] ?? others[0] ?? null;
+  const standby = members.find(
+    ({ isStandby, nodeId }) => isStandby && startedAt(nodeId) !== null && !isDone(nodeId),
+  );
+  return halfDone[0] ?? standby?.nodeId ?? followers[0] ?? others[0] ?? null;
 }
 
 export function hasStarted(startedAtMs: number | null, sinceMs: number): boolean {
@@ -43,4 +48,10 @@ export function missingWithout(
   if (live.length >= needed) return null;
   const who = live.length === 0 ? 'none is' : `only ${live.join(', ')} live`;
   return `without ${away}, ${needed} of {${voters.join(',')}} must be live, and ${who}`;
+}
+
+/** @returns what a restarted standby still lacks; null once it keeps up */
+export function missingOfStandby({ isLive, lagBytes, nodeId }: MemberReport): string | null {
+  const isClose = isLive === true && (lagBytes ?? Infinity) <= INFLIGHT_SIZE_BYTES_MAX;
+  return isClose ? null : `${nodeId} is not caught up yet`;
 }

@@ -29,6 +29,7 @@ import {
   type Paint,
   plural,
 } from '../output/text.ts';
+import { standbyJson, standbyLines } from './standby-output.ts';
 
 export function isHealthy({ groups }: ClusterStatus): boolean {
   return groups.every((group) => group.leader !== null && !sitesStatusOf(group)?.stall);
@@ -106,6 +107,7 @@ function groupLines(
     '',
     ...table,
     ...(sites === null ? [] : ['', ...sitesLines(sites, columns, paint)]),
+    ...standbyLines(leader?.standby, columns, paint),
     ...scrubLines(group, columns),
     ...requiredLines(group, columns),
     ...(troubles.length > 0 ? ['', ...troubles] : []),
@@ -209,7 +211,7 @@ function rowOf(node: MemberStatus, leader: NodeReport | null): readonly Cell[] {
   const p99 = report.disk.syncMsP99;
   return [
     cell(node.nodeId),
-    report.role === 'leader' ? cell('LEADER', 'bold') : cell(report.role),
+    report.role === 'leader' ? cell('LEADER', 'bold') : cell(standsBy(report) ? 'standby' : report.role),
     cell(report.term),
     cell(report.lastIndex),
     cell(report.durableIndex),
@@ -219,6 +221,10 @@ function rowOf(node: MemberStatus, leader: NodeReport | null): readonly Cell[] {
     cell(p99 === null ? '-' : durationText(p99)),
     stateCell,
   ];
+}
+
+function standsBy({ nodeId, sites }: NodeReport): boolean {
+  return sites?.members.some((member) => member.nodeId === nodeId && member.isStandby) === true;
 }
 
 function stateText(state: NodeState, report: NodeReport | null): string {
@@ -244,6 +250,7 @@ export function statusJson(
         config: members === null ? null : configJson(members),
         required: requiredOf(group),
         sites: sitesJson(sitesStatusOf(group)),
+        standby: standbyJson(leader?.standby),
         nodes: group.nodes.map((node) => nodeJson(node, leader)),
       };
     }),

@@ -15,6 +15,7 @@ import {
   type SourceCluster,
 } from '../../client/rocketmq/source-cluster.ts';
 import type { Clock } from '../../io/clock.ts';
+import { LARGER_THAN_STANDBY_BOUND } from '../../protocol/requests/standby.ts';
 import { delay } from '../../io/pause.ts';
 import {
   type AnswerTo,
@@ -315,8 +316,13 @@ export class Importer {
     try {
       follower.next = await this.#store(follower, next, records);
     } catch (error) {
-      if (!isTooLarge(error)) throw error;
       const parts = partsOf(records);
+      if (error instanceof BrokerError && error.message.includes(LARGER_THAN_STANDBY_BOUND)) {
+        // The next step pulls the rest again.
+        const half = parts.slice(0, parts.length >> 1);
+        return this.#storeAll(follower, next - parts.length + half.length, Buffer.concat(half));
+      }
+      if (!isTooLarge(error)) throw error;
       if (parts.length === 1) {
         if (!leavesOutLarge) throw error;
         note(`${error.message} It is left out.`);
@@ -416,8 +422,8 @@ function isTooLarge(error: unknown): error is BrokerError {
   return error instanceof BrokerError && error.code === 'bodyTooLarge';
 }
 
-/** Transient errors: RocketMQ is unreachable, or mq-raft has no leader or no space. */
+/** Transient errors: RocketMQ is unreachable, or mq-raft has no leader, no space or a standby that is behind. */
 export function isPassing(error: unknown): error is BrokerError | SourceTrouble {
   if (error instanceof SourceTrouble) return true;
-  return error instanceof BrokerError && ['busy', 'timeout', 'diskFull'].includes(error.code);
+  return error instanceof BrokerError && ['busy', 'timeout', 'diskFull', 'standbyBehind'].includes(error.code);
 }

@@ -83,6 +83,7 @@ const EXIT_OF: Readonly<Partial<Record<BrokerErrorCode, CliExit>>> = {
   busy: CLI_EXIT.refused,
   quotaExceeded: CLI_EXIT.refused,
   diskFull: CLI_EXIT.refused,
+  standbyBehind: CLI_EXIT.refused,
   typeNotAccepted: CLI_EXIT.refused,
   unsupported: CLI_EXIT.refused,
   timeout: CLI_EXIT.unknown,

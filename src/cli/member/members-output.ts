@@ -105,7 +105,7 @@ function rowOf(member: MemberReport, { leader }: MembersReport): readonly Cell[]
   const state = memberState(member, isLeader);
   return [
     cell(nodeId),
-    isLeader ? cell('LEADER', 'bold') : cell(role),
+    isLeader ? cell('LEADER', 'bold') : cell(member.isStandby ? 'standby' : role),
     cell(zoneText(member.zone)),
     cell(raftAddress),
     storeUuid === null ? cell('-', 'dim') : cell(storeUuid.slice(0, STORE_CHARACTERS)),

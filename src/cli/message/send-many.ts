@@ -143,7 +143,7 @@ async function sendAndTally(
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     if (error.code === 'timeout') tally.unknownCount++;
-    else if (error.code === 'busy') tally.refusedCount++;
+    else if (error.code === 'busy' || error.code === 'standbyBehind') tally.refusedCount++;
     else throw error;
     reasons.set(error.message, (reasons.get(error.message) ?? 0) + 1);
   }

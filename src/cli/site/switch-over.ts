@@ -44,7 +44,7 @@ async function switchOver(invocation: Invocation, options: SwitchOverOptions): P
   if (!SITE_NAME.test(region)) throw usageError(`--to '${region}' is no region`, SITE_NAME_RULE);
   const change: SwitchOver = { kind: 'switchOver', region };
   const run = (one: Invocation, confirm: string | null) =>
-    runChange(one, change, options, { confirm, waitMs: WAIT_COPY_MS });
+    runChange(one, change, options, { confirm, waitMs: WAIT_COPY_MS, hasNoRiskFlags: true });
   // A config entry or a plan belongs to one group, which must then be named.
   const isOfOne = options.ifConfig !== undefined || options.ifPlan !== undefined;
   const names = isOfOne ? undefined : (await severalGroups(invocation))?.map(({ group }) => group);

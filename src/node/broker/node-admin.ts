@@ -41,7 +41,7 @@ export interface NodeAdminOptions {
   readonly isServed: () => boolean;
   readonly broker: Pick<
     Broker,
-    'capacity' | 'catalogue' | 'mixedSubscriptions' | 'rejoin' | 'time'
+    'capacity' | 'catalogue' | 'mixedSubscriptions' | 'rejoin' | 'standbyReport' | 'time'
   >;
   readonly brokerGroups: BrokerGroups;
   readonly logger: Logger;
@@ -88,6 +88,7 @@ export function startAdmin(
     adminFrom: options.access.adminFrom,
     tasks: { ...nodeTasks(replica, integrity), rejoin: () => rejoin(broker, told) },
     catalogueHealth: () => broker.catalogue.health(),
+    standbyReport: () => broker.standbyReport(),
     capacityUsage: () => broker.capacity.usage(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });

@@ -104,6 +104,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   late.departure = () => messaging.departure();
   let isStopping = false;
   lags.record();
+  const standbys = () => broker.standbyReport();
   const http = serveHttpPort(tools.http, options, {
     ...services.clusterAccess,
     clock,
@@ -112,7 +113,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     addresses: options.advertised,
     bodies,
     replica,
-    sources: { capacity, counters, meters, lags, messaging, diskRoom, integrity: report },
+    sources: { standbys, capacity, counters, meters, lags, messaging, diskRoom, integrity: report },
     isDraining: () => isStopping,
   });
   late.metrics = http.metrics;

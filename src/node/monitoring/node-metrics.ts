@@ -14,6 +14,10 @@ import {
 import type { Capacity } from '../../broker/group/metadata/capacity.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
+import type { StandbyReport } from '../../protocol/requests/standby.ts';
+import { isStandby } from '../../raft/membership.ts';
+import { servingPeersOf } from '../../replica/replica-status.ts';
+import { writeStandbys } from './standby-metrics.ts';
 import type { Role } from '../../raft/effects.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
@@ -37,6 +41,7 @@ import { writeTraffic } from './traffic-metrics.ts';
 
 export interface MetricsSources {
   readonly meters?: Pick<Meters, 'all'>;
+  standbys?(): StandbyReport | null;
   readonly capacity: Pick<Capacity, 'usage'>;
   readonly counters: BrokerCounters;
   /** The gRPC endpoint. */
@@ -82,6 +87,8 @@ export class NodeMetrics {
     const text = new MetricsText();
     const status = this.#replica.status();
     this.#writeRaft(text, status);
+    const standsBy = isStandby(status.membership.membership, status.nodeId);
+    writeStandbys(text, standsBy, this.#sources.standbys?.() ?? null);
     this.#writeLog(text, status);
     this.#writeSnapshots(text, this.#sources.snapshots(), status);
     this.#writeDisk(text);
@@ -128,9 +135,10 @@ export class NodeMetrics {
       'Leader changes seen by this node.',
       this.#leaderChanges,
     );
-    const connected = status.peers.filter((peer) => peer.connected).length;
-    text.gauge('mqraft_raft_peers', 'Other nodes of the group.', status.peers.length);
-    text.gauge('mqraft_raft_connected_peers', 'Other nodes with a connection.', connected);
+    const peers = servingPeersOf(status);
+    const connected = peers.filter((peer) => peer.connected).length;
+    text.gauge('mqraft_raft_peers', 'Other nodes of the group, without standbys.', peers.length);
+    text.gauge('mqraft_raft_connected_peers', 'Those of them with a connection.', connected);
     const lags: Sample[] = status.peers.flatMap(({ nodeId, lagBytes }) =>
       lagBytes === null ? [] : [{ labels: { peer: nodeId }, value: lagBytes }],
     );

@@ -66,6 +66,8 @@ const member = {
   zone: field(12, orNull(text)),
   /** Likewise; absent if none is set or known. */
   region: field(13, optional(text)),
+  /** Absent unless it is one. Its role is `learner`. */
+  isStandby: field(14, optional(flag)),
 };
 
 /** The membership in force at the node that answers. */

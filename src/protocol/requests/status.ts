@@ -16,6 +16,7 @@ import { decimal, optional, orNull, term, word } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { securityReport } from './security.ts';
 import { sitesReport } from './sites.ts';
+import { standbyReport } from './standby.ts';
 import { taskReports } from './task-report.ts';
 
 const ROLES = ['follower', 'preCandidate', 'candidate', 'leader'] as const satisfies Role[];
@@ -179,6 +180,8 @@ const node = {
   tasks: field(40, taskReports),
   /** Absent if nothing about sites is set, and from older versions. */
   sites: field(50, optional(message(sitesReport))),
+  /** Only from the leader of a group that has standbys. */
+  standby: field(51, optional(message(standbyReport))),
   /** Absent until damage is found, and from older versions. */
   repair: field(81, optional(message(repair))),
 };

@@ -14,6 +14,7 @@ import {
 } from './dev-process.ts';
 import type { Owner } from './owner.ts';
 import { reservePorts } from './port-block.ts';
+import { waitFor } from './test-cluster.ts';
 
 /** Twelve brokers start one after another on a busy machine. */
 const START_TIMEOUT_MS = 240_000;
@@ -29,7 +30,8 @@ export interface TwoRegionsOptions {
 
 export class TwoRegions {
   readonly #owner: Owner;
-  readonly #variables: Readonly<Record<string, string>>;
+  /** Of the brokers and of commands. */
+  readonly variables: Readonly<Record<string, string>>;
   /** Commands run here, and find the cluster in `.mq-raft`. */
   readonly cwd: string;
   dev: DevProcess;
@@ -65,7 +67,7 @@ export class TwoRegions {
     dev: DevProcess,
   ) {
     this.#owner = owner;
-    this.#variables = variables;
+    this.variables = variables;
     this.cwd = cwd;
     this.dev = dev;
   }
@@ -77,7 +79,7 @@ export class TwoRegions {
 
   /** Begins a command of `mq-raft`. */
   begin(...args: readonly string[]): CommandProcess {
-    return new CommandProcess(this.#owner, this.cwd, args, undefined, this.#variables);
+    return new CommandProcess(this.#owner, this.cwd, args, undefined, this.variables);
   }
 
   run(...args: readonly string[]): Promise<CommandEnd> {
@@ -94,7 +96,7 @@ export class TwoRegions {
   /** Stops `dev`, and starts it again with the same ports. */
   async restart(): Promise<void> {
     await this.dev.stopped('SIGTERM');
-    this.dev = await startDev(this.#owner, this.cwd, this.#variables);
+    this.dev = await startDev(this.#owner, this.cwd, this.variables);
   }
 }
 
@@ -102,5 +104,10 @@ async function startDev(owner: Owner, cwd: string, variables: Readonly<Record<st
   const args = ['dev', '--json', '--standby', '3', '--segment-size-bytes', String(9 * 2 ** 20)];
   const command = new CommandProcess(owner, cwd, args, undefined, variables);
   await command.written('stdout', /\n$/, START_TIMEOUT_MS);
-  return DevProcess.of(owner, command);
+  const dev = await DevProcess.of(owner, command);
+  await waitFor('every group at the name servers', async () => {
+    const status = await new CommandProcess(owner, cwd, ['status'], undefined, variables).end();
+    return status.code === 0 || null;
+  });
+  return dev;
 }

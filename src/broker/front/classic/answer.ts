@@ -61,6 +61,8 @@ const CODE_OF: Readonly<Record<BrokerErrorCode, number>> = {
   busy: CODE.systemBusy,
   quotaExceeded: CODE.systemBusy,
   diskFull: CODE.serviceNotAvailable,
+  // Clients of RocketMQ 4 retry this code, and not SYSTEM_BUSY.
+  standbyBehind: CODE.serviceNotAvailable,
   timeout: CODE.serviceNotAvailable,
   unsupported: CODE.notSupported,
   internal: CODE.systemError,

@@ -113,6 +113,7 @@ export function codeOf(code: BrokerErrorCode): number {
       return CODE.unauthorized;
     case 'quotaExceeded':
     case 'busy':
+    case 'standbyBehind':
     // Clients back off on this code, and do not give up the node.
     case 'diskFull':
       return CODE.tooManyRequests;

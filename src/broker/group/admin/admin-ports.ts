@@ -8,6 +8,7 @@ import type { AdminCall, AdminReply } from '../../../protocol/admin/admin.ts';
 import type { Departure } from '../../../protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../../protocol/broker-api.ts';
 import type { SecurityReport } from '../../../protocol/requests/security.ts';
+import type { StandbyReport } from '../../../protocol/requests/standby.ts';
 import type { NameConflict } from '../../../protocol/requests/status.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { BrokerGroups } from '../../common/broker-groups.ts';
@@ -70,6 +71,7 @@ export interface AdminOptions {
   /** Consumer groups whose members poll with different filters. */
   readonly mixedSubscriptions: () => readonly MixedSubscription[];
   readonly catalogueHealth?: () => CatalogueHealth;
+  readonly standbyReport?: () => StandbyReport | null;
   readonly capacityUsage: () => readonly CapacityUsage[];
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;

@@ -9,6 +9,7 @@ import type {
   NodeHealth,
 } from '../../../protocol/admin/admin-report.ts';
 import { type Pause, pausedText } from '../../../protocol/admin/pause.ts';
+import type { StandbyReport } from '../../../protocol/requests/standby.ts';
 import type { MessageFilter } from '../../common/broker-api.ts';
 import { CAPACITY } from '../../common/limits.ts';
 import { quoted } from '../../common/names.ts';
@@ -30,6 +31,7 @@ import { twoCopiesCheck } from './plan/copy-checks.ts';
 import { arithmeticOf, arithmeticText } from './plan/quorum-arithmetic.ts';
 import { sameSecurityCheck } from './plan/requirement.ts';
 import { siteHealthChecks } from './plan/site-checks.ts';
+import { standbyLagCheck } from './plan/standby-lag-check.ts';
 import { zoneChecks } from './plan/zone-checks.ts';
 import { type GroupView, isWellIn } from './view/group-view.ts';
 import type { Answers } from './view/survey.ts';
@@ -40,6 +42,7 @@ export interface ClientTrouble {
   readonly mixed: readonly MixedSubscription[];
   /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
+  readonly standbys?: StandbyReport | null | undefined;
   readonly usages: readonly CapacityUsage[];
   /** Why the rule of two sites stops writes. */
   readonly stall?: string | null;
@@ -57,7 +60,7 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount, usages, catalogue, stall = null }: ClientTrouble,
+  { mixed, parkedCount, usages, catalogue, stall = null, standbys }: ClientTrouble,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
@@ -65,7 +68,7 @@ export function examine(
     ...historyChecks(view.paused, healths),
     ...(catalogue ? catalogueChecks(catalogue) : []),
   ];
-  const ofSites = siteHealthChecks(view, stall);
+  const ofSites = [...siteHealthChecks(view, stall), ...(standbys ? [standbyLagCheck(standbys)] : [])];
   return {
     members,
     ...(ofSites.length > 0 && { sites: { checks: ofSites } }),

@@ -3,6 +3,8 @@ import { GIB, MIB } from '../../../base/sizes.ts';
 
 /** A member that lags by more than the leader keeps in flight to it does not count as healthy. */
 export const WELL_LAG_SIZE_BYTES_MAX = 16 * MIB;
+/** `check` reports a standby that lacks older messages than this. */
+export const STANDBY_LAG_MS_MAX = 60_000;
 /** Free space that a new member needs, as a multiple of the leader's log: the log grows while it is copied. */
 export const DISK_ROOM_FACTOR = 1.2;
 /** A slower disk delays every write for which it is part of the majority. */

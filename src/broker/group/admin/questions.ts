@@ -87,6 +87,7 @@ export function questionHandlers(
           parkedCount,
           stall: stallOf(replica.status()),
           catalogue: options.catalogueHealth?.(),
+          standbys: options.standbyReport?.(),
           usages: options.capacityUsage(),
         };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };

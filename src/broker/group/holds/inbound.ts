@@ -25,7 +25,7 @@ export function inboundHandlers(context: GroupContext): Handlers<'outboundPass'>
 }
 
 async function take(context: GroupContext, request: OutboundPassRequest): Promise<void> {
-  const { appender, fence, gate, proposer, state } = context;
+  const { appender, fence, gate, proposer, standbys, state } = context;
   const { topic, topicId, queueId, epoch, stream } = request;
   const term = proposer.requireTerm();
   const layout = state.layout(topic);
@@ -34,20 +34,23 @@ async function take(context: GroupContext, request: OutboundPassRequest): Promis
   }
   const key = { topicNumber: state.topicNumber(topic), queueId, stream };
   const passed = state.rows(inboundProgress).get(key)?.lastHoldId ?? -1;
-  const fresh = request.messages.filter(({ holdId }) => holdId > passed);
+  const missing = request.messages.filter(({ holdId }) => holdId > passed);
+  const fresh = missing.slice(0, standbys.countMax ?? missing.length);
   const lastHoldId = fresh.at(-1)?.holdId;
   if (lastHoldId === undefined) return;
   const owner = fence.ownerElsewhere(topic, queueId);
   // The queue is not adopted yet. Passing the messages on would send them back.
   if (owner !== null && owner.epoch <= epoch) throw queueElsewhere(topic, queueId, owner);
   gate.requireRoom();
-  await appender.append(topic, queueId, {
+  await standbys.within(fresh.length, () => appender.append(topic, queueId, {
     term,
     messages: fresh.map(({ record }) => record),
     commands: [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })],
     sizeBytes: fresh.reduce((sum, { record }) => sum + record.length, 0),
     whenMoved: 'passOn',
-  });
+  }));
+  if (fresh.length < missing.length)
+    throw new BrokerError('busy', 'A part was stored, within standby-lag-max. Pass them on again.');
 }
 
 /** A record that apply cannot read would stop every replica. */

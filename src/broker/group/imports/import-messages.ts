@@ -44,9 +44,10 @@ export function importMessages(
 }
 
 async function store(
-  { replica, state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: GroupContext,
+  context: GroupContext,
   request: ImportMessagesRequest,
 ): Promise<boolean> {
+  const { replica, state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax } = context;
   const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;
   if (source.length > IMPORT_LIMITS.sourceLengthMax) {
     throw new BrokerError(
@@ -81,12 +82,12 @@ async function store(
     sourceNext,
     count: messages.length,
   };
-  await appender.append(topic, queueId, {
+  await context.standbys.within(messages.length, () => appender.append(topic, queueId, {
     term,
     messages: messages.map((message) => (place) => ({ ...message, ...place, storeHost })),
     commands: [commandRecord(advance)],
     sizeBytes: request.records.length,
-  });
+  }));
   return true;
 }
 

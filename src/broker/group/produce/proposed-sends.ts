@@ -15,6 +15,7 @@ import { storedMessageOf } from '../../common/message-contents.ts';
 import type { AppendJob, QueueAppender } from '../leader/queue-appender.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import type { StandbyLag } from '../standby/standby-lag.ts';
 import type { Claims } from './claims.ts';
 import { type DelayedSends, placesOfDelayed } from './delayed-sends.ts';
 import type { Attempt, MessagePlace, PendingSend } from './pending-send.ts';
@@ -24,6 +25,7 @@ export interface ProposedSendsOptions {
   readonly state: DerivedState;
   readonly appender: QueueAppender;
   readonly counters: BrokerCounters;
+  readonly standbys: Pick<StandbyLag, 'admit' | 'settle'>;
   readonly claims: Claims;
   readonly recent: RecentSends;
   readonly storeHost: string;
@@ -67,7 +69,8 @@ export class ProposedSends {
     queueId: number,
     delayed: DelayedSends | null,
   ): void {
-    const { claims, storeAddress } = this.#options;
+    const { claims, standbys, storeAddress } = this.#options;
+    standbys.admit(fresh.length);
     const append = this.#appendFor(send, queueId, delayed);
     append.sends.push(send);
     append.duplicateCount += send.attempts.length - fresh.length;
@@ -120,7 +123,7 @@ export class ProposedSends {
   }
 
   async #append(append: Append): Promise<void> {
-    const { appender, claims, counters, recent, state } = this.#options;
+    const { appender, claims, counters, recent, standbys, state } = this.#options;
     const { topic, queueId, delayed, sends, attempts } = append;
     try {
       const { stored, others } = await appender.append(topic, queueId, this.#jobOf(append));
@@ -141,6 +144,7 @@ export class ProposedSends {
     } catch (error) {
       for (const send of sends) refuse(send, error);
     } finally {
+      standbys.settle(attempts.length);
       for (const attempt of attempts) claims.release(attempt);
     }
   }

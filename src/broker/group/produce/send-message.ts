@@ -30,6 +30,7 @@ import { chosenQueueOf, plainQueueOf, queueOfPriority } from '../messages/queue-
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { type Metadata, PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { chargeSends, type RateLimiterOptions } from '../quotas/rate-limiter.ts';
+import type { StandbyLag } from '../standby/standby-lag.ts';
 import { Claims } from './claims.ts';
 import { type DelayedSends, delayedOf } from './delayed-sends.ts';
 import { EarlierStores } from './earlier-stores.ts';
@@ -47,6 +48,7 @@ export interface SendMessageOptions extends RateLimiterOptions {
   readonly brokerGroups: () => BrokerGroups;
   readonly metadata: Metadata;
   readonly gate: RoomGate;
+  readonly standbys: StandbyLag;
   readonly counters: BrokerCounters;
   readonly storeHost: string;
   readonly time: LeaderTime;
@@ -71,14 +73,14 @@ export class SendMessage {
   #nextQueue = 0;
 
   constructor(options: SendMessageOptions) {
-    const { state, appender, counters, storeHost } = options;
+    const { state, appender, counters, standbys, storeHost } = options;
     const [claims, recent] = [new Claims(), new RecentSends(options)];
     const storeAddress = hostOf(storeHost);
     const ownGroup = { ...options, groupId: options.replica.status().groupId };
     this.#options = options;
     this.#ownGroup = ownGroup;
     this.#earlier = new EarlierStores(ownGroup);
-    this.#parts = { state, appender, counters, claims, recent, storeHost, storeAddress };
+    this.#parts = { state, appender, counters, standbys, claims, recent, storeHost, storeAddress };
   }
 
   /** Decides about each send as if it came alone. @throws LeadershipLost */
@@ -213,7 +215,10 @@ export class SendMessage {
     } else if (priority > 0 && queueOfPriority(config, priority) === null) {
       waits.push(metadata.beginPriority(topic, priority));
     }
-    return send.note === null ? this.#searchesOf(send.attempts, waits) : waits;
+    if (send.note !== null) return waits;
+    const firstWord = this.#options.standbys.waitOf(send.attempts.length);
+    if (firstWord !== null) waits.push(firstWord);
+    return this.#searchesOf(send.attempts, waits);
   }
 
   #searchesOf(attempts: readonly Attempt[], waits: Promise<void>[] = []): readonly Promise<void>[] {
@@ -227,7 +232,7 @@ export class SendMessage {
 
   /** @throws BrokerError */
   #accept(send: PendingSend, { layout, refusal }: Rights, proposed: ProposedSends): void {
-    const { counters, gate, state } = this.#options;
+    const { counters, gate, standbys, state } = this.#options;
     const { attempts } = send;
     const config = state.topic(send.topic);
     if (config === null && refusal !== null) throw refusal;
@@ -245,6 +250,7 @@ export class SendMessage {
     }
     if (refusal !== null) throw refusal;
     gate.requireRoom();
+    if (send.note === null) standbys.requireRoom(fresh.length);
     const queueId = isFixed(layout) ? fixedQueueOfSend(layout, send) : this.#queueFor(config, send);
     const delayed = fresh.some(mayBeHeld) ? this.#delayedOf(send, fresh, queueId) : null;
     proposed.add(send, fresh, queueId, delayed);

@@ -376,6 +376,13 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     },
     PLAIN,
   ),
+  fc.record(
+    {
+      kind: fc.constant('standbyMarksPut' as const),
+      marks: fc.array(fc.record({ storeUuid: aName, messageCount: fc.maxSafeNat() }, PLAIN)),
+    },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('deadLetterCopied' as const), ...aReplay }, PLAIN),
   fc.record(
     {

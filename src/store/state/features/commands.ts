@@ -29,6 +29,7 @@ import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
 import { groupDelete, groupPolicyPut, groupPut, groupUse } from './groups/commands.ts';
 import { hold, holdEnd, holdMove, holdPark, holdPostpone } from './holds/commands.ts';
 import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
+import { standbyMarksPut } from './standbys/standby-marks.ts';
 import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
@@ -94,6 +95,7 @@ const DECLARATIONS = [
   topicMaxRetentionPut,
   quotaPut,
   importAdvance,
+  standbyMarksPut,
   termRunsPut,
   resendAdvance,
   userPut,

@@ -31,6 +31,7 @@ import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { inboundProgress } from './holds/outbound.ts';
+import { standbyMarks } from './standbys/standby-marks.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
@@ -269,6 +270,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   maxRetentions,
   quotaRows,
   importProgress,
+  standbyMarks,
   users,
   accessRules,
   oldSecrets,

@@ -150,6 +150,7 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
   timeout: 503,
   underRepair: 503,
   diskFull: 507,
+  standbyBehind: 503,
   unauthenticated: 401,
   unsupported: 501,
   internal: 500,

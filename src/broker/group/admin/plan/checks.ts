@@ -95,12 +95,14 @@ function membershipChecks(
   checks.push(...votersChecks(change, course, view, options));
   checks.push(...siteChecks(course.votersAfter, view, options));
   checks.push(...zoneChecks(course.votersNow, course.votersAfter, view));
+  // A switch-over cannot choose its nodes, so a slow disk is only a warning.
+  const risks = change.kind === 'switchOver' ? { allow: ['slowDisk'] as const } : options;
   // `replace` waits for a node that is not ready, instead of refusing, and a switch-over for one that is behind.
   for (const nodeId of course.newcomers) {
     const member = memberOf(view, nodeId);
     const mayWait =
       change.kind === 'replace' || (change.kind === 'switchOver' && member?.isActive === true);
-    checks.push(...targetChecks(member, nodeId, view, mayWait, options));
+    checks.push(...targetChecks(member, nodeId, view, mayWait, risks));
   }
   if (course.leavers.includes(view.self)) checks.push(successorCheck(view, course.leavers));
   return checks;

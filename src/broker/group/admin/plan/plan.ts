@@ -11,6 +11,7 @@ import type {
   StepKind,
 } from '../../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../../raft/limits.ts';
+import { standbysOf } from '../../../../raft/standbys.ts';
 import { type GroupView, isWell, isWellIn, type MemberView, memberOf } from '../view/group-view.ts';
 import { priorityOf } from '../view/leader-priority.ts';
 import {
@@ -256,7 +257,7 @@ function hasLeft(view: GroupView, nodeId: NodeId): boolean {
   return departure === null || departure.state === 'left';
 }
 
-/** The leader restarts last, so leadership moves only once. */
+/** Standbys restart first and the leader last, so leadership moves only once. */
 function restartDrafts(view: GroupView): readonly Draft[] {
   const { voters } = view.membership;
   const order = [
@@ -264,7 +265,11 @@ function restartDrafts(view: GroupView): readonly Draft[] {
     ...voters.filter((id) => id === view.self),
   ];
   const isLive = isWellIn(view);
-  return order.flatMap((nodeId): readonly Draft[] => {
+  const ofStandbys = standbysOf(view.membership).flatMap(({ nodeId }) => [
+    oneDraft('restart', `restart the process of ${nodeId}, unless it is silent`),
+    oneDraft('gate', `wait until ${nodeId} is live and caught up`),
+  ]);
+  const ofVoters = order.flatMap((nodeId): readonly Draft[] => {
     const without = arithmeticOf(voters, (id) => id !== nodeId && isLive(id));
     return [
       oneDraft('drain', `mq-raft drain ${nodeId}`),
@@ -277,6 +282,7 @@ function restartDrafts(view: GroupView): readonly Draft[] {
       oneDraft('undrain', `mq-raft undrain ${nodeId}`),
     ];
   });
+  return [...ofStandbys, ...ofVoters];
 }
 
 /** The best next leader: healthy, not drained, in the best leader zone, with the most of the log. Ties go to the first by name. */

@@ -63,6 +63,7 @@ function memberReport(
     raftAddress,
     priority: priorityOf(membership, nodeId),
     role,
+    ...(member.isStandby && role === 'learner' && { isStandby: true }),
     isJoining: role === 'learner' && storeUuid === null && peer?.addresses == null && !isSelf,
     isConnected: isSelf || peer?.connected === true,
     isLive: isSelf ? true : (peer?.isActive ?? null),
@@ -75,7 +76,7 @@ function roleOf(
   { nodeId }: Member,
   { voters, outgoing, learners }: Membership,
 ): MemberReport['role'] {
-  if (learners.includes(nodeId)) return 'learner';
+  if (learners.includes(nodeId) && !outgoing.includes(nodeId)) return 'learner';
   if (outgoing.length === 0) return 'voter';
   if (!voters.includes(nodeId)) return 'outgoing';
   return outgoing.includes(nodeId) ? 'voter' : 'incoming';

@@ -1,0 +1,47 @@
+/** What the leader of a broker group knows about its standbys (docs/operations/standby.md). */
+import { field, flag, list, nodeId, text, u64, type ValueOf } from '../wire/record-fields.ts';
+import { optional } from './call-fields.ts';
+
+const member = {
+  nodeId: field(1, nodeId),
+  region: field(2, text),
+  /** It has answered within an election timeout. */
+  isConnected: field(3, flag),
+  /** Committed messages that it is not known to have on disk. Held messages and the broker's own copies count too. */
+  lagMessages: field(4, u64),
+  /** The age of the oldest of them; 0 if there is none. */
+  lagMs: field(5, u64),
+  /** false: this leader has only an older position of it, so the lag may be smaller. */
+  isExact: field(6, flag),
+};
+
+export const standbyReport = {
+  /** At least one. */
+  members: field(1, list(member)),
+  /** Absent: sends are never refused for a standby. */
+  lagMaxMessages: field(2, optional(u64)),
+};
+
+export type StandbyReport = ValueOf<typeof standbyReport>;
+export type StandbyMember = ValueOf<typeof member>;
+
+/** The one that lacks least: what it lacks is what a disaster would cost. */
+export function bestStandby({ members }: StandbyReport): StandbyMember | null {
+  return members.toSorted((a, b) => a.lagMessages - b.lagMessages)[0] ?? null;
+}
+
+export function isRefusingSends(report: StandbyReport): boolean {
+  return (bestStandby(report)?.lagMessages ?? 0) >= (report.lagMaxMessages ?? Infinity);
+}
+
+/** `s1 lacks 12 messages (3.5 s)`. */
+export function standbyLagText(member: StandbyMember): string {
+  const { nodeId: id, isConnected, isExact, lagMessages, lagMs } = member;
+  const who = isConnected ? id : `${id} is silent and`;
+  if (lagMessages === 0) return `${who} has every message`;
+  const count = `${isExact ? '' : 'at most '}${lagMessages} message${lagMessages === 1 ? '' : 's'}`;
+  return `${who} lacks ${count} (${(lagMs / 1000).toFixed(1)} s)`;
+}
+
+/** Marks the refusal of a batch that no standby could ever make room for. */
+export const LARGER_THAN_STANDBY_BOUND = 'Send smaller batches';
