@@ -25,7 +25,13 @@ function sendOf(count: number, more: Partial<OutgoingMessage> = {}) {
 function importOf(expected: number, count: number) {
   const records = Array.from({ length: count }, (_, at) =>
     encodePlacedRecord({
-      ...{ topic: 'there', queueId: 0, queueOffset: QueueOffset(expected + at), flag: 0, sysFlag: 0 },
+      ...{
+        topic: 'there',
+        queueId: 0,
+        queueOffset: QueueOffset(expected + at),
+        flag: 0,
+        sysFlag: 0,
+      },
       ...{ physicalOffset: PhysicalOffset(0), bornTimestampMs: 1, storeTimestampMs: 1 },
       ...{ bornHost: '10.1.1.1:4', storeHost: '10.1.1.2:4', reconsumeTimes: 0 },
       ...{ body: Buffer.from('old'), properties: new Map([['UNIQ_KEY', `s${expected + at}`]]) },
@@ -73,7 +79,11 @@ test('the lag is true while a standby is silent, the group is idle, and the lead
   await group.pass(2 * STANDBYS.markPeriodMs);
   const { lastIndex } = (await group.leader()).replica.status();
   await group.pass(4 * STANDBYS.markPeriodMs);
-  equal((await group.leader()).replica.status().lastIndex, lastIndex, 'an idle group writes nothing');
+  equal(
+    (await group.leader()).replica.status().lastIndex,
+    lastIndex,
+    'an idle group writes nothing',
+  );
   deepEqual(await textsOf(scene), ['n4 has every message', 'n5 has every message']);
   equal((await standbyCheckOf(scene))?.verdict, 'ok');
 
@@ -87,12 +97,18 @@ test('the lag is true while a standby is silent, the group is idle, and the lead
   await group.pass(7_000);
   await serve(sendOf(1, { topic: 'later', delayMs: 600_000 }));
   await group.pass(100);
-  match((await textsOf(scene)).join(), /^n4 is silent and lacks 3 messages \(7\.\d s\),n5 has every/);
+  match(
+    (await textsOf(scene)).join(),
+    /^n4 is silent and lacks 3 messages \(7\.\d s\),n5 has every/,
+  );
   equal((await standbyCheckOf(scene))?.verdict, 'warning');
 
   await replaceLeader(scene);
   await group.pass(100);
-  match((await textsOf(scene)).join(), /^n4 is silent and lacks at most 3 messages \(.*,n5 has every/);
+  match(
+    (await textsOf(scene)).join(),
+    /^n4 is silent and lacks at most 3 messages \(.*,n5 has every/,
+  );
   scene.cutRegions();
   await group.pass(3_000);
   equal((await standbyCheckOf(scene))?.verdict, 'failed');
@@ -110,7 +126,10 @@ test('of many sends at once, exactly as many are stored as the bound has room fo
   const sends = Array.from({ length: 25 }, () => sendOf(1));
   const results = await group.outcomeOf(Promise.allSettled(sends.map(begin)));
   equal(results.filter(({ status }) => status === 'fulfilled').length, 10);
-  await rejects(serve(sendOf(1)), { ...REFUSED, message: /lacks up to 10 .* standby-lag-max is 10/ });
+  await rejects(serve(sendOf(1)), {
+    ...REFUSED,
+    message: /lacks up to 10 .* standby-lag-max is 10/,
+  });
   const again = await serve(sends[0]!);
   ok(again.kind === 'sent' && again.receipts[0]?.duplicate, 'a retry gets its receipt');
   match((await standbyCheckOf(scene))?.observed ?? '', /sends are refused$/);
@@ -226,10 +245,12 @@ test('a standby that is far behind is counted from the disk while it catches up'
   scene.cutRegions();
   const count = 100;
   for (let at = 0; at < count; at++) await serve(sendOf(1, { body: new Uint8Array(512 * KIB) }));
-  const stored = () => group.stores.get(ONE)!.entries.filter(({ bytes }) => bytes.length > 512 * KIB);
+  const stored = () =>
+    group.stores.get(ONE)!.entries.filter(({ bytes }) => bytes.length > 512 * KIB);
   group.network.heal();
   const { replica } = await group.leader();
-  const matchIndex = () => replica.status().peers.find(({ nodeId }) => nodeId === ONE)?.matchIndex ?? 0;
+  const matchIndex = () =>
+    replica.status().peers.find(({ nodeId }) => nodeId === ONE)?.matchIndex ?? 0;
   while (stored().length < 3 || matchIndex() < stored()[2]!.desc.index) await group.turn();
   scene.cutRegions();
   await group.pass(2 * STANDBYS.lookPeriodMs);

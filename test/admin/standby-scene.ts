@@ -20,7 +20,10 @@ interface SceneOptions extends GroupOptions {
 
 export type StandbyScene = Awaited<ReturnType<typeof openStandbyScene>>;
 
-export async function openStandbyScene(standbys = WEST, { retentionMs = 3_600_000, ...options }: SceneOptions = {}) {
+export async function openStandbyScene(
+  standbys = WEST,
+  { retentionMs = 3_600_000, ...options }: SceneOptions = {},
+) {
   const brokers = new Map<NodeId, Broker>();
   const admins = await AdminGroup.started(options, (prepared) => {
     prepared.standbyReportOf = (nodeId) => brokers.get(nodeId)?.standbyReport() ?? null;
@@ -31,7 +34,13 @@ export async function openStandbyScene(standbys = WEST, { retentionMs = 3_600_00
         retention: { ageMsMax: retentionMs, sizeBytesMax: null },
         retentionBounds: () => replica.logExtent(false),
       };
-      const broker = createBroker({ ...front, ...retention, replica, clock, autoCreateTopics: true });
+      const broker = createBroker({
+        ...front,
+        ...retention,
+        replica,
+        clock,
+        autoCreateTopics: true,
+      });
       brokers.set(nodeId, broker);
       return broker.time;
     };

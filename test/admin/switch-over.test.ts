@@ -64,7 +64,10 @@ test('a switch-over swaps the roles, keeps offsets and handles, and can be rever
 
   const planned = await admins.ask(switchTo('west'), { dryRun: true });
   ok(planned.kind === 'planned');
-  deepEqual(planned.checks.filter(({ verdict }) => verdict === 'failed'), []);
+  deepEqual(
+    planned.checks.filter(({ verdict }) => verdict === 'failed'),
+    [],
+  );
   deepEqual(await rolesOf(scene), { voters: MAIN, standbys: WEST });
   const done = await admins.wait(switchTo('west'), { ifPlan: planned.plan.hash });
   deepEqual([done.state, done.sentence], ['done', 'region west votes and leads, asked by alice']);
@@ -154,7 +157,10 @@ test('routes of both protocols name the voters only, also after a switch-over', 
     liveNodesOf(group.node(nodeId).replica, { grpcAddress: 'own:1', isLeaving: false })
       .map((node) => node.nodeId)
       .sort();
-  for (const [region, voters] of [['west', WEST], ['main', MAIN]] as const) {
+  for (const [region, voters] of [
+    ['west', WEST],
+    ['main', MAIN],
+  ] as const) {
     await admins.wait(switchTo(region));
     await group.allApplied();
     for (const nodeId of [...MAIN, ...WEST]) deepEqual(routeAt(nodeId), voters);

@@ -18,13 +18,13 @@ import type { MessageLocks } from './leader/message-locks.ts';
 import type { Proposer } from './leader/proposer.ts';
 import type { QueueAppender } from './leader/queue-appender.ts';
 import type { QueueFence } from './leader/queue-fence.ts';
-import type { StandbyLag } from './standby/standby-lag.ts';
 import type { RoomGate } from './leader/room-gate.ts';
 import type { DelayLimits } from './messages/delivery-time.ts';
 import type { TransactionSettings } from './messages/transaction-limits.ts';
 import type { Capacity } from './metadata/capacity.ts';
 import type { GroupUses } from './metadata/group-uses.ts';
 import type { Metadata } from './metadata/metadata.ts';
+import type { StandbyLag } from './standby/standby-lag.ts';
 
 export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly replica: Replica;

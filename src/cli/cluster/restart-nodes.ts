@@ -27,7 +27,13 @@ import type { Invocation } from '../invocation/invocation.ts';
 import { groupFlag } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { jsonLine } from '../output/json.ts';
-import { hasStarted, missingOfStandby, missingWithout, nextToRestart, type StartedAt } from './restart-order.ts';
+import {
+  hasStarted,
+  missingOfStandby,
+  missingWithout,
+  nextToRestart,
+  type StartedAt,
+} from './restart-order.ts';
 
 const LOOK_INTERVAL_MS = 1_000;
 /** Polls may fail during an election or after a lost connection. */

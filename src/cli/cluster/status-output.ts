@@ -211,7 +211,9 @@ function rowOf(node: MemberStatus, leader: NodeReport | null): readonly Cell[] {
   const p99 = report.disk.syncMsP99;
   return [
     cell(node.nodeId),
-    report.role === 'leader' ? cell('LEADER', 'bold') : cell(standsBy(report) ? 'standby' : report.role),
+    report.role === 'leader'
+      ? cell('LEADER', 'bold')
+      : cell(standsBy(report) ? 'standby' : report.role),
     cell(report.term),
     cell(report.lastIndex),
     cell(report.durableIndex),

@@ -15,7 +15,6 @@ import {
   type SourceCluster,
 } from '../../client/rocketmq/source-cluster.ts';
 import type { Clock } from '../../io/clock.ts';
-import { LARGER_THAN_STANDBY_BOUND } from '../../protocol/requests/standby.ts';
 import { delay } from '../../io/pause.ts';
 import {
   type AnswerTo,
@@ -24,6 +23,7 @@ import {
   type ImportProgress,
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE } from '../../protocol/message/message-types.ts';
+import { LARGER_THAN_STANDBY_BOUND } from '../../protocol/requests/standby.ts';
 import type { GroupState, MigrationState } from './advice.ts';
 import type { ImportPlan, PlannedQueue, PlannedTopic } from './plan.ts';
 
@@ -425,5 +425,8 @@ function isTooLarge(error: unknown): error is BrokerError {
 /** Transient errors: RocketMQ is unreachable, or mq-raft has no leader, no space or a standby that is behind. */
 export function isPassing(error: unknown): error is BrokerError | SourceTrouble {
   if (error instanceof SourceTrouble) return true;
-  return error instanceof BrokerError && ['busy', 'timeout', 'diskFull', 'standbyBehind'].includes(error.code);
+  return (
+    error instanceof BrokerError &&
+    ['busy', 'timeout', 'diskFull', 'standbyBehind'].includes(error.code)
+  );
 }

@@ -15,11 +15,10 @@ import type { Capacity } from '../../broker/group/metadata/capacity.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
 import type { StandbyReport } from '../../protocol/requests/standby.ts';
-import { isStandby } from '../../raft/membership.ts';
-import { servingPeersOf } from '../../replica/replica-status.ts';
-import { writeStandbys } from './standby-metrics.ts';
 import type { Role } from '../../raft/effects.ts';
+import { isStandby } from '../../raft/membership.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
+import { servingPeersOf } from '../../replica/replica-status.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
 import { writeCapacity } from './capacity-metrics.ts';
@@ -36,6 +35,7 @@ import {
 import { MetricsText, type Sample } from './metrics-text.ts';
 import { writeQuotas } from './quota-metrics.ts';
 import { writeSites } from './site-metrics.ts';
+import { writeStandbys } from './standby-metrics.ts';
 import { writeTasks } from './task-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
 

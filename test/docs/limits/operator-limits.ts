@@ -286,7 +286,11 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
       ],
       ['Answer of a member', time(admin.HEALTH_ASK_MS_MAX), 'it counts as silent'],
       ['Lag of a member', size(admin.WELL_LAG_SIZE_BYTES_MAX), 'it does not count as live'],
-      ['Lag of a standby', time(admin.STANDBY_LAG_MS_MAX), 'a warning; the check fails if none keeps up'],
+      [
+        'Lag of a standby',
+        time(admin.STANDBY_LAG_MS_MAX),
+        'a warning; the check fails if none keeps up',
+      ],
       ['Sync of the log, p99', time(admin.SYNC_MS_P99_MAX), 'the check fails'],
       ['Delay of the event loop, p99', time(admin.LOOP_DELAY_MS_P99_MAX), 'the check fails'],
       [

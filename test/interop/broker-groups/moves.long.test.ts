@@ -3,21 +3,19 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { AccessScene, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import {
+  checkOrder,
   hasReceivedAll,
+  KEYED_CATCH_UP_MS,
   KEYED_NAMES,
   KEYED_TOPICS,
-  type KeyedClient,
   keyedPrograms,
   startKeyedClients,
+  untilMoreConsumed,
 } from '../helpers/keyed-clients.ts';
-import { OrderBook } from '../helpers/order-book.ts';
 import { LONG_BODY_TIMEOUT_MS, owning } from '../helpers/owner.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
 
 const TOPICS = Object.values(KEYED_TOPICS);
-const MESSAGES_PER_STAGE = 100;
-/** A killed node's deliveries come back after their invisible time, and a classic client asks for routes every 30 s. */
-const CATCH_UP_MS = 120_000;
 
 const programs = await keyedPrograms();
 
@@ -84,7 +82,7 @@ test(
 
       for (const { topic, client } of clients) {
         await client.stopSending();
-        await client.until('every message', () => hasReceivedAll(client), CATCH_UP_MS);
+        await client.until('every message', () => hasReceivedAll(client), KEYED_CATCH_UP_MS);
         checkOrder(client);
         // A send that the gRPC client gave up may have been stored; its repetition has another id.
         const ids = new Set(client.received.map(({ messageId }) => messageId));
@@ -98,25 +96,3 @@ test(
       }
     }, LONG_BODY_TIMEOUT_MS),
 );
-
-/** Until messages that were sent after this call have been consumed. */
-async function untilMoreConsumed(clients: readonly KeyedClient[]): Promise<void> {
-  const marks = clients.map(({ client }) => client.sent.size + MESSAGES_PER_STAGE);
-  for (const [at, { client }] of clients.entries()) {
-    const isThere = () => {
-      const id = [...client.sent.keys()][marks[at]!];
-      return client.received.some(({ messageId }) => messageId === id);
-    };
-    await client.until('later messages', isThere, CATCH_UP_MS);
-  }
-}
-
-function checkOrder({ received }: KeyedClient['client']): void {
-  for (const way of new Set(received.map((line) => line.way))) {
-    const book = new OrderBook();
-    for (const { body, attempt } of received.filter((line) => line.way === way)) {
-      book.saw(body, !(body.startsWith('group') && body.endsWith('17') && attempt === 1));
-    }
-    book.isInOrder();
-  }
-}

@@ -5,6 +5,7 @@
 import { APP } from './access-scene.ts';
 import { ForeignClient } from './foreign-client.ts';
 import { classicJavaProgram, type ForeignProgram, javaProgram } from './foreign-programs.ts';
+import { OrderBook } from './order-book.ts';
 import type { Owner } from './owner.ts';
 
 export const KEYED_TOPICS = { grpc: 'keyed-grpc', classic: 'keyed-classic' } as const;
@@ -12,6 +13,9 @@ export const KEYED_TOPICS = { grpc: 'keyed-grpc', classic: 'keyed-classic' } as 
 export const KEYED_NAMES = 'keyed-*';
 /** One in 100 messages fails for the simple consumer, which stops its key for 10 s. Faster sends would outrun it. */
 const SEND_PAUSE_MS = 250;
+const MESSAGES_PER_STAGE = 100;
+/** A killed node's deliveries come back after their invisible time, and a classic client asks for routes every 30 s. */
+export const KEYED_CATCH_UP_MS = 120_000;
 
 export type KeyedPrograms = Readonly<Record<keyof typeof KEYED_TOPICS, ForeignProgram>>;
 
@@ -54,4 +58,26 @@ export function hasReceivedAll({ sent, received }: ForeignClient): boolean {
   const ways = new Set(received.map(({ way }) => way));
   const given = new Set(received.map(({ way, messageId }) => `${way} ${messageId}`));
   return [...ways].every((way) => [...sent.keys()].every((id) => given.has(`${way} ${id}`)));
+}
+
+/** Until messages that were sent after this call have been consumed. */
+export async function untilMoreConsumed(clients: readonly KeyedClient[]): Promise<void> {
+  const marks = clients.map(({ client }) => client.sent.size + MESSAGES_PER_STAGE);
+  for (const [at, { client }] of clients.entries()) {
+    const isThere = () => {
+      const id = [...client.sent.keys()][marks[at]!];
+      return client.received.some(({ messageId }) => messageId === id);
+    };
+    await client.until('later messages', isThere, KEYED_CATCH_UP_MS);
+  }
+}
+
+export function checkOrder({ received }: KeyedClient['client']): void {
+  for (const way of new Set(received.map((line) => line.way))) {
+    const book = new OrderBook();
+    for (const { body, attempt } of received.filter((line) => line.way === way)) {
+      book.saw(body, !(body.startsWith('group') && body.endsWith('17') && attempt === 1));
+    }
+    book.isInOrder();
+  }
 }

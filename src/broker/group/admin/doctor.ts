@@ -68,7 +68,10 @@ export function examine(
     ...historyChecks(view.paused, healths),
     ...(catalogue ? catalogueChecks(catalogue) : []),
   ];
-  const ofSites = [...siteHealthChecks(view, stall), ...(standbys ? [standbyLagCheck(standbys)] : [])];
+  const ofSites = [
+    ...siteHealthChecks(view, stall),
+    ...(standbys ? [standbyLagCheck(standbys)] : []),
+  ];
   return {
     members,
     ...(ofSites.length > 0 && { sites: { checks: ofSites } }),

@@ -42,13 +42,15 @@ async function take(context: GroupContext, request: OutboundPassRequest): Promis
   // The queue is not adopted yet. Passing the messages on would send them back.
   if (owner !== null && owner.epoch <= epoch) throw queueElsewhere(topic, queueId, owner);
   gate.requireRoom();
-  await standbys.within(fresh.length, () => appender.append(topic, queueId, {
-    term,
-    messages: fresh.map(({ record }) => record),
-    commands: [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })],
-    sizeBytes: fresh.reduce((sum, { record }) => sum + record.length, 0),
-    whenMoved: 'passOn',
-  }));
+  await standbys.within(fresh.length, () =>
+    appender.append(topic, queueId, {
+      term,
+      messages: fresh.map(({ record }) => record),
+      commands: [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })],
+      sizeBytes: fresh.reduce((sum, { record }) => sum + record.length, 0),
+      whenMoved: 'passOn',
+    }),
+  );
   if (fresh.length < missing.length)
     throw new BrokerError('busy', 'A part was stored, within standby-lag-max. Pass them on again.');
 }

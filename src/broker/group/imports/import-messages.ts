@@ -43,11 +43,9 @@ export function importMessages(
   return context.locks.withLock(key, () => store(context, request));
 }
 
-async function store(
-  context: GroupContext,
-  request: ImportMessagesRequest,
-): Promise<boolean> {
-  const { replica, state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax } = context;
+async function store(context: GroupContext, request: ImportMessagesRequest): Promise<boolean> {
+  const { replica, state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax } =
+    context;
   const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;
   if (source.length > IMPORT_LIMITS.sourceLengthMax) {
     throw new BrokerError(
@@ -82,12 +80,14 @@ async function store(
     sourceNext,
     count: messages.length,
   };
-  await context.standbys.within(messages.length, () => appender.append(topic, queueId, {
-    term,
-    messages: messages.map((message) => (place) => ({ ...message, ...place, storeHost })),
-    commands: [commandRecord(advance)],
-    sizeBytes: request.records.length,
-  }));
+  await context.standbys.within(messages.length, () =>
+    appender.append(topic, queueId, {
+      term,
+      messages: messages.map((message) => (place) => ({ ...message, ...place, storeHost })),
+      commands: [commandRecord(advance)],
+      sizeBytes: request.records.length,
+    }),
+  );
   return true;
 }
 

@@ -168,7 +168,8 @@ export class StandbyLag {
     if (positions.length === 0) return;
     runInBackground(() => this.#positions.readOld());
     runInBackground(() => this.#mark(positions));
-    const delayMs = this.#firstWordUntilMs === null ? STANDBYS.lookPeriodMs : STANDBYS.firstWordLookMs;
+    const delayMs =
+      this.#firstWordUntilMs === null ? STANDBYS.lookPeriodMs : STANDBYS.firstWordLookMs;
     this.#timer = clock.setTimer(delayMs, () => this.#look());
   }
 

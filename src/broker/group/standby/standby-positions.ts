@@ -77,7 +77,8 @@ export class StandbyPositions {
     try {
       const [entry] = await this.#replica.log.readEntries(next, next, 0, { waitsForRepair: false });
       const isNewer = index > (this.#counted.get(peer.nodeId)?.index ?? 0);
-      if (entry !== undefined && isNewer) this.#count(peer.nodeId, index, entry.desc.physicalOffset);
+      if (entry !== undefined && isNewer)
+        this.#count(peer.nodeId, index, entry.desc.physicalOffset);
     } catch (error) {
       // The former count stays, which is lower.
       if (!(error instanceof EntriesGone || error instanceof CorruptionError)) throw error;

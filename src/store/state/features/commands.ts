@@ -29,7 +29,6 @@ import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
 import { groupDelete, groupPolicyPut, groupPut, groupUse } from './groups/commands.ts';
 import { hold, holdEnd, holdMove, holdPark, holdPostpone } from './holds/commands.ts';
 import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
-import { standbyMarksPut } from './standbys/standby-marks.ts';
 import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
@@ -44,6 +43,7 @@ import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
 import { resendAdvance } from './reconcile/resent-ranges.ts';
 import { termRunsPut } from './reconcile/term-runs.ts';
+import { standbyMarksPut } from './standbys/standby-marks.ts';
 import {
   priorityBegin,
   topicDelete,

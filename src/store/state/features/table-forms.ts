@@ -31,7 +31,6 @@ import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { inboundProgress } from './holds/outbound.ts';
-import { standbyMarks } from './standbys/standby-marks.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
@@ -43,6 +42,7 @@ import { formerlyOpen, queueMoves, retirements, topicMoves } from './placement/p
 import { spanReleases } from './placement/span-releases.ts';
 import { resentRanges } from './reconcile/resent-ranges.ts';
 import { termRuns } from './reconcile/term-runs.ts';
+import { standbyMarks } from './standbys/standby-marks.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
 

@@ -14,7 +14,8 @@ export function standbyLagCheck(report: StandbyReport): Check {
   const behind = members.filter((each) => !each.isConnected || each.lagMs > STANDBY_LAG_MS_MAX);
   const isRefusing = isRefusingSends(report);
   const isFailed = isRefusing || behind.length === members.length;
-  const bound = lagMaxMessages === undefined ? '' : `, the best by fewer than ${lagMaxMessages} messages`;
+  const bound =
+    lagMaxMessages === undefined ? '' : `, the best by fewer than ${lagMaxMessages} messages`;
   return checkOf('standbyLag', isFailed ? 'failed' : behind.length > 0 ? 'warning' : 'ok', {
     subject: behind[0]?.nodeId ?? null,
     observed: members.map(standbyLagText).join('; ') + (isRefusing ? ': sends are refused' : ''),
