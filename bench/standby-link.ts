@@ -16,7 +16,8 @@ import { RawSender } from './raw-sender.ts';
 const RUN_TIMEOUT_MS = 900_000;
 const BACKLOG_BODY_BYTES = 512 * KIB;
 const SAMPLE_MS = 250;
-const IN_FLIGHT = 16;
+/** One at a time, so that the latency shows whether a send waits for the standby. */
+const IN_FLIGHT = 1;
 const LAG = '{peer="s1",region="far"}';
 
 const { values } = parseArgs({

@@ -25,16 +25,19 @@ function sendOf(count: number, more: Partial<OutgoingMessage> = {}) {
 function importOf(expected: number, count: number) {
   const records = Array.from({ length: count }, (_, at) =>
     encodePlacedRecord({
-      ...{
-        topic: 'there',
-        queueId: 0,
-        queueOffset: QueueOffset(expected + at),
-        flag: 0,
-        sysFlag: 0,
-      },
-      ...{ physicalOffset: PhysicalOffset(0), bornTimestampMs: 1, storeTimestampMs: 1 },
-      ...{ bornHost: '10.1.1.1:4', storeHost: '10.1.1.2:4', reconsumeTimes: 0 },
-      ...{ body: Buffer.from('old'), properties: new Map([['UNIQ_KEY', `s${expected + at}`]]) },
+      topic: 'there',
+      queueId: 0,
+      queueOffset: QueueOffset(expected + at),
+      flag: 0,
+      sysFlag: 0,
+      physicalOffset: PhysicalOffset(0),
+      bornTimestampMs: 1,
+      storeTimestampMs: 1,
+      bornHost: '10.1.1.1:4',
+      storeHost: '10.1.1.2:4',
+      reconsumeTimes: 0,
+      body: Buffer.from('old'),
+      properties: new Map([['UNIQ_KEY', `s${expected + at}`]]),
     }),
   );
   const place = { topic: TOPIC, queueId: 0, source: 'old', sourceQueueId: 0 };

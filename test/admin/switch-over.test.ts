@@ -148,8 +148,11 @@ test('routes of both protocols name the voters only, also after a switch-over', 
   };
   const registrations = [...group.running.values()].map(({ replica }) =>
     startRegistration({
-      ...{ replica, clock: group.clock, addresses: { raft: '', grpc: '', http: '' } },
-      ...{ nameServers: ['names'], classic: { address: 'a:1', createsTopics: false } },
+      replica,
+      clock: group.clock,
+      addresses: { raft: '', grpc: '', http: '' },
+      nameServers: ['names'],
+      classic: { address: 'a:1', createsTopics: false },
       connect: () => nameServer as NameServer,
     }),
   );

@@ -184,7 +184,6 @@ export class Broker {
   #closed = false;
 
   constructor(options: BrokerOptions) {
-    const { replica } = options;
     const surroundings = openContext(options, this.counters, this.#waitingConsumers());
     const catalogue = new Catalogue(surroundings, {
       sealKey: options.keys?.seal ?? null,
@@ -253,6 +252,10 @@ export class Broker {
     });
     this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
     this.#changes = new Changes(context, catalogue, this.#handlers);
+    this.#follow(options.replica);
+  }
+
+  #follow(replica: Replica): void {
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
     replica.onApplied((entry, results) => this.#onApplied(entry, results));
     this.#onLeadership(replica.leadership());
@@ -271,11 +274,8 @@ export class Broker {
   }: BrokerOptions) {
     const { lags } = this;
     const pollers = () => this.#receive.pollers.list();
-    const report = () => {
-      const standby = this.standbyReport();
-      const own = nodeReport(replica, diskRoom?.() ?? null, integrity?.() ?? UNKNOWN_INTEGRITY);
-      return standby === null ? own : { ...own, standby };
-    };
+    const report = () =>
+      nodeReport(replica, diskRoom?.() ?? null, integrity?.(), this.standbyReport());
     return {
       ...lags.handlers(),
       ...activityHandlers(this.#context, { lags, pollers, diagnostics }),
@@ -458,8 +458,3 @@ function retentionOf(
     queuesPerEntryMax: options.retentionQueuesPerEntryMax ?? RETENTION.queuesPerEntryMax,
   });
 }
-
-const UNKNOWN_INTEGRITY: IntegrityReport = {
-  scrub: null,
-  checkpoints: { lastIndex: null, agreedIndex: null, divergence: null },
-};

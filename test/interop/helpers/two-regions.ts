@@ -22,6 +22,8 @@ const CLUSTER_KEY = 'the-key-of-two-regions-0123456789abcdef';
 
 export interface TwoRegionsOptions {
   readonly groupCount?: 1 | 2;
+  /** In each group. Default: 3. */
+  readonly standbyCount?: 1 | 3;
   /** Access control is enforced, and commands use the cluster key. */
   readonly isSecured?: boolean;
   /** For the brokers, such as MQ_RAFT_BROKER_RETENTION_HOURS. */
@@ -37,14 +39,19 @@ export class TwoRegions {
   dev: DevProcess;
 
   static async start(owner: Owner, options: TwoRegionsOptions = {}): Promise<TwoRegions> {
-    const { groupCount = 1, isSecured = false } = options;
+    const { groupCount = 1, standbyCount = 3, isSecured = false } = options;
     const cwd = aWorkingDirectory(owner);
     const directory = new DevDirectory(join(cwd, '.mq-raft'));
     // `dev` keeps the ports of its record. Two groups need more than one block.
     const ports = [...(await reservePorts()), ...(await reservePorts())];
     const { nodes, nameServers } = await planDev({
-      ...{ directory: directory.path, nodeCount: 3, groupCount, standbyCount: 3 },
-      ...{ basePort: null, record: null, choosePorts: async () => ports },
+      directory: directory.path,
+      nodeCount: 3,
+      groupCount,
+      standbyCount,
+      basePort: null,
+      record: null,
+      choosePorts: async () => ports,
     });
     directory.save({ clusterId: CLUSTER_ID, pid: null, nodes, nameServers });
     const keyPath = join(cwd, 'access.key');
@@ -101,7 +108,7 @@ export class TwoRegions {
 }
 
 async function startDev(owner: Owner, cwd: string, variables: Readonly<Record<string, string>>) {
-  const args = ['dev', '--json', '--standby', '3', '--segment-size-bytes', String(9 * 2 ** 20)];
+  const args = ['dev', '--json', '--segment-size-bytes', String(9 * 2 ** 20)];
   const command = new CommandProcess(owner, cwd, args, undefined, variables);
   await command.written('stdout', /\n$/, START_TIMEOUT_MS);
   const dev = await DevProcess.of(owner, command);

@@ -63,7 +63,7 @@ async function checkBound(owner: Owner, regions: TwoRegions): Promise<void> {
   const { isRefusingSends, members } = await standbyOf();
   ok(isRefusingSends);
   equal(members[0].lagMessages, String(BOUND));
-  match(await shell('mq-raft check', 8), /sends are\s+refused/);
+  match(await shell('mq-raft check', 8), /sends\s+are\s+refused/);
   const metrics = await (await fetch(`http://${http}/metrics`)).text();
   match(metrics, /^mqraft_standby_lag_messages\{peer="n1",region="main"\} 5$/m);
   match(metrics, /^mqraft_raft_peers 2$/m);

@@ -18,6 +18,9 @@ import { LONG_BODY_TIMEOUT_MS, owning } from '../helpers/owner.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
 import { TwoRegions } from '../helpers/two-regions.ts';
 
+/** One standby for each group keeps the number of processes low. */
+const TO_STANDBY = 'site switch-over --to standby --allow belowThree --allow lessTolerance --yes';
+
 const programs = await keyedPrograms();
 const skip = typeof programs === 'string' && programs;
 
@@ -27,7 +30,11 @@ test(
   () =>
     owning(async (owner) => {
       ok(typeof programs !== 'string');
-      const regions = await TwoRegions.start(owner, { groupCount: 2, isSecured: true });
+      const regions = await TwoRegions.start(owner, {
+        groupCount: 2,
+        standbyCount: 1,
+        isSecured: true,
+      });
       const run = async (line: string): Promise<string> => {
         const { code, stdout, stderr } = await regions.run(...line.split(' '), '--timeout', '30s');
         equal(code, 0, `${line}: ${stdout}${stderr}`);
@@ -56,7 +63,7 @@ test(
       const failureCounts = () => clients.map(({ client }) => client.failures.length);
       const atStart = failureCounts();
 
-      await run('site switch-over --to standby --yes');
+      await run(TO_STANDBY);
       ok((await leaders()).every((id) => id.startsWith('s')));
       await run('site switch-over --to main --yes');
       await untilMoreConsumed(clients);
@@ -69,12 +76,12 @@ test(
       }
 
       const second = (await leaders())[1];
-      const killed = regions.begin('site', 'switch-over', '--to', 'standby', '--yes');
+      const killed = regions.begin(...TO_STANDBY.split(' '));
       await killed.written('stdout', /done: /);
       killed.kill('SIGKILL');
       await regions.kill(nodes.filter(({ id }) => id === second));
       await waitFor('the resumed switch-over', async () => {
-        const { code } = await regions.run('site', 'switch-over', '--to', 'standby', '--yes');
+        const { code } = await regions.run(...TO_STANDBY.split(' '));
         return code === 0 || null;
       });
       ok((await leaders()).every((id) => id.startsWith('s')));

@@ -4,6 +4,7 @@ import type { TaskReport } from '../../../../base/task-progress.ts';
 import { pausedText } from '../../../../protocol/admin/pause.ts';
 import type { SecurityReport } from '../../../../protocol/requests/security.ts';
 import type { Location } from '../../../../protocol/requests/sites.ts';
+import type { StandbyReport } from '../../../../protocol/requests/standby.ts';
 import type { NameConflict } from '../../../../protocol/requests/status.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { HoldsView } from '../../../../store/state/features/holds/holds-view.ts';
@@ -35,6 +36,11 @@ export interface IntegrityReport {
   readonly tasks?: readonly TaskReport[];
 }
 
+const UNKNOWN_INTEGRITY: IntegrityReport = {
+  scrub: null,
+  checkpoints: { lastIndex: null, agreedIndex: null, divergence: null },
+};
+
 /** Counts the undecided transactions, and those of them that wait for an operator. */
 export function transactionCounts({
   state,
@@ -48,7 +54,8 @@ export function transactionCounts({
 export function nodeReport(
   replica: Replica,
   room: RoomReport | null,
-  integrity: IntegrityReport,
+  integrity: IntegrityReport = UNKNOWN_INTEGRITY,
+  standby: StandbyReport | null = null,
 ): NodeReport {
   const { scrub, repair, checkpoints, certificate = null, tasks = [] } = integrity;
   const { exposure, security, nameConflict } = integrity;
@@ -87,6 +94,7 @@ export function nodeReport(
     ...(exposure !== undefined && { exposure }),
     ...(security !== undefined && { security }),
     ...(sites !== null && { sites }),
+    ...(standby !== null && { standby }),
     ...(tasks.length > 0 && { tasks }),
   };
 }
