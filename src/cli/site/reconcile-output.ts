@@ -63,8 +63,12 @@ function subjectText(item: Exclude<JudgedItem, { kind: 'unreadable' }>): string 
   if (item.kind === 'change') {
     return [item.change, ...Object.entries(item.subject).map((pair) => pair.join('='))].join(' ');
   }
-  const { form, message } = item.found;
-  return form === 'plain' ? message.topic : `${message.topic} ${form}`;
+  const [{ topic }, form] = [item.found.message, formOf(item)];
+  return form === 'plain' ? topic : `${topic} ${form}`;
+}
+
+function formOf({ found: { form, role } }: JudgedMessage): string {
+  return role === 'sentBack' ? role : form;
 }
 
 function stateText({ reason, state }: JudgedMessage): string {
@@ -94,7 +98,7 @@ export function itemJson(item: JudgedItem, hasBody: boolean): string {
       ...entry,
       topic: message.topic,
       ...factsJson(factsOf(message)),
-      form,
+      form: formOf(item),
       dueAtMs: form === 'delayed' ? String(dueMs) : null,
       outcome,
       state,

@@ -135,6 +135,31 @@ test('copies of messages that the survivors have are not lost messages', async (
   deepEqual([...(await idsAt(survivor))].sort(), ['due', 'poison']);
 });
 
+test('what a pulling consumer sent back is restored, unless the message itself comes again', async () => {
+  const main = await openMainSite();
+  await main.serve({ kind: 'groupChange', group: GROUP, mayCreate: true }, 'groupChanged');
+  const kept = await main.send({ messageId: 'retried' }, { messageId: 'dead' });
+  const keptCount = keptCountOf(main);
+  for (const { messageId, physicalOffset } of [
+    ...kept,
+    ...(await main.send({ messageId: 'lost' })),
+  ]) {
+    const how = { isGivenUp: messageId === 'dead', delayLevel: 1, reconsumeTimes: 0, copy: null };
+    await main.serve({ kind: 'sendBack', group: GROUP, physicalOffset, ...how }, 'sentBack');
+  }
+  const survivor = await failOver(main, keptCount);
+
+  const { of } = await reconcile(survivor, [diskOf(main)], '--resend');
+  deepEqual(of('lostMessage', 'messageId', 'form', 'state'), [
+    'lost plain resent',
+    'retried sentBack resent',
+    'dead sentBack resent',
+  ]);
+  await survivor.clock.advanceSettling(2_000);
+  deepEqual(await idsAt(survivor, 'audit', `%RETRY%${GROUP}`), ['retried']);
+  deepEqual(await idsAt(survivor, 'audit', `%DLQ%${GROUP}`), ['dead']);
+});
+
 test('repeating it, losing its answers and bringing a better disk store each message once', async () => {
   const main = await openMainSite();
   const keptCount = keptCountOf(main);

@@ -54,7 +54,7 @@ export const termHistory = defineRequest('termHistory', 1095, {
 const lostMessage = {
   /** As the lost log has it. */
   record: field(1, body),
-  /** The lost log has no other message of a producer from this offset up to the record. */
+  /** The lost log has no other message of a client from this offset up to the record. */
   coveredFrom: field(2, physicalOffset),
   /** `committed`: a half message whose commit was lost too. */
   form: field(3, word(['plain', 'delayed', 'half', 'committed'])),

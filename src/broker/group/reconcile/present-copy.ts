@@ -31,7 +31,8 @@ export async function hasPresentCopy(
     const copy = await readMessageAt(replica.log, offset).catch(unlessDamaged);
     const found = copy === null ? null : identityAsSent(copy);
     if (copy === null || found === null || !isSameMessage(lost, found)) continue;
-    if (copy.bornTimestampMs < message.bornTimestampMs) continue;
+    // It may be an equal message from before the fork that was carried on or released since.
+    if (form !== 'plain' && copy.bornTimestampMs < message.bornTimestampMs) continue;
     // A producer that committed had its answer, so a later send began another transaction.
     if (form === 'committed' && found.origin !== lost.origin) continue;
     if (!isHeld(copy) || form === 'delayed') return true;

@@ -25,15 +25,22 @@ import { isResent, resentRanges } from '../../../store/state/features/reconcile/
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
+import { parseDeath } from '../../common/death.ts';
 import { contentsOf, type QueuePlace } from '../../common/message-contents.ts';
-import { isLiteHome, topicOfLiteHome } from '../../common/names.ts';
+import {
+  checkTopicName,
+  groupOfRetryTopic,
+  isLiteHome,
+  retryTopicOf,
+  topicOfLiteHome,
+} from '../../common/names.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import { deliveredAt, heldAt, holdRecordsOf, queueOfHeld } from '../messages/hold-records.ts';
 import { chosenQueueOf, nearQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
-import { topicNotFound } from '../metadata/metadata.ts';
+import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import { pendingSendOf } from '../produce/pending-send.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import { checkWritable } from '../produce/send-message.ts';
@@ -89,7 +96,7 @@ class Resend {
   }
 
   async #take(at: number, lost: Lost): Promise<void> {
-    const { proposer, state } = this.#context;
+    const { metadata, proposer, state } = this.#context;
     const { forkOffset, isDryRun, lostTerm } = this.#request;
     const { contents, message } = lost;
     const end = (outcome: ResendOutcome['outcome']): void => {
@@ -104,14 +111,19 @@ class Resend {
       if (!isDryRun) this.#watch(at, proposer.propose(this.#term, [lost.note]));
       return;
     }
-    this.#check(lost);
+    const group = sendingGroupOf(message);
+    if (group === null) this.#checkTopic(contents.topic);
+    else if (state.group(group) === null) throw groupNotFound(group);
+    this.#checkMessage(lost);
     end(isDryRun ? 'lacking' : 'resent');
     if (isDryRun) return;
     if (isLiteHome(message.topic)) {
       await this.#lite.send({ messages: [contents] }, () => this.#store(lost));
       return;
     }
-    await this.#prepareQueue(contents);
+    if (group === null) await this.#prepareQueue(contents);
+    else if (message.topic === retryTopicOf(group)) await metadata.retryTopic(group);
+    else await metadata.deadLetterTopic(message.topic);
     this.#watch(at, this.#store(lost));
   }
 
@@ -134,10 +146,9 @@ class Resend {
   }
 
   /** @throws BrokerError */
-  #check({ contents, message, note }: Lost): void {
+  #checkTopic(topic: string): void {
     const { state } = this.#context;
     const { allowsNewTopics, forkOffset } = this.#request;
-    const { topic } = contents;
     const found = state.tables.topics.get(topic);
     if (found === null) {
       throw new BrokerError('topicNotFound', `Topic "${topic}" does not exist. Create it first.`);
@@ -149,10 +160,16 @@ class Resend {
       );
     }
     checkWritable(found.config);
+  }
+
+  /** @throws BrokerError */
+  #checkMessage({ contents, message, note }: Lost): void {
+    checkTopicName(contents.topic);
     const problem = recordProblemOf(message);
     if (problem !== null) throw new BrokerError('badRequest', `The message has ${problem}.`);
     const send = pendingSendOf({ messages: [contents] }, note);
-    const refusal = new SendRights(this.#context).refusalOf(send, state.layout(topic));
+    const layout = this.#context.state.layout(contents.topic);
+    const refusal = new SendRights(this.#context).refusalOf(send, layout);
     if (refusal !== null) throw refusal;
   }
 
@@ -256,6 +273,14 @@ function lostOf({ lostTerm, messages }: LostResendRequest, term: Term): readonly
     const note = commandRecord({ kind: 'resendAdvance', lostTerm, from, to });
     return { ...each, message: stored, contents, note };
   });
+}
+
+/** The consumer group that sent the message back, as a retry or a dead letter; null for any other message. */
+function sendingGroupOf({ properties, topic }: StoredMessage): string | null {
+  if (properties.has(MESSAGE_PROPERTY.retryTopic) && groupOfRetryTopic(topic) !== null) {
+    return groupOfRetryTopic(topic);
+  }
+  return parseDeath(properties.get(MESSAGE_PROPERTY.death))?.group ?? null;
 }
 
 function decodedOrNull(record: Uint8Array): StoredMessage | null {

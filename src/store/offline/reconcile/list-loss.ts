@@ -45,7 +45,7 @@ class Lister {
   readonly #options: ListOptions;
   readonly #notes: BranchNotes;
   #forkOffset: PhysicalOffset | null = null;
-  /** The last message of a producer, while no entry since was skipped. */
+  /** The last message of a client, while no entry since was skipped. */
   #lastSent: { readonly term: Term; readonly offset: PhysicalOffset } | null = null;
 
   constructor(branch: LostBranch, options: ListOptions) {
@@ -122,26 +122,26 @@ class Lister {
     if (type === 'config') {
       return [{ kind: 'change', ...entry, change: 'membership', subject: {}, ...NOTHING_MORE }];
     }
-    return records.flatMap((record, at) => {
-      if (record.kind === 'message') return this.#ofMessage(entry, record, payload);
-      // The broker acknowledges a message that it moves to the dead letters, in the record next to the letter.
-      const isOfLetter = [records[at - 1], records[at + 1]].some(
-        (each) => each?.kind === 'message' && isLetterOf(each, record.command),
-      );
-      return isOfLetter ? [] : this.#ofCommand(entry, record.command);
-    });
+    return records.flatMap((record) =>
+      record.kind === 'message'
+        ? this.#ofMessage(entry, record, payload)
+        : this.#ofCommand(entry, record.command),
+    );
   }
 
   #ofMessage(entry: LostEntry, found: FoundMessage, payload: Uint8Array): readonly LostItem[] {
     const { message, role, holdId, at, sizeBytes } = found;
     if (role === 'copy') return [];
-    if (role === 'deadLetter' || role === 'retry') {
+    const last = this.#lastSent;
+    const offset = message.physicalOffset;
+    const forkOffset = this.#forkOffset ?? offset;
+    if (role !== 'deadLetter') this.#lastSent = { term: entry.term, offset };
+    // A pulling consumer has moved on, so only its send-back says that it is owed the message. Unless what failed comes again.
+    const source = Number.parseInt(message.properties.get(MESSAGE_PROPERTY.descent) ?? '0', 10);
+    if (role === 'deadLetter' || (role === 'sentBack' && source >= forkOffset)) {
       const [subject, about] = [{ topic: message.topic }, factsOf(message)];
       return [{ kind: 'change', ...entry, change: role, subject, atMs: about.storedAtMs, about }];
     }
-    const last = this.#lastSent;
-    const offset = message.physicalOffset;
-    this.#lastSent = { term: entry.term, offset };
     const outcome = holdId === null ? null : this.#notes.outcomeOf(holdId);
     if (outcome === PASSED_ON) return [];
     return [
@@ -151,7 +151,7 @@ class Lister {
         found,
         record: payload.subarray(at, at + sizeBytes),
         outcome,
-        forkOffset: this.#forkOffset ?? offset,
+        forkOffset,
         coveredFrom: last?.term === entry.term ? advance(last.offset, 1) : offset,
         hasEquals: this.#notes.hasEquals(message),
       },
@@ -215,13 +215,4 @@ function recordsIn({ type }: EntryDesc, payload: Uint8Array): readonly FoundReco
     if (!(error instanceof CorruptionError || error instanceof NewerRecord)) throw error;
     return null;
   }
-}
-
-/** The cause of a dead letter begins with the delivery that it ended (broker/common/death.ts). */
-function isLetterOf({ message }: FoundMessage, command: Command): boolean {
-  if (command.kind !== 'acknowledge' || command.deliveries.length !== 1) return false;
-  const death = message.properties.get(MESSAGE_PROPERTY.death) ?? '';
-  return command.deliveries.some(({ queueId, queueOffset }) =>
-    death.startsWith(`${command.group} ${command.topic} ${queueId} ${queueOffset} `),
-  );
 }

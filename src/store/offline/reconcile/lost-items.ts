@@ -47,7 +47,7 @@ export interface LostDecision extends LostEntry {
 
 export interface LostChange extends LostEntry {
   readonly kind: 'change';
-  /** The kind of the command, or `membership`, `deadLetter` or `retry`. */
+  /** The kind of the command, or `membership`, `deadLetter` or `sentBack`. */
   readonly change: string;
   readonly subject: Readonly<Record<string, string>>;
   readonly atMs: number | null;

@@ -14,8 +14,11 @@ import { HOLD_KIND } from '../../state/tables/holds/hold-table.ts';
 const RELEASING: readonly string[] = ['delivered', 'committed'];
 const RETRY_PREFIX = '%RETRY%';
 
-/** `copy`: a held message that was carried on or released, or a dead letter that was replayed. */
-export type MessageRole = 'sent' | 'imported' | 'deadLetter' | 'retry' | 'copy';
+/**
+ * `sentBack`: the retry or dead letter that a pulling consumer asked for. `deadLetter`: one that the broker made.
+ * `copy`: a held message that was carried on or released, or a dead letter that was replayed.
+ */
+export type MessageRole = 'sent' | 'imported' | 'sentBack' | 'deadLetter' | 'copy';
 
 export interface FoundMessage extends Extract<LogRecord, { readonly kind: 'message' }> {
   role: MessageRole;
@@ -27,7 +30,10 @@ export interface FoundMessage extends Extract<LogRecord, { readonly kind: 'messa
 
 export type FoundRecord = FoundMessage | Extract<LogRecord, { readonly kind: 'command' }>;
 
-/** Leaves out the commands that only announce a held message. @throws CorruptionError, NewerRecord */
+/**
+ * Leaves out the commands that announce a held message, and the acknowledgement that goes with a dead letter.
+ * @throws CorruptionError, NewerRecord
+ */
 export function foundRecordsOf(payload: Uint8Array): readonly FoundRecord[] {
   const records = [...recordsOf(payload)];
   const found: FoundRecord[] = [];
@@ -43,8 +49,9 @@ export function foundRecordsOf(payload: Uint8Array): readonly FoundRecord[] {
     }
     const { command } = record;
     if (['hold', 'holdMove', 'holdOutbound'].includes(command.kind)) continue;
-    if (commandOf(records[at + 1])?.kind !== 'holdOutbound') claim(command, open);
-    found.push(record);
+    const isPassedOn = commandOf(records[at + 1])?.kind === 'holdOutbound';
+    if (!isPassedOn) claim(command, open);
+    if (!isLetterOf(records[isPassedOn ? at + 2 : at - 1], command)) found.push(record);
     [open, lastCommand] = [[], command];
   }
   return found;
@@ -72,7 +79,7 @@ function messageOf(
     case 'holdOutbound': {
       const isOnlyCopy =
         lastCommand?.kind === 'inboundAdvance' || lastCommand?.kind === 'resendAdvance';
-      const role = plain.role === 'deadLetter' ? 'deadLetter' : 'copy';
+      const role = isLetterOf(record, lastCommand) ? 'deadLetter' : 'copy';
       return { ...plain, role: isOnlyCopy ? 'sent' : role, holdId };
     }
     default:
@@ -82,8 +89,17 @@ function messageOf(
 
 /** Producers cannot set these properties. */
 function roleOf({ properties, topic }: StoredMessage): MessageRole {
-  if (topic.startsWith(RETRY_PREFIX) && properties.has(MESSAGE_PROPERTY.retryTopic)) return 'retry';
-  return properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic) ? 'deadLetter' : 'sent';
+  const isRetry = topic.startsWith(RETRY_PREFIX) && properties.has(MESSAGE_PROPERTY.retryTopic);
+  return isRetry || properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic) ? 'sentBack' : 'sent';
+}
+
+/** The cause of a dead letter begins with the delivery that it ended (broker/common/death.ts). */
+function isLetterOf(record: LogRecord | undefined, command: Command | null): boolean {
+  if (record?.kind !== 'message' || command?.kind !== 'acknowledge') return false;
+  const death = record.message.properties.get(MESSAGE_PROPERTY.death) ?? '';
+  const [{ queueId = -1, queueOffset = -1 } = {}, ...others] = command.deliveries;
+  const delivery = `${command.group} ${command.topic} ${queueId} ${queueOffset} `;
+  return others.length === 0 && death.startsWith(delivery);
 }
 
 /** Gives the messages that the command follows the role that it shows. */
@@ -94,6 +110,7 @@ function claim(command: Command, open: readonly FoundMessage[]): void {
   if (command.kind === 'holdEnd' && RELEASING.includes(command.outcome)) {
     give('copy', command.holds.length);
   } else if (command.kind === 'deadLetterCopied') give('copy', 1);
+  else if (isLetterOf(open.at(-1), command)) give('deadLetter', 1);
   else if (command.kind === 'importAdvance') give('imported', command.count);
   else if (command.kind === 'inboundAdvance') {
     // The broker group that passed them on has forgotten them, even if they are dead letters.
