@@ -3,7 +3,13 @@ import { Command, InvalidArgumentError } from 'commander';
 import { json } from './history/evidence.ts';
 import { RUN_SECONDS_DEFAULT } from './limits.ts';
 import { ROWS, rowNamed } from './nemesis/rows.ts';
-import { type RunOptions, type RunPlan, WORKLOADS, type WorkloadName } from './plan.ts';
+import {
+  LONE_WORKLOADS,
+  type RunOptions,
+  type RunPlan,
+  WORKLOADS,
+  type WorkloadName,
+} from './plan.ts';
 
 const SEED_MAX = 2 ** 31;
 
@@ -66,9 +72,12 @@ function parseRows(text: string): readonly string[] {
 }
 
 function parseWorkloads(text: string): readonly WorkloadName[] {
-  if (text === 'all') return WORKLOADS.filter((name) => name !== 'moves');
-  if (text !== 'moves' && text.split(',').includes('moves')) {
-    throw new InvalidArgumentError('moves runs alone: the others know one broker group');
+  if (text === 'all') return WORKLOADS.filter((name) => !LONE_WORKLOADS.includes(name));
+  const lone = text.split(',').find((name) => LONE_WORKLOADS.includes(name));
+  if (lone !== undefined && lone !== text) {
+    throw new InvalidArgumentError(
+      `${lone} runs alone: the others know one broker group in one site`,
+    );
   }
   return text.split(',').map((name) => {
     const found = WORKLOADS.find((each) => each === name);

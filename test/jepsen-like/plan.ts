@@ -17,7 +17,10 @@ export const WORKLOADS = [
   'transactions',
   'classic',
   'moves',
+  'sites',
 ] as const;
+/** Each of these makes a cluster of its own kind. */
+export const LONE_WORKLOADS: readonly string[] = ['moves', 'sites'];
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 export interface RunOptions {
@@ -41,5 +44,7 @@ export interface RunPlan extends RunOptions {
   readonly spares: readonly string[];
   /** The nodes of a second broker group, which the workload `moves` starts. Access control is then enforced. */
   readonly laterNodes?: readonly string[];
+  /** The nodes and spares beyond the link of the workload `sites`. Access control is then enforced. */
+  readonly farNodes?: readonly string[];
   readonly schedule: readonly ScheduledStep[];
 }

@@ -27,6 +27,8 @@ import type { Workload, WorkloadContext } from './workloads/workload.ts';
 
 const READER = fileURLToPath(new URL('./harness/read-replica.js', import.meta.url));
 
+const STANDBY = 's1';
+
 /** Every lane of every workload waits for the stop. */
 const STOP_LISTENERS_MAX = 200;
 
@@ -38,7 +40,10 @@ export function planOf(options: RunOptions): RunPlan {
   const spareCount = Math.min(deaths, SPARES_MAX);
   const spares = Array.from({ length: spareCount }, (_, i) => `m${i + 1}`);
   const later = options.workloads.includes('moves') && { laterNodes: ['b1', 'b2', 'b3'] };
-  return { ...options, nodes, spares, ...later, schedule };
+  // The last voters, short of a majority, and a standby.
+  const farNodes = [...nodes.slice((nodes.length + 1) / 2), STANDBY];
+  const sites = options.workloads.includes('sites') && { farNodes, spares: [STANDBY, ...spares] };
+  return { ...options, nodes, spares, ...later, ...sites, schedule };
 }
 
 /** Leaves everything in the folder. Rejects only when the suite itself is at fault. */
@@ -167,7 +172,11 @@ function endpointsOf(cluster: Cluster, { nodes, spares }: RunPlan): WorkloadCont
 /** Each by a program of its own, which knows nothing of what clients were told. */
 async function readReplicas(cluster: Cluster, recorder: Recorder): Promise<readonly ReplicaLog[]> {
   const logs: ReplicaLog[] = [];
-  for (const { nodeId, directory } of [...cluster.nodes, ...cluster.laterNodes]) {
+  for (const { nodeId, directory } of [
+    ...cluster.nodes,
+    ...cluster.laterNodes,
+    ...cluster.lostNodes,
+  ]) {
     const child = spawn(process.execPath, [READER, nodeId, directory], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -4,7 +4,7 @@
  *     node dist/test/law/main.js [--minutes N] [--from S] [--keep-going]   until the time is up
  *     node dist/test/law/main.js --seed S                                  the replay line of a failure
  *
- * Each seed runs with one broker group and with several, unless --groups is `one` or `several`.
+ * Each seed runs with one broker group and with several, unless --groups is `one`, `several` or `sites`: one that loses its site.
  * --only and --without take names of features, with commas between them. Exit code 1 after a violation.
  */
 import { parseArgs } from 'node:util';
@@ -12,6 +12,7 @@ import { CLUSTER_MARKS, CLUSTER_NAMES, MARKS, NAMES } from './features/all.ts';
 import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { linesAbout } from './model/story.ts';
 import { featuresOf, reportOf, runSeed } from './run.ts';
+import { SITE_LOST, withSites } from './sites/disaster.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -33,7 +34,7 @@ process.exitCode = await main();
 
 async function main(): Promise<number> {
   const [only, without] = [options.only?.split(','), options.without?.split(',')];
-  const names = [...NAMES, ...CLUSTER_NAMES];
+  const names = [...NAMES, ...CLUSTER_NAMES, SITE_LOST];
   const unknown = [...(only ?? []), ...(without ?? [])].find((name) => !names.includes(name));
   if (unknown !== undefined) {
     console.error(`There is no feature "${unknown}". Choose among: ${names.join(',')}`);
@@ -41,9 +42,12 @@ async function main(): Promise<number> {
   }
   const groups =
     only === undefined ? options.groups : only.includes(SEVERAL_GROUPS) ? 'several' : 'one';
-  const sizes = ['one', 'several'].filter((each) => (groups ?? each) === each);
+  const sizes =
+    groups === undefined
+      ? ['one', 'several']
+      : ['one', 'several', 'sites'].filter((each) => each === groups);
   if (sizes.length === 0) {
-    console.error('--groups is "one" or "several".');
+    console.error('--groups is "one", "several" or "sites".');
     return 2;
   }
   // Another stretch of seeds in every run; the number is printed and can be given with --from.
@@ -54,14 +58,16 @@ async function main(): Promise<number> {
   let [seed, sendCount] = [firstSeed, 0];
   for (; ; seed++) {
     for (const size of sizes) {
-      const all = only ?? featuresOf(seed, size === 'several');
+      const drawn = featuresOf(seed, size === 'several');
+      const all = only ?? (size === 'sites' ? withSites(drawn) : drawn);
       const features = all.filter((name) => without?.includes(name) !== true);
       const result = await runSeed(seed, { only: features, pace: Number(options.pace) });
       const kinds = new Set(result.ledger.violations.map(({ kind }) => kind));
       sendCount += result.ledger.sends.length;
       for (const mark of result.marks.keys()) reached.add(mark);
       for (const kind of kinds) failedRuns.set(kind, (failedRuns.get(kind) ?? 0) + 1);
-      if (kinds.size > 0) console.log(reportOf(result, (only ?? without) && features));
+      const isChosen = (only ?? without) !== undefined || size === 'sites';
+      if (kinds.size > 0) console.log(reportOf(result, isChosen ? features : undefined));
       if (options.story !== undefined) console.log(linesAbout(result.ledger, options.story));
       if (options.seed !== undefined)
         console.log(`digest ${result.digest}, ${result.eventCount} events, features: ${features}`);

@@ -38,6 +38,8 @@ export interface RunOptions {
   readonly plant?: Plant;
   /** So many times as much happens in a minute, and the calm comes so much sooner. Idle polls are most of a run's cost. */
   readonly pace?: number;
+  /** Features beside those of all.ts. */
+  readonly extra?: readonly Feature[];
 }
 
 export interface RunResult {
@@ -76,7 +78,10 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   process.on('unhandledRejection', onBug);
   const removeTrap = setRealTimeTrap(onBug);
   try {
-    await stage.timeline.runUntil(play(stage, seed), EVENTS_MAX[hasSeveral ? 'several' : 'one']);
+    await stage.timeline.runUntil(
+      play(stage, seed, options.extra ?? []),
+      EVENTS_MAX[hasSeveral ? 'several' : 'one'],
+    );
   } catch (error) {
     onBug(error);
   } finally {
@@ -96,7 +101,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   };
 }
 
-async function play(stage: Stage, seed: number): Promise<void> {
+async function play(stage: Stage, seed: number, extra: readonly Feature[]): Promise<void> {
   const { groups, ledger, operator, random, timeline } = stage;
   // The broker groups find each other.
   if (stage.cluster.hasSeveral) await timeline.sleep(OTHER_GROUPS.lookPeriodMs + 1_000);
@@ -109,7 +114,7 @@ async function play(stage: Stage, seed: number): Promise<void> {
       if (!group.isClosed) for (const seat of group.seats) group.start(seat);
     });
   }
-  const acting = FEATURES.filter(({ name }) => stage.has(name)).map((each) =>
+  const acting = [...FEATURES.filter(({ name }) => stage.has(name)), ...extra].map((each) =>
     act(stage, each, seed),
   );
   while (ledger.nowMs() < stage.calmMs) await audit(stage);

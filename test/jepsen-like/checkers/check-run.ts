@@ -9,6 +9,7 @@ import { checkMoves } from './moves.ts';
 import { checkNodes } from './nodes.ts';
 import { checkRegisters } from './registers.ts';
 import { checkSequence } from './sequence.ts';
+import { checkSites, farVotersOf } from './sites.ts';
 import { checkTimes } from './times.ts';
 import { checkTransactions } from './transactions.ts';
 import type { Checker, Verdict } from './verdict.ts';
@@ -25,7 +26,11 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
 };
 
 export function verdictsOn(evidence: Evidence): readonly Verdict[] {
-  const { laterNodes } = evidence.plan;
+  const { farNodes, laterNodes } = evidence.plan;
+  if (farNodes !== undefined) {
+    const survivors = partOf(evidence, (node) => farVotersOf(evidence.plan).includes(node));
+    return [checkSites(evidence), checkDisks(survivors), checkNodes(evidence)];
+  }
   if (laterNodes === undefined) return Object.values(CHECKERS).map((check) => check(evidence));
   const first = partOf(evidence, (node) => !laterNodes.includes(node));
   const later = { ...partOf(evidence, (node) => laterNodes.includes(node)), faults: [] };

@@ -53,7 +53,7 @@ function misplaced(sends: readonly OperationOf<'send'>[], { places, plan }: Evid
   });
 }
 
-function unseen(
+export function unseen(
   sends: readonly OperationOf<'send'>[],
   receives: readonly OperationOf<'receive'>[],
 ): Anomaly[] {

@@ -26,12 +26,17 @@ export const CLUSTER_ID = 'jepsen';
 export const GROUP_ID = 'broker-a';
 export const LATER_GROUP_ID = 'broker-b';
 
+/** A standby needs a region without voters. */
+export const REGIONS = { main: 'east', far: 'west', standby: 'north' } as const;
+
 export interface BrokerNodeOptions {
   readonly nodeId: string;
   readonly groupId: string;
   readonly members: readonly string[];
   /** null: access control is off. */
   readonly keyPath: string | null;
+  /** null: the run has one site. */
+  readonly region: string | null;
   readonly nameServers: readonly string[];
   readonly network: Network;
   readonly slot: Slot;
@@ -100,6 +105,7 @@ export class BrokerNode {
 
   argumentsFor(overrides: { readonly directory?: string; readonly clusterId?: string } = {}) {
     const { nodeId, groupId, members, keyPath, network, nameServers, storage } = this.#options;
+    const { region } = this.#options;
     const { grpc, raft, http, remoting } = network.addressesOf(nodeId);
     const peers = members.map((each) => `${each}=${network.peerAddress(nodeId, each)}`);
     const { clusterId = CLUSTER_ID } = overrides;
@@ -117,6 +123,7 @@ export class BrokerNode {
       ...['--member-grace-seconds', String(storage.memberGraceSeconds)],
       ...(storage.cachesAllWrites ? ['--cache-all-writes'] : []),
       ...(keyPath === null ? [] : ['--access-mode', 'enforce', '--access-key-file', keyPath]),
+      ...(region === null ? [] : ['--region', region]),
       ...['--disk-reserve-bytes', String(DISK_RESERVE_BYTES)],
       ...['--retention-hours', '0', '--auto-create-topics', '--supervised'],
     ];

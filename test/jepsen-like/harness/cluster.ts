@@ -8,13 +8,14 @@ import type { Recorder } from '../history/recorder.ts';
 import { HEAL_TIMEOUT_MS, POLL_INTERVAL_MS, VOLUME_SIZE_BYTES } from '../limits.ts';
 import type { StepKind } from '../nemesis/step.ts';
 import type { RunPlan } from '../plan.ts';
-import { BrokerNode, exitInTime, GROUP_ID, LATER_GROUP_ID } from './broker-node.ts';
+import { BrokerNode, exitInTime, GROUP_ID, LATER_GROUP_ID, REGIONS } from './broker-node.ts';
 import { fakeClockLibrary, type Machine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
 import type { Network } from './network.ts';
 import { OperatorCli } from './operator-cli.ts';
 import { olderProgram, type Program, programOf } from './program.ts';
 import { ProxyNetwork } from './proxies.ts';
+import { SiteLink } from './site-link.ts';
 import type { Slot } from './slot.ts';
 import { StatusWatch } from './status-watch.ts';
 import { storageOf } from './storage.ts';
@@ -42,6 +43,11 @@ export class Cluster {
   /** A second broker group, which no step of the schedule touches. */
   readonly laterNodes: readonly BrokerNode[];
   readonly laterWatch: StatusWatch;
+  /** Empty unless the run has a second site. */
+  readonly farNodes: readonly string[];
+  readonly siteLink: SiteLink | null;
+  /** Those of a site that is lost for ever. Their disks are read all the same. */
+  readonly lostNodes: BrokerNode[] = [];
   readonly operator: OperatorCli;
   /** What this build, or the planted bug, is started as. */
   readonly program: Program;
@@ -55,21 +61,28 @@ export class Cluster {
   readonly #spares: BrokerNode[];
   #spareCount = 0;
 
-  private constructor(options: ClusterOptions, network: Network, volumes: readonly Volume[]) {
+  private constructor(
+    options: ClusterOptions,
+    network: Network,
+    volumes: readonly Volume[],
+    siteLink: SiteLink | null,
+  ) {
     const { plan, machine, slot, recorder } = options;
     this.machine = machine;
     this.slot = slot;
     this.recorder = recorder;
     this.network = network;
+    this.siteLink = siteLink;
     this.nameServers = Array.from({ length: NAME_SERVER_COUNT }, (_, i) =>
       network.nameServerAddress(i),
     );
     this.program = programOf(plan.canary);
     this.older = plan.upgradeFrom === null ? null : olderProgram(plan.upgradeFrom);
     this.hasRetention = storageOf(plan).retentionBytes > 0;
-    const { laterNodes = [] } = plan;
+    const { farNodes, laterNodes = [] } = plan;
+    this.farNodes = farNodes ?? [];
     const names = [...plan.nodes, ...plan.spares];
-    const keyPath = laterNodes.length > 0 ? writeClusterKey(slot.folder) : null;
+    const keyPath = laterNodes.length > 0 || farNodes ? writeClusterKey(slot.folder) : null;
     this.#everybody = [...names, ...laterNodes].map(
       (nodeId, i) =>
         new BrokerNode({
@@ -78,6 +91,7 @@ export class Cluster {
             ? { groupId: LATER_GROUP_ID, members: laterNodes }
             : { groupId: GROUP_ID, members: plan.nodes }),
           keyPath,
+          region: regionOf(plan, nodeId),
           nameServers: this.nameServers,
           network,
           slot,
@@ -114,6 +128,14 @@ export class Cluster {
     dead.retire();
   }
 
+  /** Kills the main site and the standby. Only the far voters are left. */
+  async loseMainSite(standby: BrokerNode): Promise<void> {
+    const isFar = ({ nodeId }: BrokerNode) => this.farNodes.includes(nodeId);
+    this.lostNodes.push(...this.#nodes.filter((node) => !isFar(node)), standby);
+    this.#nodes = this.#nodes.filter(isFar);
+    await Promise.all(this.lostNodes.map((node) => node.kill('its site is lost')));
+  }
+
   static async create(options: ClusterOptions): Promise<Cluster> {
     const { plan, machine, slot } = options;
     const wanted =
@@ -129,7 +151,10 @@ export class Cluster {
       mkdirSync(folder, { recursive: true });
       volumes.push(await Volume.create(folder, VOLUME_SIZE_BYTES, machine.volumes === null));
     }
-    return new Cluster(options, network, volumes);
+    const { farNodes: far } = plan;
+    const near = names.filter((name) => !far?.includes(name));
+    const siteLink = far === undefined ? null : await SiteLink.between(network, near, far);
+    return new Cluster(options, network, volumes, siteLink);
   }
 
   async start(): Promise<void> {
@@ -205,6 +230,7 @@ export class Cluster {
 
   async destroy(): Promise<void> {
     for (const { volume } of this.#everybody) await volume.destroy();
+    this.siteLink?.close();
     await this.network.close();
   }
 
@@ -233,6 +259,12 @@ export class Cluster {
       FAKETIME_DONT_FAKE_MONOTONIC: '1',
     };
   }
+}
+
+function regionOf({ farNodes, nodes }: RunPlan, nodeId: string): string | null {
+  if (farNodes === undefined) return null;
+  if (!farNodes.includes(nodeId)) return REGIONS.main;
+  return nodes.includes(nodeId) ? REGIONS.far : REGIONS.standby;
 }
 
 /** Voters and learners, whatever else the list tells. */

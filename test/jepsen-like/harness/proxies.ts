@@ -11,12 +11,12 @@ import { type Badness, CLIENTS, type End, type Network, type NodeAddresses } fro
 
 type Relayed = 'raft' | 'grpc' | 'remoting';
 
-interface Way {
+export interface Way {
   isBlocked: boolean;
   badness: Badness;
 }
 
-const GOOD: Badness = { lossPercent: 0, bytesPerSecond: 0, delayMs: 0 };
+export const GOOD: Badness = { lossPercent: 0, bytesPerSecond: 0, delayMs: 0 };
 /** How often a relay looks whether its way is good again. */
 const BLOCKED_POLL_MS = 20;
 const PORTS_PER_NODE = 4;
@@ -127,7 +127,7 @@ export class ProxyNetwork implements Network {
   }
 }
 
-class Relay {
+export class Relay {
   readonly #target: string;
   readonly #there: Way;
   readonly #back: Way;
@@ -141,14 +141,14 @@ class Relay {
     this.#server = createServer((client) => this.#onClient(client));
   }
 
-  async listen(): Promise<void> {
-    await new Promise<void>((resolve) => this.#server.listen(0, '127.0.0.1', resolve));
+  async listen(host = '127.0.0.1'): Promise<void> {
+    await new Promise<void>((resolve) => this.#server.listen(0, host, resolve));
   }
 
   get address(): string {
     const address = this.#server.address();
     if (address === null || typeof address === 'string') throw new Error('The relay is closed');
-    return `127.0.0.1:${address.port}`;
+    return `${address.address}:${address.port}`;
   }
 
   close(): void {

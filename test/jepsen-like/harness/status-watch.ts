@@ -82,7 +82,8 @@ export class StatusWatch {
       if (reply.kind !== 'answer' || reply.response.kind !== 'status') return null;
       const { storeUuid, role, term, serving, commitIndex, appliedIndex } = reply.response.status;
       const atMs = this.#recorder.nowMs();
-      const line = { atMs, node, storeUuid, role, term, serving, commitIndex, appliedIndex };
+      const indices = { lastIndex: reply.response.status.lastIndex, commitIndex, appliedIndex };
+      const line = { atMs, node, storeUuid, role, term, serving, ...indices };
       this.#last.set(node, line);
       this.#recorder.status(line);
       return line;

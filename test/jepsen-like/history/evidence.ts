@@ -13,6 +13,8 @@ export const EVIDENCE_FILES = {
   statuses: 'status.jsonl',
   replicas: 'replicas.json',
   places: 'places.jsonl',
+  /** What `site reconcile` exported. */
+  reconciled: 'reconciled.jsonl',
   summary: 'summary.json',
   verdicts: 'verdicts.json',
   numbers: 'numbers.json',
@@ -52,6 +54,8 @@ export interface StatusLine {
   readonly role: string;
   readonly term: number;
   readonly serving: boolean;
+  /** Absent in older runs. */
+  readonly lastIndex?: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
 }
@@ -93,6 +97,8 @@ export interface RunSummary {
   readonly skippedFeatures: readonly string[];
 }
 
+export type ReconciledLine = Readonly<Record<'kind' | 'topic' | 'messageId' | 'certainty', string>>;
+
 export interface Evidence {
   readonly folder: string;
   readonly plan: RunPlan;
@@ -103,6 +109,7 @@ export interface Evidence {
   readonly replicas: readonly ReplicaLog[];
   readonly places: readonly StoredPlace[];
   readonly summary: RunSummary;
+  readonly reconciled?: readonly ReconciledLine[];
 }
 
 export function readEvidence(folder: string): Evidence {
@@ -117,6 +124,7 @@ export function readEvidence(folder: string): Evidence {
     replicas: json<ReplicaLog[]>(join(folder, replicas)),
     places: jsonLines<StoredPlace>(join(folder, places)),
     summary: json<RunSummary>(join(folder, summary)),
+    reconciled: jsonLines<ReconciledLine>(join(folder, EVIDENCE_FILES.reconciled)),
   };
 }
 

@@ -49,9 +49,9 @@ export class Change {
   }
 
   /** @returns what the new learner must be started with; null when it was not added, as far as is known */
-  async add(name: string, address: string): Promise<Ticket | null> {
+  async add(name: string, address: string, ...flags: readonly string[]): Promise<Ticket | null> {
     const { code, output } = await this.#cluster.operator.command(
-      ...['member', 'add', name, '--addr', address, '--yes'],
+      ...['member', 'add', name, '--addr', address, ...flags, '--yes'],
     );
     this.#notes.push(`add ${name} ${code}`);
     // The line to run on the new machine may go over several lines.

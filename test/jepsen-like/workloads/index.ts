@@ -15,6 +15,7 @@ import {
   queueWorkload,
 } from './queues.ts';
 import { remindersWorkload } from './reminders.ts';
+import { sitesWorkload } from './sites.ts';
 import { transactionsWorkload } from './transactions.ts';
 import type { Workload } from './workload.ts';
 
@@ -22,7 +23,7 @@ const ALL: readonly Workload[] = [
   ...[queueWorkload, orderedWorkload, idempotentWorkload, offsetsWorkload],
   ...[largeWorkload, adminWorkload, officialWorkload, laggardWorkload, namesakesWorkload],
   ...[messageGroupsWorkload, remindersWorkload, transactionsWorkload, classicWorkload],
-  movesWorkload,
+  ...[movesWorkload, sitesWorkload],
 ];
 
 export function workloadNamed(name: WorkloadName): Workload {

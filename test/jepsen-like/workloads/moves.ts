@@ -3,24 +3,12 @@
  * healed. The official Java clients of both protocols work throughout, under access control. The faults of the
  * schedule hit the first group, which has the catalogue.
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { APP } from '../../interop/helpers/access-scene.ts';
-import type { ForeignClient } from '../../interop/helpers/foreign-client.ts';
-import {
-  hasReceivedAll,
-  KEYED_NAMES,
-  KEYED_TOPICS,
-  type KeyedClient,
-  keyedPrograms,
-  startKeyedClients,
-} from '../../interop/helpers/keyed-clients.ts';
+import { KEYED_TOPICS, type KeyedClient } from '../../interop/helpers/keyed-clients.ts';
 import { Prng } from '../../prng.ts';
 import { GROUP_ID, LATER_GROUP_ID } from '../harness/broker-node.ts';
-import { type Cluster, until } from '../harness/cluster.ts';
-import type { Action, Outcome } from '../history/operation.ts';
-import type { Recorder } from '../history/recorder.ts';
-import { DRAIN_TIMEOUT_MS, HEAL_TIMEOUT_MS } from '../limits.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { HEAL_TIMEOUT_MS } from '../limits.ts';
+import { end, record, startKeyed, succeed, told } from './keyed.ts';
 import { pauseFor, type Workload, type WorkloadContext } from './workload.ts';
 
 const TOPICS = Object.values(KEYED_TOPICS);
@@ -36,31 +24,19 @@ let clients: readonly KeyedClient[] = [];
 export const movesWorkload: Workload = {
   name: 'moves',
   topics: [],
-  prepare: async ({ cluster, grpcEndpoints }) => {
-    const programs = await keyedPrograms();
-    if (typeof programs === 'string') throw new Error(`The workload moves ${programs}`);
-    const secretPath = join(cluster.slot.folder, 'app.secret');
-    writeFileSync(secretPath, APP.secret);
-    await succeed(cluster, 'user', 'add', APP.user, '--secret-file', secretPath);
-    for (const resource of ['--topic', '--group']) {
-      const rule = ['--user', APP.user, resource, KEYED_NAMES, '--action', 'pub,sub'];
-      await succeed(cluster, 'acl', 'allow', ...rule);
-    }
-    for (const topic of TOPICS) {
-      await succeed(cluster, 'topic', 'create', topic, '--fixed', '--queues', '8');
-    }
-    const owner = { after: (release: () => Promise<void>) => void releases.push(release) };
-    const addresses = { grpc: grpcEndpoints, classic: cluster.nameServers };
-    clients = await startKeyedClients(owner, programs, addresses);
+  prepare: async (context) => {
+    clients = await startKeyed(context, releases);
   },
   run: async (context) => {
     const { cluster, recorder } = context;
     try {
-      for (const each of clients) record(recorder, each);
+      for (const each of clients) record(recorder, 'moves', each);
       await Promise.all(cluster.laterNodes.map((node) => node.start()));
       await keepMoving(context);
-      await told(recorder, 'retire', () => retire(cluster));
-      await told(recorder, 'consume', () => Promise.all(clients.map(({ client }) => end(client))));
+      await told(recorder, 'moves', 'retire', () => retire(cluster));
+      await told(recorder, 'moves', 'consume', () =>
+        Promise.all(clients.map(({ client }) => end(client))),
+      );
     } finally {
       for (const release of releases.splice(0)) await release();
     }
@@ -104,70 +80,4 @@ async function retire(cluster: Cluster): Promise<void> {
   await succeed(cluster, 'cluster', 'retire', LATER_GROUP_ID, '--allow-duplicates', '--yes');
   await cluster.untilEqual(HEAL_TIMEOUT_MS, cluster.laterNodes);
   await Promise.all(cluster.laterNodes.map((node) => node.kill('retired', 'SIGTERM')));
-}
-
-/** It must still be able to send, and its consumers must get everything. */
-async function end(client: ForeignClient): Promise<void> {
-  const sentCount = client.sent.size;
-  await client.until('a send', () => client.sent.size > sentCount, HEAL_TIMEOUT_MS);
-  await client.stopSending();
-  await client.until('every message', () => hasReceivedAll(client), DRAIN_TIMEOUT_MS);
-}
-
-/** Repeats the command until it succeeds. */
-async function succeed({ operator }: Cluster, ...words: readonly string[]): Promise<void> {
-  let last = '';
-  const isDone = async () => {
-    const { code, output } = await operator.inCluster(...words);
-    last = output;
-    return code === 0 || null;
-  };
-  await until(words.join(' '), HEAL_TIMEOUT_MS, isDone).catch((error: Error) => {
-    throw new Error(`${error.message}: ${last.slice(-600)}`);
-  });
-}
-
-/** A step that fails becomes the anomaly `not-recovered`. */
-async function told(recorder: Recorder, kind: string, step: () => Promise<unknown>): Promise<void> {
-  const line = { row: 'moves', kind, targets: [], skipped: null, beginMs: recorder.nowMs() };
-  const note = await step().then(
-    () => '',
-    (error: Error) => `NOT WHOLE: ${error.message}`,
-  );
-  recorder.fault({ ...line, endMs: recorder.nowMs(), note });
-}
-
-/** The clients tell neither places nor durations. A body is a key and a number. */
-function record(recorder: Recorder, { topic, client }: KeyedClient): void {
-  const add = (outcome: Outcome, error: string | null, action: Action): void => {
-    const [startMs, endMs] = [recorder.nowMs(), recorder.nowMs()];
-    recorder.operation({
-      workload: 'moves',
-      client: topic,
-      startMs,
-      endMs,
-      outcome,
-      error,
-      action,
-    });
-  };
-  const sendOf = (id: string, body: string): Action => {
-    const { key, sequence } = wordsOf(body);
-    const messages = [{ id, sequence, messageGroup: key }];
-    return { verb: 'send', topic, producer: key, messages, receipts: [] };
-  };
-  client.listen(([kind, ...fields]) => {
-    if (kind === 'sent') add('ok', null, sendOf(fields[0]!, fields[1]!));
-    if (kind === 'failed') add('info', fields[1]!.slice(0, 200), sendOf(fields[0]!, fields[0]!));
-    if (kind !== 'received') return;
-    const [group = '', id = '', attempt, , , body = ''] = fields;
-    const unknown = { queueId: -1, queueOffset: -1, bodyCrc: 0, intact: true };
-    const deliveries = [{ ...unknown, id, attempt: Number(attempt), keyed: wordsOf(body) }];
-    add('ok', null, { verb: 'receive', topic, group, deliveries, final: false });
-  });
-}
-
-function wordsOf(body: string): { readonly key: string; readonly sequence: number } {
-  const [key = '', number] = body.split(' ');
-  return { key, sequence: Number(number) };
 }

@@ -1,5 +1,7 @@
 /** Everything that a run can have, and everything that the sample must reach. */
+
 import { FATES } from '../model/law.ts';
+import { disaster } from '../sites/disaster.ts';
 import { CATALOGUE_FEATURES } from './catalogue.ts';
 import { CONSUMER_KINDS, CONSUMING } from './consumers.ts';
 import { DECISIONS } from './decisions.ts';
@@ -24,7 +26,7 @@ const OF_SEVERAL: readonly Feature[] = [
   SWEEP,
 ];
 
-export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL];
+export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL, disaster()];
 
 export const NAMES = [...OF_ANY_RUN, ...CONSUMER_KINDS].map(({ name }) => name);
 export const CLUSTER_NAMES = [SEVERAL_GROUPS, ...OF_SEVERAL.map(({ name }) => name)];

@@ -180,6 +180,8 @@ export const VIOLATIONS = {
   offsetGap: 'a fixed queue has offsets that no message got',
   refused: 'a send failed without any fault',
   stuck: 'a move or a retirement did not end, although faults had',
+  unlisted: 'a fail-over lost something that was acknowledged, and `site reconcile` omits it',
+  misListed: '`site reconcile` lists what was not lost, or calls committed what was not',
   crash: 'a broker or a client failed on a bug',
 } as const;
 

@@ -5,9 +5,10 @@
  */
 
 import { KIB } from '../../../src/base/sizes.ts';
-import { advance, type NodeId, PhysicalOffset } from '../../../src/base/units.ts';
+import { advance, type NodeId, PhysicalOffset, type Term } from '../../../src/base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import type { LogExtent, Replica, SegmentExtent } from '../../../src/replica/replica.ts';
+import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import type { Prng } from '../../prng.ts';
 import { BrokerNode, type Plant } from './broker-node.ts';
@@ -36,7 +37,8 @@ export interface BrokerGroupOptions {
 
 export class BrokerGroup {
   readonly cluster: Cluster;
-  readonly options: BrokerGroupOptions;
+  /** Its logs change at a fail-over to the standby. */
+  options: BrokerGroupOptions;
   /** Those that run. */
   readonly nodes = new Map<NodeId, BrokerNode>();
   leader: BrokerNode | null = null;
@@ -56,7 +58,21 @@ export class BrokerGroup {
   constructor(cluster: Cluster, options: BrokerGroupOptions) {
     this.cluster = cluster;
     this.options = options;
-    const { log, random, timeline } = options;
+    this.#open([]);
+    this.elect();
+  }
+
+  /** All nodes die. Others start on empty logs with the entries that the standby had, and have no leader yet. */
+  moveToStandby(logs: Pick<BrokerGroupOptions, 'log' | 'copy'>, kept: readonly CommittedEntry[]) {
+    for (const node of [...this.nodes.values()]) this.kill(node);
+    this.depose('vanish');
+    this.options = { ...this.options, ...logs };
+    this.#segments.length = 0;
+    this.#open(kept);
+  }
+
+  #open(kept: readonly CommittedEntry[]): void {
+    const { log, name, random, timeline } = this.options;
     log.commitMode = 'held';
     log.beforeRead = async () => {
       if (random.chance(1, 8)) await timeline.sleep(random.below(READ_MS_MAX));
@@ -70,8 +86,8 @@ export class BrokerGroup {
       this.#endOffset = advance(entry.payloadOffset, entry.payload.length);
       for (const node of this.nodes.values()) node.view.tellApplied(entry, results);
     });
-    for (const nodeId of nodeIdsOf(options.name)) this.start(nodeId);
-    this.elect();
+    for (const entry of kept) log.follow(entry);
+    for (const nodeId of nodeIdsOf(name)) this.start(nodeId);
   }
 
   get extent(): LogExtent {
@@ -119,10 +135,10 @@ export class BrokerGroup {
     for (const node of this.nodes.values()) node.view.tellRole();
   }
 
-  elect(): BrokerNode {
+  elect(term?: Term): BrokerNode {
     const current = [...this.nodes.values()].filter((node) => node !== this.lagging?.node);
     const leader = this.options.random.pick(current);
-    this.options.log.lead();
+    this.options.log.lead(term);
     this.leader = leader;
     for (const node of this.nodes.values()) node.view.tellRole();
     leader.view.tellLeadership();
@@ -135,9 +151,10 @@ export class BrokerGroup {
   };
 
   #commitLater(delayMs: number): void {
-    const { log, timeline } = this.options;
+    const { timeline } = this.options;
     this.#isCommitting = true;
     timeline.setTimer(delayMs, () => {
+      const { log } = this.options;
       const stalledMs = this.stalledUntilMs - timeline.monotonicMs();
       if (stalledMs > 0) return this.#commitLater(stalledMs);
       this.#isCommitting = false;
