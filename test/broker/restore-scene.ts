@@ -1,6 +1,9 @@
 /** A cluster with a catalogue and its mover, whose broker groups can go back to any earlier entry of their logs. */
+
 import type { TestContext } from 'node:test';
+import { Term } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { firstTermOf } from '../../src/raft/incarnation.ts';
 import type { BrokerGroup, Groups } from './groups-fixture.ts';
 import { aCluster } from './move-scene.ts';
 import { finished } from './moved-scene.ts';
@@ -11,15 +14,27 @@ export function backUp({ replica }: BrokerGroup): Backup {
   return [...replica.applied];
 }
 
-/** The former node stops, and one with the next history takes its place. */
-export async function restore(t: TestContext, groups: Groups, groupId: string, backup: Backup) {
+/**
+ * The former node stops, and one with the next history takes its place.
+ * @param incarnation it is a standby that takes over, with the same cluster id
+ */
+export async function restore(
+  t: TestContext,
+  groups: Groups,
+  groupId: string,
+  backup: Backup,
+  incarnation?: number,
+) {
   const former = groups.named(groupId);
   former.replica.loseLeadership(null);
   former.broker.close();
   former.isSilent = true;
   const suffix = Number(former.replica.clusterId.split('.')[1] ?? 1) + 1;
-  const settings = { clusterId: `c.${suffix}`, joinsCatalogue: true, log: backup };
-  const restored = await groups.add(t, groupId, settings);
+  const history =
+    incarnation === undefined
+      ? { clusterId: `c.${suffix}`, log: backup }
+      : { survives: { entries: backup, term: Term(firstTermOf(incarnation) + 1) } };
+  const restored = await groups.add(t, groupId, { ...history, joinsCatalogue: true });
   groups.all.splice(groups.all.indexOf(former), 1);
   return restored;
 }

@@ -1,6 +1,7 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
 
 import { FatalError } from '../../base/errors.ts';
+import { refusingFormerCallers } from '../../broker/cluster/former-callers.ts';
 import { linkFront, wholeCopyOf } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
@@ -43,7 +44,7 @@ import { exposureOf } from './security/node-access.ts';
 import type { StartStage } from './start-stage.ts';
 import type { DiskCare } from './storage/disk-care.ts';
 import { startIntegrity } from './storage/integrity.ts';
-import { markIfSuperseded } from './storage/superseded-note.ts';
+import { exitSuperseded } from './storage/superseded-note.ts';
 
 const MS_PER_SECOND = 1_000;
 
@@ -96,8 +97,9 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
   const parts = { ...doors, addresses: options.advertised, admin, broker, front, gateway, replica };
+  const answerer = refusingFormerCallers(gateway, replica);
   await tools.stage.end();
-  const raftServer = await listenForPeers(options.raft, transport, gateway, peers, parts);
+  const raftServer = await listenForPeers(options.raft, transport, answerer, peers, parts);
   const wholeCopy = () => wholeCopyOf(replica.state, gateway);
   const endpointParts = { ...parts, fronts, tls, wholeCopy, gateway: linked };
   const { messaging, remoting } = await openEndpoints(options, endpointParts);
@@ -187,6 +189,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     ownAddresses: options.advertised,
     access,
     peerLinks: tools.transport,
+    onSuperseded: (why) => exitSuperseded(why, options.directory),
   });
   brokerGroups = clusterAccess.cluster;
   const admin = startAdmin(options, {
@@ -227,7 +230,7 @@ function registerAt(
     onEvent: (event) => logRegistrationEvent(logger, event),
     awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
     roster: () => rosterOf(replica.state.tables, replica.status().clusterId),
-    onSuperseded: (why) => exitWith(markIfSuperseded(new FatalError('superseded', why), directory)),
+    onSuperseded: (why) => exitSuperseded(why, directory),
     onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
     classic: isServed ? { address: remoting.advertised, createsTopics } : null,
   });

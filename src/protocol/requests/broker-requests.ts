@@ -7,7 +7,7 @@
 import { BROKER_ERROR_CODES, BrokerError, type BrokerErrorCode } from '../broker-error.ts';
 import { nameHandle, readHandle } from '../message/named-handle.ts';
 import { onTopic } from '../security/access.ts';
-import { field, flag, text, u32, u64 } from '../wire/record-fields.ts';
+import { field, flag, message, text, u32, u64 } from '../wire/record-fields.ts';
 import {
   accessExplain,
   accessPut,
@@ -239,6 +239,8 @@ const envelope = {
   retried: field(4, flag),
   /** The caller has chosen this broker group, so the request is not routed. Absent: the asked node routes it. */
   group: field(5, optional(text)),
+  /** Set by a node of another broker group (broker/cluster/former-callers.ts). */
+  caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
 };
 
 /** A request on its way to another node. */

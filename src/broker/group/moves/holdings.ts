@@ -118,7 +118,7 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
   const { topic } = config;
   const [layout, own, ranges] = [
     state.layout(topic),
-    spansIn(state.tables, topic),
+    spansIn(state, topic),
     rangesOf(state, config),
   ];
   const queues = layout?.queues ?? [];

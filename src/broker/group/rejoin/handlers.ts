@@ -1,6 +1,7 @@
 /** Answers a restored broker group that takes its place in the cluster (rejoin.ts). */
 import { NODE_ID } from '../../../base/units.ts';
 import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   historyOf,
   isHistory,
@@ -9,7 +10,6 @@ import {
 } from '../../../store/state/features/placement/histories.ts';
 import { OPEN, ownSpans } from '../../../store/state/features/placement/own-spans.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
-import type { Tables } from '../../../store/state/tables/tables.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
@@ -39,21 +39,24 @@ export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanL
       if (topics.length > SPAN_LIST_TOPICS_MAX) {
         throw new BrokerError('badRequest', `Ask for ${SPAN_LIST_TOPICS_MAX} topics at most.`);
       }
-      const found = topics.flatMap((topic) => spansIn(state.tables, topic) ?? []);
+      const found = topics.flatMap((topic) => spansIn(state, topic) ?? []);
       return { kind: 'spanList', topics: found, awaitsRejoin: context.awaitsRejoin() };
     }),
   };
 }
 
 /** null: the topic is not fixed here. */
-export function spansIn(tables: Tables, topic: string): TopicSpans | null {
+export function spansIn(state: DerivedState, topic: string): TopicSpans | null {
+  const { tables } = state;
   const topicNumber = tables.topics.get(topic)?.number ?? 0;
   const placement = tables.of(placements).get({ topicNumber });
   if (placement === null || placement.fixedCount === 0) return null;
   const spans = [...tables.of(ownSpans).rows({ topicNumber })].map((span) => {
-    const { queueId, epoch, first, localFirst, localEnd, to } = span;
-    const next = localEnd === OPEN ? tables.queues.range(topicNumber, queueId).next : localEnd;
-    return { queueId, epoch, first, end: first + next - localFirst, to };
+    const { queueId, epoch, first, localEnd, to } = span;
+    const queue = state.shownQueue(topic, queueId);
+    const { next } = state.queueRange(topic, queueId);
+    const end = localEnd === OPEN ? queue.shownIn(span, next) : queue.firstAfter(span);
+    return { queueId, epoch, first, end, to };
   });
   return { topic, topicId: placement.topicId, spans };
 }

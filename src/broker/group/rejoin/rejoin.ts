@@ -94,7 +94,7 @@ export class Rejoin {
     const { catalogue, state } = this.#context;
     const { tables } = state;
     const topicNumber = state.topicNumber(topic);
-    const [placement, own] = [placementOf(tables, topic), spansIn(tables, topic)];
+    const [placement, own] = [placementOf(tables, topic), spansIn(state, topic)];
     if (placement === null || own === null) return;
     const said = [...survey.spans].flatMap(([group, topics]) => {
       const spans = topics.get(topic);

@@ -5,6 +5,7 @@
  * Moves only go forward, so the highest epoch that anybody knows counts. A sealed span proves the next one, even if its
  * owner has never heard of it.
  */
+import { withoutJumps } from '../../../protocol/fork-offsets.ts';
 import type { Span } from '../../../protocol/requests/placement.ts';
 import type { HeldSpan } from '../../../protocol/requests/rejoin.ts';
 
@@ -95,7 +96,8 @@ export function catchUp(
     const next = chain[i + 1];
     if (brokerGroup !== here || next?.epoch !== epoch + 1) return [];
     const keptEnd = own.find((span) => span.epoch === epoch)?.end ?? first;
-    return keptEnd < next.first ? [{ first: keptEnd, end: next.first }] : [];
+    const count = withoutJumps(next.first) - withoutJumps(keptEnd);
+    return count > 0 ? [{ first: next.first - count, end: next.first }] : [];
   });
   return { steps, lost };
 }

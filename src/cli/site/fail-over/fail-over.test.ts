@@ -36,6 +36,12 @@ test('the standbys go on with what they have, and the command says what that is'
     ['done', 1, 's2', ['s1', 's2', 's3'], 50],
   );
   deepEqual([done.kept.lastIndex, done.kept.messageCount], [lastIndex, 5]);
+  const trail = sites.group.node(NodeId('s2')).replica.state.admin.eventsAfter(1, 10);
+  deepEqual(
+    trail.map(({ actor, action, phase }) => `${actor}: ${action}: ${phase}`),
+    ['begun', 'done'].map((phase) => `alice@test: fail-over to west, incarnation 1: ${phase}`),
+  );
+  match(trail[0]!.details, /At most 50/);
   await sites.store(1);
   const again = await sites.run(...COMMAND);
   equal(again.exit, CLI_EXIT.ok);

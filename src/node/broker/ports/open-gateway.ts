@@ -2,6 +2,7 @@
 
 import type { NodeId } from '../../../base/units.ts';
 import { ClusterGateway } from '../../../broker/cluster/cluster-gateway.ts';
+import { asCaller } from '../../../broker/cluster/former-callers.ts';
 import {
   createGateway,
   type Gateway,
@@ -34,11 +35,13 @@ interface GatewayTools extends Omit<GatewayOptions, 'memberRaftAddress'> {
   /** Is told which machines forward requests to this node. */
   readonly access: AccessGate;
   readonly peerLinks: Pick<GrpcPeerTransport, 'peerAddresses'>;
+  /** Another broker group says that this one has failed over without this node. */
+  readonly onSuperseded: (why: string) => void;
 }
 
 export async function openGateway(
   { nameServers }: Pick<BrokerOptions, 'nameServers'>,
-  { access, peerLinks, ...options }: GatewayTools,
+  { access, peerLinks, onSuperseded, ...options }: GatewayTools,
 ): Promise<OpenGateway> {
   const { clock, replica } = options;
   const memberRaftAddress = (member: NodeId) => addressOf(replica, member);
@@ -50,7 +53,9 @@ export async function openGateway(
   const servers = nameServers.map((address) => new NameServerClient(address));
   const directory = new NodeDirectory({ nameServers: servers, endpoints: [], clock });
   const timeoutMs = OTHER_GROUPS.routeCallMs;
-  const client = new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
+  const connect = (address: string) =>
+    asCaller(createBrokerCallClient(address), replica, onSuperseded);
+  const client = new MqClient({ directory, connect, clock, timeoutMs });
   const hasNameServers = servers.length > 0;
   const others = new OtherGroups({
     clusterId,

@@ -110,7 +110,7 @@ export interface PeerPortTools {
 export async function listenForPeers(
   address: string,
   transport: GrpcPeerTransport,
-  gateway: Gateway,
+  gateway: Pick<Gateway, 'answer'>,
   others: readonly PeerService[],
   { admin, door, access }: PeerPortTools,
 ): Promise<Server> {

@@ -2,9 +2,11 @@
  * Marks a directory whose broker group has failed over without it. Started again where it cannot reach the new site, it
  * could form a majority with other old nodes, so every later start is refused before the log is opened.
  */
+
 import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
 import { FatalError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
+import { exitWith } from '../../process/exit.ts';
 
 const FILE_NAME = 'SUPERSEDED';
 
@@ -24,6 +26,10 @@ export function markIfSuperseded(error: Error, directory: string): Error {
     const why = `${error.message}. That could not be noted in its directory: do not start it again`;
     return refusalOf(why, directory, { cause });
   }
+}
+
+export function exitSuperseded(why: string, directory: string): never {
+  exitWith(markIfSuperseded(new FatalError('superseded', why), directory));
 }
 
 /** @throws FatalError superseded when the directory has the mark */

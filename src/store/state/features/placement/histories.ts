@@ -1,9 +1,11 @@
-/** The cluster ids of the broker groups that were restored or recovered into this cluster, and of those they replaced. */
+/** The histories of the broker groups that were restored, recovered or failed over, and those that they replaced. */
 
 import { CLUSTER_ID, clusterNameOf, hasSuffix } from '../../../../base/cluster-name.ts';
+import { NODE_ID, type Term } from '../../../../base/units.ts';
 import type { Roster } from '../../../../protocol/nodes/name-server.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
+import { incarnationOf } from '../../../../raft/incarnation.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, flagColumn, textColumn } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -19,23 +21,34 @@ export const histories = defineTable({
   valueColumns: { isFormer: flagColumn },
 });
 
+/** `ID`, or `ID~INCARNATION` after a fail-over. A cluster id has no tilde. */
+const HISTORY = /^([^~]*)(?:~([1-9]\d{0,6}))?$/;
+
 /** Names the history of a broker group's log. A log that has lost its end must get a new name. */
-export function historyOf({ clusterId }: { readonly clusterId: string }): string {
-  return clusterId;
+export function historyOf({
+  clusterId,
+  term,
+}: {
+  readonly clusterId: string;
+  readonly term: Term;
+}): string {
+  const incarnation = incarnationOf(term);
+  return incarnation === 0 ? clusterId : `${clusterId}~${incarnation}`;
+}
+
+function partsOf(history: string): { readonly id: string; readonly incarnation: number } {
+  const [, id = '', digits = '0'] = HISTORY.exec(history) ?? [];
+  return { id, incarnation: Number(digits) };
 }
 
 export function isHistory(text: string): boolean {
-  return CLUSTER_ID.test(text);
+  return CLUSTER_ID.test(partsOf(text).id);
 }
 
 /** Whether the history continues an earlier one of its cluster. */
 export function isSuccessor(history: string): boolean {
-  return hasSuffix(history);
-}
-
-/** Whether a history that rejoins takes the place of another. A log may have rows from a cluster of another name. */
-function replaces(history: string, other: string): boolean {
-  return clusterNameOf(history) === clusterNameOf(other);
+  const { id, incarnation } = partsOf(history);
+  return hasSuffix(id) || incarnation > 0;
 }
 
 const historyPutFormat = commandFormat(
@@ -51,16 +64,25 @@ export interface HistoryPutResult {
 
 export const historyPut = defineCommand(historyPutFormat, {
   summary:
-    'makes a new cluster id count for a broker group, and marks its other ids in that cluster as former',
+    'makes a new history count for a broker group, and marks its others in that cluster as former',
   apply: (tables, { brokerGroup, clusterId }): HistoryPutResult => {
     const rows = tables.of(histories);
     if (rows.get({ brokerGroup, clusterId }) !== null) return { kind: 'historyPut' };
-    const known = [...rows.rows({ brokerGroup })].map((row) => row.clusterId);
-    for (const former of [clusterNameOf(clusterId), ...known]) {
-      if (!replaces(clusterId, former)) continue;
+    const { id, incarnation } = partsOf(clusterId);
+    const name = clusterNameOf(id);
+    // A log may have rows from a cluster of another name.
+    const known = [...rows.rows({ brokerGroup })]
+      .map((row) => ({ ...row, ...partsOf(row.clusterId) }))
+      .filter((row) => clusterNameOf(row.id) === name);
+    // Ids have no order, but one that is known has been replaced by every other that counts now.
+    const isKnownId = known.some((row) => row.id === id);
+    const isFormer = known.some(
+      (row) => !row.isFormer && (row.id === id ? row.incarnation > incarnation : isKnownId),
+    );
+    for (const former of isFormer ? [] : [name, id, ...known.map((row) => row.clusterId)]) {
       rows.put({ brokerGroup, clusterId: former, isFormer: true });
     }
-    rows.put({ brokerGroup, clusterId, isFormer: false });
+    rows.put({ brokerGroup, clusterId, isFormer });
     return { kind: 'historyPut' };
   },
   digest: (words) => words.u32(210),
@@ -71,16 +93,28 @@ export const historyPut = defineCommand(historyPutFormat, {
  * spans may then be out of date. Below the level of fixed topics there is nothing to compare.
  */
 export function awaitsRejoin(
-  state: { readonly tables: Tables; readonly featureLevel: number },
-  identity: { readonly groupId: string } & Parameters<typeof historyOf>[0],
+  state: { readonly tables: Tables; readonly featureLevel: number; readonly appliedTerm: Term },
+  identity: { readonly groupId: string; readonly clusterId: string },
 ): boolean {
-  const clusterId = historyOf(identity);
+  const clusterId = historyOf({ clusterId: identity.clusterId, term: state.appliedTerm });
   if (!isSuccessor(clusterId) || state.featureLevel < PLACEMENT_LEVEL) return false;
   return state.tables.of(histories).get({ brokerGroup: identity.groupId, clusterId }) === null;
 }
 
 export function isReplaced(tables: Tables, brokerGroup: string, history: string): boolean {
   return tables.of(histories).get({ brokerGroup, clusterId: history })?.isFormer === true;
+}
+
+/** Whether a later incarnation with the same cluster id counts. Any text may be asked about. */
+export function hasFailedOver(tables: Tables, brokerGroup: string, history: string): boolean {
+  const rows = tables.of(histories);
+  if (!NODE_ID.test(brokerGroup)) return false;
+  const { id, incarnation } = partsOf(history);
+  for (const { clusterId, isFormer } of rows.rows({ brokerGroup })) {
+    const known = partsOf(clusterId);
+    if (!isFormer && known.id === id && known.incarnation > incarnation) return true;
+  }
+  return false;
 }
 
 export function rosterOf(tables: Tables, ownClusterId: string): Roster | null {
@@ -90,8 +124,17 @@ export function rosterOf(tables: Tables, ownClusterId: string): Roster | null {
   }));
   // A log that was restored under another cluster name still has the rows of the cluster that it came from.
   const name = clusterNameOf(ownClusterId);
-  const replaced = [...tables.of(histories).rows()]
-    .filter(({ isFormer, clusterId }) => isFormer && clusterNameOf(clusterId) === name)
-    .map(({ brokerGroup, clusterId }) => ({ group: brokerGroup, cluster: clusterId }));
+  const all = [...tables.of(histories).rows()].map((row) => ({
+    ...row,
+    ...partsOf(row.clusterId),
+  }));
+  const counting = new Set(
+    all.flatMap((row) => (row.isFormer ? [] : `${row.brokerGroup} ${row.id}`)),
+  );
+  // Name servers tell incarnations apart by their terms.
+  const replaced = all
+    .filter(({ incarnation, id }) => incarnation === 0 && clusterNameOf(id) === name)
+    .filter(({ brokerGroup, id }) => !counting.has(`${brokerGroup} ${id}`))
+    .map(({ brokerGroup, id }) => ({ group: brokerGroup, cluster: id }));
   return groups.length < 2 && replaced.length === 0 ? null : { groups, replaced };
 }

@@ -1,0 +1,51 @@
+/**
+ * A node of a site that was failed over may reach another broker group before it meets its own, or a name server that
+ * knows. So calls between groups name the caller's history. A group that has recorded a later incarnation refuses them,
+ * and the caller stops.
+ */
+import type { BrokerCallClient } from '../../client/broker-call-client.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { hasFailedOver, historyOf } from '../../store/state/features/placement/histories.ts';
+import type { Gateway } from './gateway.ts';
+
+const FAILED_OVER = 'The group has failed over without this node';
+
+/** @param onSuperseded must end the node */
+export function asCaller(
+  client: BrokerCallClient,
+  replica: Pick<Replica, 'status' | 'term'>,
+  onSuperseded: (why: string) => void,
+): BrokerCallClient {
+  const { clusterId, groupId: brokerGroup } = replica.status();
+  return {
+    call: async (call, signal) => {
+      const term = replica.term();
+      // A new node has not learned its incarnation yet.
+      const caller = term > 0 && {
+        caller: { brokerGroup, history: historyOf({ clusterId, term }) },
+      };
+      const reply = await client.call({ ...call, ...caller }, signal);
+      const isRefused = reply.kind === 'failure' && reply.code === 'forbidden';
+      if (isRefused && reply.message.startsWith(FAILED_OVER)) onSuperseded(reply.message);
+      return reply;
+    },
+    close: () => client.close(),
+  };
+}
+
+export function refusingFormerCallers(
+  gateway: Pick<Gateway, 'answer'>,
+  replica: Pick<Replica, 'state' | 'status'>,
+): Pick<Gateway, 'answer'> {
+  const message = `${FAILED_OVER}, says broker group ${replica.status().groupId}`;
+  return {
+    answer: (call, signal) => {
+      const { caller } = call;
+      const isFormer =
+        caller !== undefined &&
+        hasFailedOver(replica.state.tables, caller.brokerGroup, caller.history);
+      if (!isFormer) return gateway.answer(call, signal);
+      return Promise.resolve({ kind: 'failure', code: 'forbidden', message });
+    },
+  };
+}

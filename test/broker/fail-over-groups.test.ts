@@ -1,0 +1,150 @@
+/** Broker groups fail over from different moments of a move, and a consumer keeps its offset in memory all the while. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import fc from 'fast-check';
+import { QueueOffset, Term } from '../../src/base/units.ts';
+import { asCaller, refusingFormerCallers } from '../../src/broker/cluster/former-callers.ts';
+import { NEVER } from '../../src/broker/common/call-scope.ts';
+import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
+import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
+import { isReplaced, rosterOf } from '../../src/store/state/features/placement/histories.ts';
+import { extent } from '../extent.ts';
+import { GROUP, TOPIC } from './broker-fixture.ts';
+import { type BrokerGroup, openGroups } from './groups-fixture.ts';
+import { aCluster, moveTo } from './move-scene.ts';
+import { finished, keyOfQueue, storedAt } from './moved-scene.ts';
+import { backUp, restore } from './restore-scene.ts';
+
+type Scene = Awaited<ReturnType<typeof aCluster>>;
+
+const NAMES = ['broker-a', 'broker-b', 'broker-c'] as const;
+/** More than any run needs to reach the end. */
+const PULLS_MAX = 20;
+
+/** As the command does it: every leader is asked until it has finished. */
+async function finishAll({ groups, run }: Scene, forked: readonly BrokerGroup[]): Promise<void> {
+  const request = {
+    kind: 'failOverFinish',
+    to: 'west',
+    actor: 'ann',
+    loss: { sentence: 'Some' },
+  } as const;
+  for (let round = 0; round < 3; round++) {
+    const asked = forked.map((group) => group.serve(request, 'failOverFinished'));
+    const outcomes = await finished(groups, Promise.allSettled(asked));
+    if (outcomes.every(({ status }) => status === 'fulfilled')) return run(2_000);
+  }
+  throw new Error('The groups do not finish');
+}
+
+interface Disaster {
+  readonly moves: readonly string[];
+  /** By group: how many entries it loses; null: its site survives. */
+  readonly losses: readonly (number | null)[];
+}
+
+async function survive(t: TestContext, disasters: readonly Disaster[]): Promise<void> {
+  const scene = await aCluster(t);
+  const { groups } = scene;
+  await scene.create(1);
+  const firstCounts = NAMES.map((name) => backUp(groups.named(name)).length);
+  const idAt = new Map<number, string>();
+  const read = new Set<string | null>();
+  let at = QueueOffset(0);
+  const send = async (): Promise<void> => {
+    const messageId = `m${idAt.size}`;
+    const sending = groups.named('broker-c').produce({ messageId, messageGroup: keyOfQueue(0, 1) });
+    const [{ queueOffset } = { queueOffset: -1 }] = await finished(groups, sending);
+    ok(!idAt.has(queueOffset), `offset ${queueOffset} is used again`);
+    idAt.set(queueOffset, messageId);
+  };
+  const readOn = async (): Promise<void> => {
+    for (let count = 0; count < PULLS_MAX; count++) {
+      const queue = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: at };
+      const asked = { ...queue, filter: { tags: [] }, countMax: 32, waitMs: 0 };
+      const pulled = await scene.ask({ kind: 'pull', ...asked });
+      for (const message of decodeMessageRecords(pulled.records)) {
+        equal(messageIdOf(message), idAt.get(message.queueOffset));
+        read.add(messageIdOf(message));
+      }
+      at = pulled.nextOffset;
+      if (pulled.outcome === 'nothingNew') return;
+    }
+    throw new Error(`The consumer goes round at ${at}`);
+  };
+  const moveAndSend = async (to: string): Promise<void> => {
+    equal(await scene.carryOut(moveTo(to)), null);
+    await send();
+    await send();
+  };
+  for (const [number, { moves, losses }] of disasters.entries()) {
+    await send();
+    for (const to of moves) await moveAndSend(to);
+    await readOn();
+    const forked: BrokerGroup[] = [];
+    for (const [place, name] of NAMES.entries()) {
+      const [log, lostCount] = [backUp(groups.named(name)), losses[place] ?? null];
+      if (lostCount === null) continue;
+      const kept = log.slice(0, Math.max(firstCounts[place]!, log.length - lostCount));
+      forked.push(await restore(t, groups, name, kept, number + 1));
+    }
+    await finishAll(scene, forked);
+  }
+  // The queue grows past the consumer's offset before it reads again.
+  for (const to of ['broker-b', 'broker-a', 'broker-c']) await moveAndSend(to);
+  await readOn();
+  const stored = (await Promise.all(groups.all.map((group) => storedAt(group)))).flat();
+  deepEqual(
+    stored.filter(({ id, offset }) => !read.has(id) || idAt.get(offset) !== id),
+    [],
+  );
+}
+
+test('whatever the groups lose of their moves, no offset is used again and no message skipped', (t) => {
+  const aDisaster = fc.record({
+    moves: fc.array(fc.constantFrom(...NAMES), { maxLength: 3 }),
+    losses: fc.array(fc.option(fc.nat(14), { freq: 4 }), { minLength: 3, maxLength: 3 }),
+  });
+  return fc.assert(
+    fc.asyncProperty(fc.array(aDisaster, { minLength: 1, maxLength: 2 }), (all) => survive(t, all)),
+    { numRuns: extent(12, 100), includeErrorInReport: true },
+  );
+});
+
+test('a node of the old site that calls another broker group is refused, and told to stop', async (t) => {
+  const scene = await aCluster(t);
+  const [a, old] = [scene.groups.named('broker-a'), scene.groups.named('broker-b')];
+  const answerer = refusingFormerCallers(a.gateway, a.replica);
+  const stops: string[] = [];
+  const callFrom = async ({ replica }: BrokerGroup) => {
+    const wire = { call: answerer.answer, close: () => {} };
+    const overWire: typeof wire.call = (call, signal) =>
+      wire.call(BROKER_CALLS.decodeCall(BROKER_CALLS.encodeCall(call)), signal);
+    const client = asCaller({ ...wire, call: overWire }, replica, (why) => stops.push(why));
+    const envelope = { remainingMs: 1_000, hops: 0, leaderTerm: Term(0), retried: false };
+    return (await client.call({ ...envelope, request: { kind: 'status' } }, NEVER)).kind;
+  };
+  equal(await callFrom(old), 'answer');
+  const standby = await restore(t, scene.groups, 'broker-b', backUp(old), 1);
+  await finishAll(scene, [standby]);
+  deepEqual([await callFrom(standby), stops], ['answer', []]);
+  equal(await callFrom(old), 'failure');
+  match(stops.join(), /failed over without this node, says broker group broker-a/);
+});
+
+test('an earlier incarnation never takes the place of a later one, nor of a restored group', async (t) => {
+  const { a } = await openGroups(t);
+  const { tables } = a.replica.state;
+  const told: string[] = [];
+  const countsAfter = async (clusterId: string) => {
+    told.push(clusterId);
+    await a.commit({ kind: 'historyPut', brokerGroup: 'broker-b', clusterId });
+    const replaced = rosterOf(tables, 'c')?.replaced.map(({ cluster }) => cluster) ?? [];
+    return [told.filter((each) => !isReplaced(tables, 'broker-b', each)), replaced];
+  };
+  deepEqual(await countsAfter('c~2'), [['c~2'], []]);
+  deepEqual(await countsAfter('c~1'), [['c~2'], []]);
+  deepEqual(await countsAfter('c.x~2'), [['c.x~2'], ['c']]);
+  deepEqual(await countsAfter('c~3'), [['c.x~2'], ['c']]);
+  deepEqual(await countsAfter('c.x~3'), [['c.x~3'], ['c']]);
+});
