@@ -67,12 +67,26 @@ for (const broadcaster of [undefined, 'b1']) {
   });
 }
 
+test('a consumer whose send-back is lost returns to its saved offset, and a broadcasting one does not', async (t) => {
+  const main = await openMain(t);
+  await main.send(...named('a', 'b', 'c'));
+  const broadcasting = { group: 'all', broadcaster: 'b1' };
+  for (const member of [{}, broadcasting]) await pull(main, 0, member);
+  await main.serve({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(1) }, 'offsetKept');
+  const site = await standbyOf(t, main, end(main));
+  await site.serve({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(3) }, 'offsetKept');
+  const { outcome, nextOffset } = await pull(site, 3);
+  deepEqual([outcome, (await pull(site, nextOffset)).ids], ['moved', ['b', 'c']]);
+  equal((await pull(site, 3, broadcasting)).outcome, 'nothingNew');
+});
+
 test('an offset from the lost end is saved as the first new message, and counts stay true', async (t) => {
   const main = await openMain(t);
   await main.send(...named('a', 'b'));
   await pull(main, 0);
   const site = await standbyOf(t, main, end(main));
   await site.send(...named('c', 'd', 'e'));
+  await pull(site, 0);
   await site.serve({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(4) }, 'offsetKept');
   equal((await site.serve({ kind: 'offsetGet', ...QUEUE }, 'offsetOfGroup')).queueOffset, JUMP + 2);
   const { topic } = await site.serve({ kind: 'topicDescribe', topic: TOPIC }, 'topic');

@@ -1,6 +1,8 @@
 /** The processes of a local cluster. Each child stops when its pipe to this process closes, so none outlives it. */
+
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { EXIT_CODE } from '../../base/errors.ts';
 import type { DevNode } from '../../cli/dev/dev-banner.ts';
 import type { Clock } from '../../io/clock.ts';
 import {
@@ -71,7 +73,7 @@ export class LocalCluster {
     const args = brokerArgs(plan, node, this.#options);
     const secrets = token === undefined ? {} : { MQ_RAFT_BROKER_TOKEN: token };
     const line = await this.#start(id, 'broker.js', args, secrets);
-    const syncMsP99 = syncMsP99In(line);
+    const syncMsP99 = line === null ? null : syncMsP99In(line);
     if (syncMsP99 !== null) this.#syncMsP99.set(id, syncMsP99);
   }
 
@@ -128,20 +130,25 @@ export class LocalCluster {
     await this.#start(nameServerName(i), 'namesrv.js', ['--listen', address, '--supervised']);
   }
 
-  /** @returns the child's ready line */
+  /** @returns the child's ready line; null if it is a node of a site that was failed over */
   async #start(
     name: string,
     script: string,
     args: readonly string[],
     secrets: NodeJS.ProcessEnv = {},
-  ): Promise<string> {
+  ): Promise<string | null> {
     const logPath = join(this.#options.logFolder, `${name}.log`);
     const plan = { name, script: join(binFolder, script), args, logPath };
     const child = await startChild({ ...plan, variables: { ...childVariables(), ...secrets } });
     this.#children.set(name, child);
     if (this.#isStopping) child.kill('SIGTERM');
     const line = await child.readyLine;
-    if (line === null) throw new ChildFailed(child, await child.exited);
+    if (line === null) {
+      const exit = await child.exited;
+      // Its group has failed over, and runs without it.
+      const isSuperseded = exit.kind === 'code' && exit.code === EXIT_CODE.superseded;
+      if (!isSuperseded) throw new ChildFailed(child, exit);
+    }
     void child.exited.then((exit) => {
       if (!this.#isStopping && !this.#killed.has(child))
         this.#options.onUnexpectedExit(child, exit);

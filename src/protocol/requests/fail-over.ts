@@ -63,6 +63,8 @@ const standing = {
   brokerGroups: field(11, listOf(text)),
   /** As stated when it was last fenced, if it has run since. */
   loss: field(12, optional(message(loss))),
+  /** The term of its last entry. A restored log has the terms of a fail-over, and no incarnation in its membership. */
+  lastTerm: field(13, term),
 };
 
 const ASKED_NODE = {

@@ -77,6 +77,7 @@ function standingOf({ replica, state }: Context): NodeStanding {
     term,
     sites,
     incarnationMax,
+    lastTerm: replica.log.durable.last.term,
     isServing: replica.leadership() !== null,
     kept: { lastIndex, messageCount: catalog.next, lastStoredAtMs: catalog.newestStoreTimestampMs },
     members: status.membership.membership.members.map((member) => ({

@@ -59,7 +59,8 @@ export function planOf(
   }
   const survivors = there.filter((node) => !node.isInstalling && isMember(sites, node.nodeId));
   const has = (id: string) => survivors.some(({ nodeId }) => nodeId === id);
-  const isFenced = survivors.some(({ term }) => incarnationOf(term) > numberOf(sites));
+  const logged = Math.max(0, ...survivors.map(({ lastTerm }) => incarnationOf(lastTerm)));
+  const isFenced = survivors.some(({ term }) => incarnationOf(term) > logged);
   const votes = (id: string) => there.some(({ nodeId }) => nodeId === id);
   if (!isFenced && survivors.length > 0 && hasMajority(sites, votes)) {
     const loss = survivors.find((node) => node.loss !== undefined)?.loss ?? STATED_BEFORE;
