@@ -28,6 +28,13 @@ export function logRoles(logger: Logger, replica: Replica): void {
   });
 }
 
+/** The ways in which a node loses its place in the group. */
+const EXCLUSIONS = {
+  refusedByGroup: ['raft.refused_by_group', 'Most members refuse this node: it stops unless that changes soon'],
+  removedFromGroup: ['raft.removed_from_group', 'This node was removed from its group and stops'],
+  superseded: ['raft.superseded', 'The group has failed over without this node, which takes no more part in it'],
+} as const;
+
 export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
   const { kind, ...fields } = event;
   switch (kind) {
@@ -69,23 +76,12 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
       logLiveRepairEvent(logger, event);
       return;
     case 'refusedByGroup':
-      logger.error(
-        { event: 'raft.refused_by_group', ...fields },
-        'Most members refuse this node: it stops unless that changes soon',
-      );
-      return;
     case 'removedFromGroup':
-      logger.error(
-        { event: 'raft.removed_from_group', ...fields },
-        'This node was removed from its group and stops',
-      );
+    case 'superseded': {
+      const [name, sentence] = EXCLUSIONS[kind];
+      logger.error({ event: name, ...fields }, sentence);
       return;
-    case 'superseded':
-      logger.error(
-        { event: 'raft.superseded', ...fields },
-        'The group has failed over without this node, which takes no more part in it',
-      );
-      return;
+    }
     case 'storesNotPinned':
       logger.error(
         { event: 'raft.stores_not_pinned', ...fields },
