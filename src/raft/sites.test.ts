@@ -68,8 +68,14 @@ test('a policy that says nothing is none, and one that differs is seen', () => {
 });
 
 test('neither a standby nor a voter without a zone is a second site', () => {
-  equal(twoSiteIndex(ruled, (id) => LogIndex(id === n3 ? 4 : 9)), 4);
-  equal(twoSiteIndex(plain, () => LogIndex(9)), null);
+  equal(
+    twoSiteIndex(ruled, (id) => LogIndex(id === n3 ? 4 : 9)),
+    4,
+  );
+  equal(
+    twoSiteIndex(plain, () => LogIndex(9)),
+    null,
+  );
 });
 
 function benchWithStandby(): Bench {
@@ -100,10 +106,24 @@ test('a voter that has only the filler before the forced membership does not cam
   const base = logOrigin(benchMembership([n1]));
   const term = firstTermOf(1);
   const zero = LogIndex(0);
-  const start = { hardState: { term, votedFor: null }, base, commitIndex: zero, appliedIndex: zero };
+  const start = {
+    hardState: { term, votedFor: null },
+    base,
+    commitIndex: zero,
+    appliedIndex: zero,
+  };
   const physicalOffset = skipSegmentHeader(base.endOffset, config.segmentSizeBytes);
-  const size = { sizeBytes: config.segmentSizeBytes - physicalOffset, payloadSizeBytes: 0, payloadCrc: 0 };
+  const size = {
+    sizeBytes: config.segmentSizeBytes - physicalOffset,
+    payloadSizeBytes: 0,
+    payloadCrc: 0,
+  };
   const entries = [{ index: LogIndex(1), term, type: 'filler', physicalOffset, ...size }] as const;
-  const core = new RaftCore(config, { ...start, entries, memberships: [], hasTornTail: false }, { nextU32: () => 0 });
-  for (let i = 0; i < config.electionTimeoutTicksMax; i++) deepEqual(core.step({ kind: 'tick' }), []);
+  const core = new RaftCore(
+    config,
+    { ...start, entries, memberships: [], hasTornTail: false },
+    { nextU32: () => 0 },
+  );
+  for (let i = 0; i < config.electionTimeoutTicksMax; i++)
+    deepEqual(core.step({ kind: 'tick' }), []);
 });

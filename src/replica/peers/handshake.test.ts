@@ -135,6 +135,18 @@ const rows: readonly Row[] = [
     verdict: 'refused: otherConstants',
   },
   {
+    name: 'a founder that was demoted before it got any config entry',
+    ours: { index: 20, voters: [1, 3], learners: [2] },
+    theirs: { nodeId: 'n2' },
+    verdict: 'n2',
+  },
+  {
+    name: 'a demoted founder that names other founders',
+    ours: { index: 20, voters: [1, 3], learners: [2] },
+    theirs: { nodeId: 'n2', voters: ['n2'] },
+    verdict: 'refused: otherConstants',
+  },
+  {
     name: 'a member with the store that the membership names',
     ours: { index: 20, stores: { n2: 'agreed' } },
     theirs: { nodeId: 'n2', storeUuid: 'agreed' },

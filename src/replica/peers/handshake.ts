@@ -326,9 +326,11 @@ export class PeerRoster {
     }
     const { index, membership } = this.#current;
     const voters = other.voters.join();
-    // Founders are voters until they are removed, so this learner has founded a separate group.
-    const isLearner = membership.learners.some((learner) => learner === other.nodeId);
-    if (other.membershipIndex === 0 && isLearner && other.voters.includes(other.nodeId)) {
+    const { founders } = this.#options;
+    // A learner that says it is a founder has founded a separate group, unless it is a demoted founder of ours.
+    const isNamed = (all: readonly string[]) => all.includes(other.nodeId);
+    const isNewcomer = isNamed(membership.learners) && !isNamed(founders);
+    if (other.membershipIndex === 0 && isNewcomer && isNamed(other.voters)) {
       return refusal(
         'otherConstants',
         `Node ${other.nodeId} is a learner here, but was founded as a voter with ${voters}: ` +
@@ -336,10 +338,7 @@ export class PeerRoster {
       );
     }
     // A founder at index 0 still names the founding members, whatever our own membership is by now.
-    const { founders } = this.#options;
-    const areFounders = [founders, other.voters].every((all) =>
-      all.some((id) => id === other.nodeId),
-    );
+    const areFounders = isNamed(founders) && isNamed(other.voters);
     const isComparable = other.membershipIndex === 0 && (index === 0 || areFounders);
     if (isComparable && voters !== this.#founders) {
       return refusal(

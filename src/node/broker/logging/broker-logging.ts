@@ -30,9 +30,15 @@ export function logRoles(logger: Logger, replica: Replica): void {
 
 /** The ways in which a node loses its place in the group. */
 const EXCLUSIONS = {
-  refusedByGroup: ['raft.refused_by_group', 'Most members refuse this node: it stops unless that changes soon'],
+  refusedByGroup: [
+    'raft.refused_by_group',
+    'Most members refuse this node: it stops unless that changes soon',
+  ],
   removedFromGroup: ['raft.removed_from_group', 'This node was removed from its group and stops'],
-  superseded: ['raft.superseded', 'The group has failed over without this node, which takes no more part in it'],
+  superseded: [
+    'raft.superseded',
+    'The group has failed over without this node, which takes no more part in it',
+  ],
 } as const;
 
 export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
