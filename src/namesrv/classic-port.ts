@@ -76,7 +76,7 @@ export class ClassicPort {
       const said = this.#said(this.#clock.monotonicMs());
       switch (code) {
         case REQUEST_CODE.getRouteByTopic:
-          return routeAnswer(said, readExt(ROUTE, fields).topic, this.#routes);
+          return routeAnswer(said, readExt(ROUTE, fields), this.#routes);
         case REQUEST_CODE.getClusterInfo:
           return found(clusterInfo(said, this.#routes));
         case REQUEST_CODE.getTopicList:
@@ -149,10 +149,10 @@ function orderAnswer(
 
 function routeAnswer(
   said: readonly GroupRegistrations[],
-  topic: string,
+  { topic, zone }: ExtValues<typeof ROUTE>,
   options: RouteOptions,
 ): FrameAnswer {
-  const route = topicRoute(said, topic, options);
+  const route = topicRoute(said, topic, options, zone);
   if (route !== null) return found(route);
   const todo = `Create it with: mq-raft topic create ${topic}`;
   return refused(CODE.topicNotExist, `No broker has the topic "${topic}". ${todo}`);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { NodeId, Term } from '../base/units.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
 import { clusterInfo, systemTopics, topicRoute } from './classic-routes.ts';
-import { SILENCE_MS_MAX } from './limits.ts';
+import { PUNCTUAL_SILENCE_MS_MAX, SILENCE_MS_MAX } from './limits.ts';
 import { RouteTable } from './route-table.ts';
 
 let sequence = 0;
@@ -157,4 +157,22 @@ test('routes are derived once for each state of the table, and again after every
   deepEqual(addresses(), { 0: 'n1:10911' });
   table.expire(SILENCE_MS_MAX);
   equal(addresses(), undefined);
+});
+
+test('the first slave is a follower in the zone of the client, unless it has missed a registration', () => {
+  const inZone = (nodeId: string, zone: string, claimsLeadership = false) => {
+    const node = registration(nodeId, 3, { claimsLeadership });
+    return { ...node, classic: { ...node.classic!, zone } };
+  };
+  const table = new RouteTable();
+  table.register(inZone('n3', 'c'), 0);
+  table.register(inZone('n1', 'a', true), 1_000);
+  table.register(inZone('n2', 'b'), 1_000);
+  const namesFor = (zone: string, nowMs: number) =>
+    (topicRoute(table.said(nowMs), 'pay', {}, zone) as Route).brokerDatas.map(({ brokerAddrs }) =>
+      Object.values(brokerAddrs).join(' ').replaceAll(':10911', ''),
+    );
+  deepEqual(namesFor('c', 2_000), ['n1 n3 n2', 'n2']);
+  for (const zone of ['a', 'b', 'd', '']) deepEqual(namesFor(zone, 2_000), ['n1 n2 n3', 'n2']);
+  deepEqual(namesFor('c', PUNCTUAL_SILENCE_MS_MAX + 1), ['n1 n2 n3', 'n2']);
 });

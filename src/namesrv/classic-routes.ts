@@ -12,8 +12,10 @@
  * A fixed topic has all its queues under the name of its home. When that group retires, the name stays as an alias of
  * its heir's nodes, and the group itself leaves the routes.
  */
+
 import { clusterNameOf } from '../base/cluster-name.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
+import { PUNCTUAL_SILENCE_MS_MAX } from './limits.ts';
 import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
 
@@ -47,22 +49,25 @@ interface ClassicGroup {
   readonly name: string;
   /** The master (or a substitute without a leader) first, then the relay. */
   readonly nodes: readonly ClassicNode[];
+  /** The followers that have not missed a registration. */
+  readonly punctual: readonly ClassicNode[];
   readonly newest: ClassicNode;
   readonly isRetired: boolean;
 }
 
 type ClassicNode = Registration & { readonly classic: ClassicPort };
 
-/** null: no broker group has the topic. */
+/** @param zone the client's; empty if it tells none @returns null if no broker group has the topic */
 export function topicRoute(
   said: readonly GroupRegistrations[],
   topic: string,
   { hasRelay = true }: RouteOptions = {},
+  zone = '',
 ): object | null {
   const groups = listingsOf(said, topic);
   if (groups.length === 0) return null;
   return {
-    brokerDatas: groups.flatMap((group) => brokersOf(group, { hasRelay })),
+    brokerDatas: groups.flatMap((group) => brokersOf(group, { hasRelay }, zone)),
     filterServerTable: {},
     queueDatas: groups.flatMap((group) => {
       const own = queueData(group.name, group);
@@ -183,7 +188,10 @@ function classicGroup({
     );
   const [newest] = nodes.toSorted((a, b) => b.topicsVersion - a.topicsVersion);
   if (newest === undefined) return [];
-  return [{ cluster: clusterNameOf(route.cluster), name: route.group, nodes, newest }];
+  const punctual = nodes
+    .slice(1)
+    .filter(({ nodeId }) => (silentMs.get(nodeId) ?? 0) <= PUNCTUAL_SILENCE_MS_MAX);
+  return [{ cluster: clusterNameOf(route.cluster), name: route.group, nodes, punctual, newest }];
 }
 
 function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
@@ -199,13 +207,16 @@ function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
   return { queueCount: classic.queueCounts[at] ?? 0, permission: classic.permissions[at] ?? 0 };
 }
 
-/** The broker group under both of its names. */
+/** The broker group under both of its names. The relay ignores the zone: it must not fail with the master. */
 function brokersOf(
   group: ClassicGroup,
   { hasRelay }: Required<RouteOptions>,
+  zone = '',
 ): readonly BrokerData[] {
   const relay = hasRelay ? group.nodes[1] : undefined;
-  const own = brokerData(group, group.name, group.nodes);
+  const near = group.punctual.find(({ classic }) => zone !== '' && classic.zone === zone);
+  const others = group.nodes.filter((node) => node !== near);
+  const own = brokerData(group, group.name, near ? others.toSpliced(1, 0, near) : others);
   return relay === undefined ? [own] : [own, brokerData(group, group.name + RELAY_SUFFIX, [relay])];
 }
 

@@ -4,6 +4,8 @@ import { CAPACITY_MAX } from '../protocol/capacity.ts';
 
 /** RocketMQ's broker channel expiry: four missed registrations. */
 export const SILENCE_MS_MAX = 120_000;
+/** A follower that is silent for longer has missed a registration, and is not preferred for its zone. */
+export const PUNCTUAL_SILENCE_MS_MAX = 33_000;
 export const SCAN_INTERVAL_MS = 5_000;
 /** After a start, every running broker has registered within this time: two intervals and a margin. */
 export const SETTLING_MS = 70_000;

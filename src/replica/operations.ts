@@ -2,7 +2,9 @@
  * Tracks leadership transfers, membership changes and the phases of a fail-over, so that each gets exactly one
  * outcome. The core answers at once, except for an accepted transfer and for a phase that waits for the disk.
  */
+
 import type { LogIndex, NodeId } from '../base/units.ts';
+import { SITES_LEVEL } from '../protocol/requests/sites.ts';
 import type {
   ChangeResult,
   FailOverResult,
@@ -111,11 +113,10 @@ export function refusalBelowLevel(
 ): ChangeOutcome | null {
   // A membership that uses sites proves the level, even where the entry that raised it is not applied yet.
   const step = steps.find(isAboutSites);
-  if (step === undefined || featureLevel >= SITES_FEATURE_LEVEL || usesSites(current)) return null;
-  const reason = `sites take feature level ${SITES_FEATURE_LEVEL}, and the group is at ${featureLevel}`;
+  if (step === undefined || featureLevel >= SITES_LEVEL || usesSites(current)) return null;
+  const reason = `sites take feature level ${SITES_LEVEL}, and the group is at ${featureLevel}`;
   return { kind: 'refused', problems: [{ kind: 'invalidStep', step, reason }] };
 }
 
-const SITES_FEATURE_LEVEL = 3;
 const CLOSED = { kind: 'refused', why: 'closed' } as const;
 const NOT_LEADER: ChangeOutcome = { kind: 'refused', problems: [{ kind: 'notLeader' }] };

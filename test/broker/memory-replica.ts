@@ -10,7 +10,7 @@ import { CHAIN_SEED, encodeEntry, headerCrcOf } from '../../src/protocol/log/ent
 import { levelOfRecords } from '../../src/protocol/log/records.ts';
 import { patchPhysicalOffset } from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
-import { bootstrapMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership, type Membership } from '../../src/raft/membership.ts';
 import type {
   ChangeOutcome,
   Leadership,
@@ -67,6 +67,8 @@ export class MemoryReplica implements Replica {
   /** Answer of the next proposals instead of an append. */
   refusal: 'busy' | 'notLeader' | null = null;
   readonly addresses = new Map<NodeId, NodeAddresses>();
+  /** null: this node is the only member. */
+  membership: Membership | null = null;
   readonly connected = new Set<NodeId>();
   /** Of this node's present start, and of those of its peers. */
   bootId = 'boot-n1';
@@ -240,8 +242,9 @@ export class MemoryReplica implements Replica {
       durableIndex: last,
       commitIndex: this.state.appliedIndex,
       appliedIndex: this.state.appliedIndex,
-      membership: logOrigin(bootstrapMembership([{ nodeId: this.nodeId, raftAddress: 'n1:1' }]))
-        .membership,
+      membership: logOrigin(
+        this.membership ?? bootstrapMembership([{ nodeId: this.nodeId, raftAddress: 'n1:1' }]),
+      ).membership,
       isMembershipCommitted: true,
       isSecondSiteMissing: false,
       supersededBy: null,

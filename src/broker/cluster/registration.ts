@@ -54,7 +54,7 @@ export interface RegistrationOptions {
   readonly nameServers: readonly string[];
   readonly clock: Clock;
   /** Left out: no clients of RocketMQ 4 are served. */
-  readonly classic?: Pick<ClassicPort, 'address' | 'createsTopics'> | null;
+  readonly classic?: Pick<ClassicPort, 'address' | 'createsTopics' | 'zone'> | null;
   readonly onEvent?: (event: RegistrationEvent) => void;
   /** While true, the node registers without topics, so that no route has it. */
   readonly awaitsCatalogue?: () => boolean;

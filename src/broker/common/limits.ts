@@ -125,6 +125,10 @@ export const FOLLOWER_READS = {
   catchUpMsMax: 250,
   /** The lifetime of a pull permit, and so the delay until a reset reaches a lagging follower's consumers. */
   permitMs: 1_000,
+  /** A pull from the follower's zone waits this long for a message there, and then at the leader. */
+  zoneWaitMsMax: 1_000,
+  /** Consumers of a zone stay with the leader while a member there lacks more of the log. */
+  zoneLagBytesMax: 16 * MIB,
   /** Queues with a permit. */
   permitsMax: 20_000,
   /** An ordinary election is over sooner, and reads wait for it. The command line waits 3 s for one node. */

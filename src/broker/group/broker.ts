@@ -330,7 +330,7 @@ export class Broker {
     if (answeredBy === 'askedNode') return handler.answer(request, context);
     if (this.#context.replica.leadership() === null && !this.#closed && allowsFollower(request)) {
       const here = () => handler.answer(request, context);
-      const answer = await this.#followerReads.answer(request, here);
+      const answer = await this.#followerReads.answer(request, here, context.signal);
       if (answer === null) throw new LeadershipLost();
       return answer;
     }

@@ -106,7 +106,7 @@ function groupLines(
     ...head,
     '',
     ...table,
-    ...(sites === null ? [] : ['', ...sitesLines(sites, columns, paint)]),
+    ...(sites === null ? [] : ['', ...sitesLines(sites, group.group, columns, paint)]),
     ...standbyLines(leader?.standby, columns, paint),
     ...scrubLines(group, columns),
     ...requiredLines(group, columns),

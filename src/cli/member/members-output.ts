@@ -95,7 +95,8 @@ export function quorumText(report: MembersReport): string {
   const quorums = decidingSets(report).map(({ length }) => `${majority(length)} of ${length}`);
   const tolerates = failuresSurvived(report);
   if (tolerates === null) return `quorum ${quorums.join(' AND ')}`;
-  const survives = tolerates < 0 ? 'no quorum' : `survives ${plural(tolerates, 'failure')}`;
+  const lacking = report.commitsInTwo === undefined ? 'no quorum' : 'no quorum in two sites';
+  const survives = tolerates < 0 ? lacking : `survives ${plural(tolerates, 'failure')}`;
   return `quorum ${quorums.join(' AND ')}, ${survives}`;
 }
 

@@ -14,7 +14,12 @@ import { type Paint, printable } from './text.ts';
 
 const LABEL_AT = 12;
 
-export function sitesLines(sites: SitesStatus, columns: number, paint: Paint): readonly string[] {
+export function sitesLines(
+  sites: SitesStatus,
+  group: string,
+  columns: number,
+  paint: Paint,
+): readonly string[] {
   const lines = (label: string, text: string) =>
     labelled(`  ${label}`, printable(text), LABEL_AT, columns);
   const declared = policyText(sites.policy);
@@ -22,18 +27,18 @@ export function sitesLines(sites: SitesStatus, columns: number, paint: Paint): r
   return [
     ...lines('sites', sites.members.some(isLocated) ? survivalText(sites.survival) : unrecorded),
     ...(declared === '' ? [] : lines('declared', declared)),
-    ...troublesOf(sites).flatMap(([label, text]) =>
+    ...troublesOf(sites, group).flatMap(([label, text]) =>
       lines(label, text).map((line) => paint(line, 'bad')),
     ),
   ];
 }
 
-function troublesOf({ members, policy, stall, survival }: SitesStatus) {
+function troublesOf({ members, policy, stall, survival }: SitesStatus, group: string) {
   const { lifted, survives = null } = policy;
   const troubles: (readonly [label: string, text: string])[] = [];
   if (stall !== undefined) troubles.push(['stopped', stall]);
   if (lifted !== undefined) {
-    const again = `mq-raft site set --commit-in-two ${lifted.rule}`;
+    const again = `mq-raft site set --commit-in-two ${lifted.rule} --group ${group}`;
     troubles.push(['lifted', `${liftText(lifted)}. To set it again: ${again}`]);
   }
   if (!covers(survival.survives, survives)) {
@@ -43,7 +48,7 @@ function troublesOf({ members, policy, stall, survival }: SitesStatus) {
     if (claims === null) continue;
     const { nodeId } = member;
     const facts = `${nodeId} is recorded in ${locationText(member)}, but its settings say ${locationText(claims)}`;
-    const locate = `mq-raft site locate ${nodeId} ${locationFlags(claims)}`;
+    const locate = `mq-raft site locate ${nodeId} ${locationFlags(claims)} --group ${group}`;
     troubles.push(['differs', `${facts}. Correct them, or: ${locate}`]);
   }
   return troubles;

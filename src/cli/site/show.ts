@@ -73,7 +73,7 @@ function groupLines(status: GroupStatus, columns: number, paint: Paint): readonl
     '',
     ...fittingTable(COLUMNS, rows, { dispensable: [] }, columns, paint),
     '',
-    ...sitesLines(sites, columns, paint),
+    ...sitesLines(sites, status.group, columns, paint),
   ];
 }
 

@@ -232,7 +232,9 @@ function registerAt(
     roster: () => rosterOf(replica.state.tables, replica.status().clusterId),
     onSuperseded: (why) => exitSuperseded(why, directory),
     onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
-    classic: isServed ? { address: remoting.advertised, createsTopics } : null,
+    classic: isServed
+      ? { address: remoting.advertised, createsTopics, zone: options.location.zone }
+      : null,
   });
   security.onChange(() => {
     if (security.refusal !== null) void registration.close();

@@ -136,7 +136,10 @@ const classicPort = wireMessage({
   createsTopics: field(4, flag),
   /** The broker names under which it lists fixed topics, each with the positions of those topics. */
   homes: field(5, optional(list({ name: field(1, text), positions: field(2, u32List) }))),
-}).checked(({ address, homes = [] }) => {
+  /** Clients in this zone are told the node as the first slave. */
+  zone: field(9, optional(text)),
+}).checked(({ address, homes = [], zone = '' }) => {
+  requireLength(zone, 'zone', 0);
   requireLength(address, 'classic address', 1);
   requireValid(homes.length <= ROSTER_LENGTH_MAX, 'Cannot decode classic: too many homes');
   for (const { name } of homes) requireLength(name, 'home', 1);

@@ -57,6 +57,9 @@ export function readSendHeader(form: typeof SEND_V2, fields: ExtFields): SendHea
   };
 }
 
+/** The Java client adds it to every request if `rocketmq.zone` or `ROCKETMQ_ZONE` is set. */
+const zone = extText('__ZONE_NAME', '');
+
 export const PULL = {
   group: extText('consumerGroup'),
   topic: extText('topic'),
@@ -69,6 +72,7 @@ export const PULL = {
   subscription: extText('subscription', ''),
   subscriptionVersion: extInt('subVersion', 0),
   expressionType: extText('expressionType', 'TAG'),
+  zone,
 };
 
 /** The queue of a topic as a group sees it. */
@@ -130,7 +134,7 @@ export const UNREGISTER = {
 };
 export const CONSUMER_LIST = { group: extText('consumerGroup') };
 export const CLUSTER = { cluster: extText('cluster') };
-export const ROUTE = { topic: extText('topic') };
+export const ROUTE = { topic: extText('topic'), zone };
 
 export const QUERY_MESSAGE = {
   topic: extText('topic'),

@@ -24,7 +24,7 @@ export function isUnconfirmed(response: object): boolean {
 }
 
 /**
- * Where a consumer that is far behind should pull next. `follower`: at a follower. `same`: at the node that it has
+ * Where a consumer that is far behind, or in another zone than the leader, should pull next. `follower`: at a follower. `same`: at the node that it has
  * asked, because some node is down. Absent: at the leader.
  */
 export const nextPullAt = optional(word(['follower', 'same']));
@@ -57,7 +57,13 @@ export const pullPermit = defineRequest('pullPermit', 47, {
   stream: 'writes',
   needs: 'operator',
   since: FOLLOWER_READS_LEVEL,
-  fields: { group: field(1, text), topic: field(2, text), queueId: field(3, u32) },
+  fields: {
+    group: field(1, text),
+    topic: field(2, text),
+    queueId: field(3, u32),
+    /** Set if the follower serves the consumer because both are in this zone. */
+    zone: field(4, optional(text)),
+  },
   answer: answer('pullPermit', 47, {
     /** The topic that the permit is for; null: the leader must serve the pull. */
     topicNumber: field(1, orNull(u32)),

@@ -54,6 +54,8 @@ export const pull = defineRequest('pull', 60, {
     epoch: field(10, optional(u32), { since: 3 }),
     /** The pending reset leads to this offset. */
     isSettled: field(11, optional(flag), { since: 3 }),
+    /** The consumer's zone, if its client tells one. Older versions ignore it. */
+    zone: field(12, optional(text)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),

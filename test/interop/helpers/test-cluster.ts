@@ -49,6 +49,8 @@ export interface TestClusterOptions {
   readonly autoCreateTopics?: boolean;
   /** More options of every broker. */
   readonly brokerArgs?: readonly string[];
+  /** More options of one broker. */
+  readonly argsOf?: (nodeId: string) => readonly string[];
   /** Sent with requests for metrics, to a cluster that enforces access control. */
   readonly httpHeaders?: Readonly<Record<string, string>>;
   /** Where node `i` keeps its data; a directory below the cluster's by default. */
@@ -72,6 +74,7 @@ export class TestCluster {
   readonly #httpHeaders: Readonly<Record<string, string>>;
   readonly #readyTimeoutMs: number;
   readonly #binFolderOf: (name: string) => string;
+  readonly #argsOf: (nodeId: string) => readonly string[];
   readonly #processes = new Map<string, ChildProcess>();
   readonly #exits = new Map<string, number | NodeJS.Signals>();
   readonly #endOwning = beginOwning();
@@ -93,6 +96,7 @@ export class TestCluster {
     this.#groupId = options.groupId ?? 'broker-a';
     this.#readyTimeoutMs = options.readyTimeoutMs ?? READY_TIMEOUT_MS;
     this.brokerArgs = options.brokerArgs ?? [];
+    this.#argsOf = options.argsOf ?? (() => []);
     this.#binFolderOf = options.binFolderOf ?? (() => binFolder);
   }
 
@@ -187,6 +191,7 @@ export class TestCluster {
       ...['--namesrv', this.nameServer],
       ...(this.#autoCreateTopics ? ['--auto-create-topics'] : []),
       ...this.brokerArgs,
+      ...this.#argsOf(node.nodeId),
       '--supervised',
     ];
     // A variable, because the first release does not know the option.

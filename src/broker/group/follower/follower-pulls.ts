@@ -26,7 +26,7 @@ interface KeptPermit {
 
 export class FollowerPulls {
   readonly #context: GroupContext;
-  readonly #pulling: Pick<Pulling, 'places' | 'reader'>;
+  readonly #pulling: Pick<Pulling, 'places' | 'pulls' | 'reader'>;
   readonly #contact: LeaderContact;
   /** By consumer group and queue. */
   readonly #permits = new LruCache<string, KeptPermit>(LIMITS.permitsMax);
@@ -38,15 +38,40 @@ export class FollowerPulls {
   }
 
   /** null: the leader must answer. */
-  async confirmed(request: PullRequest): Promise<Pulled | null> {
+  async confirmed(request: PullRequest, signal: AbortSignal): Promise<Pulled | null> {
     const { places } = this.#pulling;
-    if (!places.isForFollower(request) || !places.isFarBehind(request, request.queueOffset))
-      return null;
-    const kept = await this.#permitFor(request);
+    if (!places.isForFollower(request)) return null;
+    const isNear = request.zone !== undefined && places.isNearerThanLeader(request.zone);
+    const isWanted = isNear
+      ? await this.#hasSoon(request, signal)
+      : places.isFarBehind(request, request.queueOffset);
+    if (!isWanted) return null;
+    const kept = await this.#permitFor(request, isNear ? request.zone : undefined);
     if (kept === null) return null;
     const pulled = await this.#read(request, kept.permit);
     kept.nextOffset = pulled?.nextOffset ?? null;
-    return pulled;
+    const { nextPullAt } = kept.permit;
+    if (pulled === null || nextPullAt === undefined) return pulled;
+    return isNear || places.isFarBehind(request, pulled.nextOffset)
+      ? { ...pulled, nextPullAt }
+      : pulled;
+  }
+
+  /**
+   * Waits briefly for the message at the offset. A busy queue is then read here entirely, and an idle one waits at the
+   * leader, which knows of resets. A node that applies slowly must not delay its consumers.
+   */
+  async #hasSoon(request: PullRequest, signal: AbortSignal): Promise<boolean> {
+    const { clock, state } = this.#context;
+    const { topic, queueId, queueOffset } = request;
+    const waitMs = this.#contact.isCurrent ? Math.min(request.waitMs, LIMITS.zoneWaitMsMax) : 0;
+    const untilMs = clock.monotonicMs() + waitMs;
+    while (state.queueRange(topic, queueId).next <= queueOffset) {
+      const leftMs = untilMs - clock.monotonicMs();
+      if (leftMs <= 0 || signal.aborted) return false;
+      await this.#pulling.pulls.somethingNew(request, leftMs, signal);
+    }
+    return true;
   }
 
   /**
@@ -66,12 +91,12 @@ export class FollowerPulls {
     return pulled && { ...pulled, nextPullAt };
   }
 
-  async #permitFor({ group, topic, queueId, queueOffset }: PullRequest) {
-    const key = `${queueId} ${group} ${topic}`;
+  async #permitFor({ group, topic, queueId, queueOffset }: PullRequest, zone: string | undefined) {
+    const key = `${queueId} ${group} ${topic} ${zone ?? ''}`;
     const nowMs = this.#context.clock.monotonicMs();
     const known = this.#permits.get(key);
     if (known?.nextOffset === queueOffset && nowMs < known.untilMs) return known;
-    const permit = await this.#contact.ask({ kind: 'pullPermit', group, topic, queueId });
+    const permit = await this.#contact.ask({ kind: 'pullPermit', group, topic, queueId, zone });
     if (permit === null) return null;
     const kept: KeptPermit = { permit, untilMs: nowMs + LIMITS.permitMs, nextOffset: null };
     this.#permits.set(key, kept);
@@ -94,14 +119,12 @@ export class FollowerPulls {
     counters.received += messageCount;
     if (messageCount > 0)
       this.#contact.noteDelivered({ group, topic, messageCount, sizeBytes: records.length });
-    const { nextPullAt } = permit;
     return {
       kind: 'pulled',
       outcome: messageCount > 0 ? 'found' : 'passed',
       nextOffset,
       queueMin,
       queueEnd: QueueOffset(Math.max(next, permit.queueEnd)),
-      ...(nextPullAt !== undefined && places.isFarBehind(request, nextOffset) && { nextPullAt }),
       records,
     };
   }

@@ -50,14 +50,18 @@ export class FollowerReads {
   }
 
   /** null: the leader must answer. */
-  async answer(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
+  async answer(
+    request: BrokerRequest,
+    readHere: ReadHere,
+    signal: AbortSignal,
+  ): Promise<BrokerResponse | null> {
     const { counters, replica, state } = this.#context;
     const isAlone = replica.leader() === null;
     if (state.featureLevel < FOLLOWER_READS_LEVEL || !this.#isSound()) return null;
     try {
       const answer = await (isAlone
         ? this.#unconfirmed(request, readHere)
-        : this.#confirmed(request, readHere));
+        : this.#confirmed(request, readHere, signal));
       if (answer === null || !this.#isSound()) return null;
       counters.followerReads[isAlone ? 'unconfirmed' : 'confirmed']++;
       return answer;
@@ -83,7 +87,8 @@ export class FollowerReads {
         turns.note(queue);
         const topicNumber = state.topicNumber(queue.topic);
         const { min: queueMin, next: queueEnd } = state.queueRange(queue.topic, queue.queueId);
-        const nextPullAt = places.forBacklog();
+        const nextPullAt =
+          queue.zone === undefined ? places.forBacklog() : places.forZone(queue.zone);
         const place = nextPullAt !== undefined && { nextPullAt };
         return { kind: 'pullPermit', topicNumber, queueMin, queueEnd, ...place };
       }),
@@ -94,9 +99,13 @@ export class FollowerReads {
     this.#contact.close();
   }
 
-  async #confirmed(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
+  async #confirmed(
+    request: BrokerRequest,
+    readHere: ReadHere,
+    signal: AbortSignal,
+  ): Promise<BrokerResponse | null> {
     if (request.kind === 'pull')
-      return this.#pull(request, (local) => this.#pulls.confirmed(local));
+      return this.#pull(request, (local) => this.#pulls.confirmed(local, signal));
     // Only the leader can tell that two nodes got the same query (query/find-messages.ts).
     if (request.kind === 'findByKey' && request.askedNode !== undefined) return null;
     return (await this.#contact.confirm()) ? readHere() : null;

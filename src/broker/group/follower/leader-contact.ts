@@ -57,6 +57,12 @@ export class LeaderContact {
     );
   }
 
+  /** Whether this node kept up with the leader when it last asked. */
+  get isCurrent(): boolean {
+    const sinceMs = this.#context.clock.monotonicMs() - this.#confirmedAtMs;
+    return sinceMs <= LIMITS.confirmPeriodMs + LIMITS.retryPeriodMs;
+  }
+
   get wasLastLeader(): boolean {
     return this.#lastLeader === this.#nodeId;
   }

@@ -80,7 +80,7 @@ export class PullMessages {
       if (invisibleUntilMs !== null) pauseMs = Math.min(leftMs, LIMITS.heldPauseMs);
       // The scan was cut at its limit: continue without a pause, after other requests.
       else if (from < end) pauseMs = 0;
-      await this.#somethingNew(request, pauseMs, call.signal);
+      await this.somethingNew(request, pauseMs, call.signal);
     }
   }
 
@@ -148,7 +148,7 @@ export class PullMessages {
   }
 
   /** Resolves on a new message in the queue, on timeout, or if the client has gone. */
-  #somethingNew(
+  somethingNew(
     { topic, queueId }: PullRequest,
     leftMs: number,
     signal: AbortSignal,

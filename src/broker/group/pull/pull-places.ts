@@ -1,8 +1,10 @@
 /** Decides which pulls a follower may serve, and when a consumer is sent to one (ADR-22). */
-import type { QueueOffset } from '../../../base/units.ts';
+
+import type { NodeId, QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
 import { servingPeersOf } from '../../../replica/replica-status.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
+import { FOLLOWER_READS } from '../../common/limits.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../common/names.ts';
 import { type Meters, RECEIVING } from '../../common/quota-meters.ts';
 import type { GroupContext } from '../context.ts';
@@ -62,8 +64,40 @@ export class PullPlaces {
 
   /** Leader only: where the consumer should make the pull that starts at `nextOffset`. */
   after(request: PullRequest, nextOffset: QueueOffset): NextPullAt {
-    const mayLeave = this.isFarBehind(request, nextOffset) && this.isForFollower(request);
-    return mayLeave ? this.forBacklog() : undefined;
+    const { zone } = request;
+    const inZone = zone === undefined ? undefined : this.forZone(zone);
+    const mayLeave = inZone !== undefined || this.isFarBehind(request, nextOffset);
+    return mayLeave && this.isForFollower(request) ? (inZone ?? this.forBacklog()) : undefined;
+  }
+
+  /** Whether this node is in the zone, and the leader is not. */
+  isNearerThanLeader(zone: string): boolean {
+    const { leader, nodeId } = this.#context.replica.status();
+    const near = this.#membersIn(zone);
+    return leader !== null && near.includes(nodeId) && !near.includes(leader);
+  }
+
+  /** Leader only. A name server gives the client any follower of its zone, so all of them must be current. */
+  forZone(zone: string): NextPullAt {
+    const { replica, state } = this.#context;
+    const { peers } = replica.status();
+    const near = this.#membersIn(zone);
+    const areCurrent = near.every((nodeId) => {
+      // This node is not among its peers: consumers in its own zone stay.
+      const peer = peers.find((one) => one.nodeId === nodeId);
+      if (peer?.isActive !== true || peer.isDiskStalled) return false;
+      const isClose = (peer.lagBytes ?? 0) <= FOLLOWER_READS.zoneLagBytesMax;
+      return isClose && !state.admin.drained.includes(nodeId);
+    });
+    return near.length > 0 && areCurrent ? 'follower' : undefined;
+  }
+
+  /** Standby members are in no route. @returns nobody if follower reads are switched off */
+  #membersIn(zone: string): readonly NodeId[] {
+    const { followerReads, replica } = this.#context;
+    if (followerReads.behindBytesMin === null) return [];
+    const { members } = replica.status().membership.membership;
+    return members.flatMap((one) => (one.zone === zone && !one.isStandby ? one.nodeId : []));
   }
 
   /**

@@ -40,8 +40,8 @@ export class Pulling {
   readonly offsets: GroupOffsets;
   readonly reader: QueueReader;
   readonly places: PullPlaces;
+  readonly pulls: PullMessages;
   readonly #context: GroupContext;
-  readonly #pulls: PullMessages;
   readonly #members: GroupMemberTable;
 
   constructor(context: GroupContext, meters: Meters) {
@@ -55,19 +55,19 @@ export class Pulling {
     this.offsets = new GroupOffsets(context);
     this.reader = new QueueReader(context);
     this.places = new PullPlaces(context, this.reader, meters);
-    this.#pulls = new PullMessages(context, this.turns, this.reader, this.places);
+    this.pulls = new PullMessages(context, this.turns, this.reader, this.places);
     this.#members = new GroupMemberTable(context);
     watchInheritance(context);
     // A pull that waits at the end of a span must go on when the span is sealed.
     context.state.watch((changes) => {
       for (const change of changes ?? []) {
-        if (change.kind === 'topic') this.#pulls.wakeTopic(change.name);
+        if (change.kind === 'topic') this.pulls.wakeTopic(change.name);
       }
     });
   }
 
   get waitingCount(): number {
-    return this.#pulls.waitingCount;
+    return this.pulls.waitingCount;
   }
 
   /** The pull members of the consumer group. */
@@ -83,7 +83,7 @@ export class Pulling {
       // majority has to confirm `moved`.
       pull: {
         answer: (request, call) =>
-          pullAtSpan<never>(this.#context, request, (local) => this.#pulls.pull(local, call)),
+          pullAtSpan<never>(this.#context, request, (local) => this.pulls.pull(local, call)),
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
       subscribe: decided(async ({ group, topics, pulledQueueIds = [] }) => {
@@ -141,18 +141,18 @@ export class Pulling {
   }
 
   wakeTopic(topic: string): void {
-    this.#pulls.wakeTopic(topic);
+    this.pulls.wakeTopic(topic);
     this.onStored(topic);
   }
 
   onStored(topic: string): void {
-    this.#pulls.onStored(topic);
+    this.pulls.onStored(topic);
     const group = groupOfRetryTopic(topic);
     if (group !== null) this.retries.begin(group);
   }
 
   failAll(error: Error): void {
-    this.#pulls.failAll(error);
+    this.pulls.failAll(error);
   }
 }
 

@@ -5,6 +5,7 @@ import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { PULL, PULL_FLAG } from '../../../../protocol/remoting/requests.ts';
 import { stampGroupNumber } from '../../../../protocol/remoting/shown-offset.ts';
+import { SITE_NAME } from '../../../../raft/sites.ts';
 import {
   type AnswerTo,
   ask,
@@ -22,7 +23,7 @@ import { putOffset } from './offsets.ts';
 
 type PullHeader = ExtValues<typeof PULL>;
 
-/** In routes. The first slave is the follower that the name server has heard from last (namesrv/classic-routes.ts). */
+/** In routes. The first slave is a follower in the client's zone, or else the one heard from last (namesrv/classic-routes.ts). */
 const BROKER_ID = { master: 0, firstSlave: 1 } as const;
 
 const CODE_OF: Readonly<Record<PullOutcome, number>> = {
@@ -52,6 +53,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     waitMs,
     countMax: Math.min(countMax, 0xffff),
     allowsFollower: true,
+    ...(SITE_NAME.test(header.zone) && { zone: header.zone }),
     ...broadcastFields(header, peer, environment),
   };
   try {
