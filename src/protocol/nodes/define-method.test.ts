@@ -85,6 +85,7 @@ const classic = {
   permissions: [6, 4],
   createsTopics: true,
   homes: [{ name: 'b', positions: [1] }],
+  zone: 'z',
 };
 const registration = {
   ...broker,

@@ -12,6 +12,8 @@ import {
 } from '../wire/record-fields.ts';
 import { listOf, optional, word } from './call-fields.ts';
 
+export { SITE_NAME } from '../../raft/sites.ts';
+
 export const SITES_LEVEL = 3;
 
 /** What can fail as a whole, smallest first. */

@@ -5,7 +5,7 @@ import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { PULL, PULL_FLAG } from '../../../../protocol/remoting/requests.ts';
 import { stampGroupNumber } from '../../../../protocol/remoting/shown-offset.ts';
-import { SITE_NAME } from '../../../../raft/sites.ts';
+import { SITE_NAME } from '../../../../protocol/requests/sites.ts';
 import {
   type AnswerTo,
   ask,
