@@ -6,8 +6,11 @@ export function standbysOf(membership: Membership): readonly Member[] {
   return membership.members.filter((each) => each.isStandby && !isVoter(membership, each.nodeId));
 }
 
+export function standsBy(membership: Membership, nodeId: NodeId): boolean {
+  return isStandby(membership, nodeId) && !isVoter(membership, nodeId);
+}
+
 /** Whether clients may be sent to the node. One that still copies the log does not know its role, and may be a standby. */
 export function servesClients(membership: Membership, nodeId: NodeId): boolean {
-  if (isVoter(membership, nodeId)) return true;
-  return isMember(membership, nodeId) && !isStandby(membership, nodeId);
+  return isMember(membership, nodeId) && !standsBy(membership, nodeId);
 }

@@ -2,7 +2,7 @@
 import { advance, LogIndex, type NodeId, type PhysicalOffset } from '../base/units.ts';
 import type { CoreStatus } from '../raft/core-types.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
-import { servesClients } from '../raft/standbys.ts';
+import { standsBy } from '../raft/standbys.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { DerivedState } from '../store/state/derived-state.ts';
 import { refusalsBy } from './peers/peer-refusals.ts';
@@ -58,7 +58,7 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
 
 /** The other members, without standbys. */
 export function servingPeersOf({ peers, membership }: ReplicaStatus): readonly PeerStatus[] {
-  return peers.filter(({ nodeId }) => servesClients(membership.membership, nodeId));
+  return peers.filter(({ nodeId }) => !standsBy(membership.membership, nodeId));
 }
 
 /** @param needs null: nothing may be removed */

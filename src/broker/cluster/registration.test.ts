@@ -117,7 +117,7 @@ class MemoryReplica {
   apply(...kinds: readonly string[]): void {
     for (const listener of this.#onApplied)
       listener(
-        null as never,
+        { type: 'data' } as never,
         kinds.map((kind) => ({ kind })),
       );
   }

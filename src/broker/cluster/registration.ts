@@ -103,10 +103,10 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   };
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
-  let wasStandby = standsBy(replica);
+  let wasUnlisted = isUnlisted(replica);
   replica.onApplied((entry, results) => {
-    if (entry.type === 'config' && standsBy(replica) !== wasStandby) {
-      wasStandby = !wasStandby;
+    if (entry.type === 'config' && isUnlisted(replica) !== wasUnlisted) {
+      wasUnlisted = !wasUnlisted;
       tellAll();
     }
     if (results.some(({ kind }) => kind === 'historyPut' || kind === 'brokerGroupPut')) tellAll();
@@ -129,7 +129,7 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   };
 }
 
-function standsBy(replica: RegistrationOptions['replica']): boolean {
+function isUnlisted(replica: RegistrationOptions['replica']): boolean {
   const { membership, nodeId } = replica.status();
   return !servesClients(membership.membership, nodeId);
 }
@@ -309,7 +309,7 @@ class Link {
   #registration(): Registration {
     const { replica, addresses } = this.#options;
     // Without a classic port a node is in no route, and the command line still finds it.
-    const classic = standsBy(replica) ? null : (this.#options.classic ?? null);
+    const classic = isUnlisted(replica) ? null : (this.#options.classic ?? null);
     const isWaiting = this.#options.awaitsCatalogue?.() ?? false;
     const topics = isWaiting ? [] : replica.state.topics();
     const leadership = replica.leadership();

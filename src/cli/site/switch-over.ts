@@ -1,13 +1,14 @@
 /** `mq-raft site switch-over`: moves the votes and the leaders of all broker groups to the region of their standbys. */
 import type { Command } from 'commander';
 import { mapBounded } from '../../base/map-bounded.ts';
+import { GroupUnclear } from '../../client/admin-client.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { type AdminChange, AdminError, NO_OPTIONS } from '../../protocol/admin/admin.ts';
 import { SITE_NAME, SITE_NAME_RULE } from '../../raft/sites.ts';
 import { addChangeOptions, type ChangeFlags, runChange, WAIT_COPY_MS } from '../change/change.ts';
 import { checksText, planText } from '../change/plan-output.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
-import { IN_TURN, inGroups, severalGroups } from '../invocation/each-group.ts';
+import { IN_TURN, inGroups } from '../invocation/each-group.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
@@ -46,9 +47,16 @@ async function switchOver(invocation: Invocation, options: SwitchOverOptions): P
   const run = (one: Invocation, confirm: string | null) =>
     runChange(one, change, options, { confirm, waitMs: WAIT_COPY_MS, hasNoRiskFlags: true });
   // A config entry or a plan belongs to one group, which must then be named.
-  const isOfOne = options.ifConfig !== undefined || options.ifPlan !== undefined;
-  const names = isOfOne ? undefined : (await severalGroups(invocation))?.map(({ group }) => group);
-  if (names === undefined) return run(invocation, region);
+  const isBound = options.ifConfig !== undefined || options.ifPlan !== undefined;
+  let names: readonly string[];
+  try {
+    return await run(invocation, region);
+  } catch (error) {
+    const isNamed = invocation.brokerGroup.brokerGroup !== undefined;
+    if (!(error instanceof GroupUnclear) || isBound || isNamed) throw error;
+    // The request for the plan has waited for the name servers, and found several groups.
+    names = error.groups;
+  }
   if (options.dryRun === true)
     return inGroups(invocation, names, IN_TURN, (one) => run(one, region));
   await confirmAll(invocation, names, change, options);

@@ -40,10 +40,12 @@ test(
         equal(code, 0, `${line}: ${stdout}${stderr}`);
         return stdout;
       };
-      const leaders = async (): Promise<readonly string[]> =>
-        JSON.parse(await run('status -o json')).groups.map(
-          ({ leader }: { leader: string }) => leader,
-        );
+      const leaders = () =>
+        waitFor('a leader in each group', async (): Promise<readonly string[] | null> => {
+          const { code, stdout } = await regions.run('status', '-o', 'json');
+          if (code !== 0) return null;
+          return JSON.parse(stdout).groups.map(({ leader }: { leader: string }) => leader);
+        });
       writeFileSync(join(regions.cwd, 'secret'), APP.secret);
       await waitFor(
         'the catalogue',

@@ -9,7 +9,7 @@
 import { CorruptionError } from '../../../base/errors.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
-import { servesClients } from '../../../raft/standbys.ts';
+import { standsBy } from '../../../raft/standbys.ts';
 import {
   type AnswerTo,
   BrokerError,
@@ -131,6 +131,6 @@ export class FollowerReads {
   /** While a snapshot is installed, the state does not match the log. A removed node learns of no change. A standby may be far behind. */
   #isSound(): boolean {
     const { install, isRemoved, membership, nodeId } = this.#context.replica.status();
-    return install === null && !isRemoved && servesClients(membership.membership, nodeId);
+    return install === null && !isRemoved && !standsBy(membership.membership, nodeId);
   }
 }
