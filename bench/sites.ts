@@ -56,6 +56,7 @@ await owning(async (owner) => {
     }
     if ((await cluster.leader()) !== 'n1') throw new Error('The leader has changed');
   };
+  await measure('(warming up)');
   await measure('no delay');
   delaysMs = ROUND_TRIPS_MS;
   await measure('all sites up');
