@@ -115,7 +115,7 @@ public final class InteropClient {
           String body = topic + " " + next.getAndIncrement();
           try {
             send(producer, PROVIDER.newMessageBuilder().setTopic(topic).setTag("load"), body);
-          } catch (ClientException e) {
+          } catch (ClientException | StatusRuntimeException e) {
             say("failed", body, String.valueOf(e));
             pause();
           }
@@ -152,7 +152,7 @@ public final class InteropClient {
             send(producer, PROVIDER.newMessageBuilder().setTopic(topic).setMessageGroup(group), body);
             number++;
             LockSupport.parkNanos(SEND_PAUSE_NANOS);
-          } catch (ClientException e) {
+          } catch (ClientException | StatusRuntimeException e) {
             say("failed", body, String.valueOf(e));
             pause();
           }
