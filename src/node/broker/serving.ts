@@ -1,7 +1,6 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
 
 import { FatalError } from '../../base/errors.ts';
-import { refusingFormerCallers } from '../../broker/cluster/former-callers.ts';
 import { linkFront, wholeCopyOf } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
@@ -36,6 +35,7 @@ import {
 } from './logging/leader-logging.ts';
 import { startAdmin } from './node-admin.ts';
 import { storeHostOf } from './ports/advertised.ts';
+import { refusingFormerCallers } from './ports/former-callers.ts';
 import { serveHttpPort } from './ports/http-port.ts';
 import { openEndpoints, openFront } from './ports/open-front.ts';
 import { openGateway } from './ports/open-gateway.ts';

@@ -239,7 +239,7 @@ const envelope = {
   retried: field(4, flag),
   /** The caller has chosen this broker group, so the request is not routed. Absent: the asked node routes it. */
   group: field(5, optional(text)),
-  /** Set by a node of another broker group (broker/cluster/former-callers.ts). */
+  /** Set by a node of another broker group (node/broker/ports/former-callers.ts). */
   caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
 };
 

@@ -6,6 +6,7 @@ import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../raft/incarnation.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
 import { Forks } from './features/forks/forks.ts';
+import { ShownQueue } from './features/forks/shown-queue.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
 import {
   brokerGroups,
@@ -15,7 +16,6 @@ import {
 } from './features/placement/broker-groups.ts';
 import { Layouts } from './features/placement/layouts.ts';
 import { closedGroups, placements } from './features/placement/placements.ts';
-import { ShownQueue } from './features/placement/shown-queue.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
 import type { LogStart } from './meta-row.ts';

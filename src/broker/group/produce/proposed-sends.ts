@@ -6,7 +6,7 @@ import type { Term } from '../../../base/units.ts';
 import type { HostAddress } from '../../../protocol/message/host-address.ts';
 import { placedSizeOf } from '../../../protocol/message-draft.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { ShownQueue } from '../../../store/state/features/placement/shown-queue.ts';
+import type { ShownQueue } from '../../../store/state/features/forks/shown-queue.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';

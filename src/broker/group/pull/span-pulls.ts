@@ -14,8 +14,8 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import { isFixed, type OwnSpan, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { WHOLE_QUEUE } from '../../../store/state/features/forks/shown-queue.ts';
 import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
-import { WHOLE_QUEUE } from '../../../store/state/features/placement/shown-queue.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { queueOf } from '../messages/queues.ts';

@@ -2,7 +2,6 @@
 
 import type { NodeId } from '../../../base/units.ts';
 import { ClusterGateway } from '../../../broker/cluster/cluster-gateway.ts';
-import { asCaller } from '../../../broker/cluster/former-callers.ts';
 import {
   createGateway,
   type Gateway,
@@ -23,6 +22,7 @@ import type { GrpcPeerTransport } from '../../../replica/peers/grpc-peer-transpo
 import type { Replica } from '../../../replica/replica.ts';
 import { listedGroups } from '../../../store/state/features/placement/listed-groups.ts';
 import type { BrokerOptions } from '../broker-options.ts';
+import { asCaller } from './former-callers.ts';
 
 export interface OpenGateway {
   readonly gateway: Gateway;

@@ -3,10 +3,11 @@
  * knows. So calls between groups name the caller's history. A group that has recorded a later incarnation refuses them,
  * and the caller stops.
  */
-import type { BrokerCallClient } from '../../client/broker-call-client.ts';
-import type { Replica } from '../../replica/replica.ts';
-import { hasFailedOver, historyOf } from '../../store/state/features/placement/histories.ts';
-import type { Gateway } from './gateway.ts';
+
+import type { Gateway } from '../../../broker/cluster/gateway.ts';
+import type { BrokerCallClient } from '../../../client/broker-call-client.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { hasFailedOver, historyOf } from '../../../store/state/features/placement/histories.ts';
 
 const FAILED_OVER = 'The group has failed over without this node';
 

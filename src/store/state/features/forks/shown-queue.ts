@@ -12,8 +12,8 @@ import {
   withoutJumps,
 } from '../../../../protocol/fork-offsets.ts';
 import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
-import type { Runs } from '../forks/runs.ts';
-import { OPEN } from './own-spans.ts';
+import { OPEN } from '../placement/own-spans.ts';
+import type { Runs } from './runs.ts';
 
 type Span = Pick<OwnSpan, 'first' | 'localFirst' | 'localEnd'>;
 
