@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type ResetTarget } from '../../src/broker/common/broker-api.ts';
-import { ORDER_GATE } from '../../src/broker/common/limits.ts';
+import { ORDER_GATE, PULL_LIMITS } from '../../src/broker/common/limits.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { handles, openMovedQueue } from './moved-queue-scene.ts';
@@ -134,6 +135,33 @@ test('a consumer group that was deleted starts again, in order', async (t) => {
     await group.commit({ kind: 'groupDelete', group: GROUP, withOffsets: true });
   }
   assert.deepEqual(await drain(), ALL);
+});
+
+test('a deletion that drops the offsets of an earlier owner only makes the later one wait again', async (t) => {
+  const { a, b, drain, moveTo, store } = await openMovedQueue(t);
+  await store('a1');
+  await moveTo(b);
+  await store('b1');
+  await drain();
+  await a.commit({ kind: 'groupDelete', group: GROUP, withOffsets: true });
+  await b.commit({ kind: 'groupDelete', group: GROUP, withOffsets: false });
+  await store('b2');
+  assert.deepEqual(await drain(), ['a1@0', 'b2@2']);
+});
+
+test('an offset that is saved in an earlier span makes the later owner wait again', async (t) => {
+  const { a, b, clock, drain, moveTo, polled, store } = await openMovedQueue(t);
+  await store('a1', 'a2');
+  await moveTo(b);
+  await store('b1');
+  await drain();
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  await a.call({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(1) });
+  await store('b2');
+  assert.deepEqual(await polled(b), []);
+  // The save has given the queue to members that pull.
+  await clock.advanceSettling(PULL_LIMITS.silenceMsMax);
+  assert.deepEqual((await drain()).slice(0, 1), ['a2@1']);
 });
 
 test('a reset to any offset continues there, in order', async (t) => {

@@ -93,8 +93,8 @@ const subscription = {
   group: field(3, text),
   /** 0: a client has created the consumer group. */
   groupId: field(4, u64),
-  /** The asked broker group takes no messages of the topic, as far as the caller knows. */
-  isClosed: field(5, flag),
+  /** The asked broker group is closed for the topic, and needs it only if it has stored messages of it. */
+  isOnlyIfUsed: field(5, flag),
 };
 
 /** Consumer groups that consume a topic in the caller's broker group. */

@@ -20,7 +20,7 @@ import { consumes, itemIdOf } from './subscriptions.ts';
 interface Debt {
   readonly topic: string;
   readonly group: string;
-  /** null: all that have or take messages of the topic. */
+  /** null: all whom it concerns. */
   readonly to: ReadonlySet<string> | null;
 }
 
@@ -123,13 +123,16 @@ export class SubscriptionTeller implements LeaderTask {
   async #tell(run: Run, page: readonly Debt[], others: readonly string[], silent: Set<string>) {
     const { state } = this.#context;
     const live = page.flatMap((debt) => {
-      const [topicId, layout] = [itemIdOf(state, 'topic', debt.topic), state.layout(debt.topic)];
-      if (topicId === 0 || !consumes(state, debt.group, debt.topic)) return [];
+      const { group, topic } = debt;
+      const topicId = itemIdOf(state, 'topic', topic);
+      if (topicId === 0 || !consumes(state, group, topic)) return [];
+      const ids = { topicId, groupId: itemIdOf(state, 'group', group) };
+      // Members that pull keep their offsets across a deletion, and the next topic may be in any broker group.
+      const layout = state.pulling.queues(group, topic).size > 0 ? null : state.layout(topic);
       const holders = isFixed(layout)
         ? new Set(layout.placement.spans.map(({ brokerGroup }) => brokerGroup))
         : null;
-      const ids = { topicId, groupId: itemIdOf(state, 'group', debt.group) };
-      return { ...debt, ...ids, holders, closed: state.layout(debt.topic)?.placement.closed ?? [] };
+      return { ...debt, ...ids, holders, closed: layout?.placement.closed ?? [] };
     });
     const failed = new Map(live.map((debt) => [debt, new Set<string>()]));
     await mapBounded(others, GROUPS_AT_ONCE_MAX, async (other) => {
@@ -138,7 +141,7 @@ export class SubscriptionTeller implements LeaderTask {
       );
       if (own.length === 0) return;
       const told = own.map(({ closed, group, groupId, topic, topicId }) => {
-        return { topic, topicId, group, groupId, isClosed: closed.includes(other) };
+        return { topic, topicId, group, groupId, isOnlyIfUsed: closed.includes(other) };
       });
       const missed = silent.has(other) ? null : await this.#ask(other, told);
       if (missed === null) silent.add(other);

@@ -92,13 +92,12 @@ export async function recordSubscriptions(
 
 function verdictOn(
   { groupId: here, state }: GroupContext,
-  { group, groupId, isClosed, topic, topicId }: ToldSubscription,
+  { group, groupId, isOnlyIfUsed, topic, topicId }: ToldSubscription,
 ): 'new' | 'needless' | 'differs' | 'needsGroup' {
   if (topicId === 0 || itemIdOf(state, 'topic', topic) !== topicId) return 'differs';
-  if (isClosed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
+  if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the copy creates a consumer group of the catalogue. Else a late call would bring a deleted one back.
   if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
   if (state.group(group) === null) return 'needsGroup';
-  const isKnown = state.pulling.isBroadcasting(group, topic) !== null;
-  return isKnown || consumes(state, group, topic) ? 'needless' : 'new';
+  return state.pulling.isBroadcasting(group, topic) === null ? 'new' : 'needless';
 }

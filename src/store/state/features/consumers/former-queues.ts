@@ -7,6 +7,7 @@ import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
+import { brokerGroups } from '../placement/broker-groups.ts';
 import { pulledQueues } from './pulled-queues.ts';
 
 export const FORMER_QUEUES_LEVEL = 3;
@@ -24,15 +25,17 @@ export const formerQueues = defineTable({
 });
 
 /** The topic is about to be deleted. */
-export function keepFormerQueues(tables: Tables, { config: { topic }, number }: Topic): void {
+export function keepFormerQueues(tables: Tables, deleted: Topic): void {
+  const { config: { topic }, number } = deleted;
   const former = tables.of(formerQueues);
-  const pulled = [...tables.of(pulledQueues).rows({ topicNumber: number })].filter(
+  const pulledHere = [...tables.of(pulledQueues).rows({ topicNumber: number })].filter(
     ({ group, queueId }) =>
       tables.queues.range(number, queueId).next > 0 &&
       tables.groups.get(group) !== null &&
       // One row cannot speak for members that each have their own offset.
       tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting !== true,
   );
+  const pulled = [...pulledHere, ...pulledElsewhere(tables, deleted)];
   for (const { group, queueId } of pulled) {
     former.put({ group, topic, queueId, formerTopicNumber: number });
   }
@@ -41,4 +44,23 @@ export function keepFormerQueues(tables: Tables, { config: { topic }, number }: 
     rows.sort((a, b) => b.formerTopicNumber - a.formerTopicNumber);
     for (const row of rows.slice(PER_GROUP_MAX)) former.delete(row);
   }
+}
+
+/**
+ * With several broker groups, the next topic may have a queue here that members have pulled in another one. They are
+ * known here as subscribers (broker/group/spans/subscription-teller.ts). Left out are groups that only receive here.
+ */
+function pulledElsewhere(tables: Tables, { config: { queueCount, topic }, number }: Topic) {
+  const [, second] = tables.of(brokerGroups).rows();
+  if (second === undefined) return [];
+  const mayPull = (group: string): boolean => {
+    if (tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting !== false) return false;
+    const [pulled] = tables.of(pulledQueues).rows({ topicNumber: number, group });
+    return pulled !== undefined || !tables.consumerOffsets.topicNumbersOf(group).includes(number);
+  };
+  return tables.subscribers
+    .groupsOf(topic)
+    .filter(mayPull)
+    .toSorted()
+    .flatMap((group) => Array.from({ length: queueCount }, (_, queueId) => ({ group, queueId })));
 }

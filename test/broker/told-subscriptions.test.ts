@@ -1,0 +1,109 @@
+/** Broker groups tell each other which consumer groups consume a topic. */
+import { deepEqual, equal, notEqual } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
+import { GROUP, TOPIC } from './broker-fixture.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
+import { aCluster, moveTo } from './move-scene.ts';
+
+async function open(t: TestContext) {
+  const scene = await aCluster(t);
+  return {
+    ...scene,
+    /** null: the broker group does not know that the consumer group reads the topic. */
+    lagAt: async (at: BrokerGroup) => {
+      if (at.replica.state.group(GROUP) === null) return null;
+      const { group } = await at.serve({ kind: 'groupDescribe', group: GROUP }, 'group');
+      return group.queues.length === 0 ? null : group.queues.reduce((sum, { lag }) => sum + lag, 0);
+    },
+  };
+}
+
+test('a broker group that was never polled counts lag, also if it was silent at first', async (t) => {
+  const { a, b, c, consume, create, lagAt, run, send } = await open(t);
+  await create(1, false);
+  for (const at of [b, c]) await send(at);
+  c.isSilent = true;
+  await consume(a);
+  await run(1_000);
+  deepEqual([await lagAt(b), await lagAt(c)], [1, null]);
+  c.isSilent = false;
+  await run(1_000);
+  equal(await lagAt(c), 1);
+});
+
+test('a broker group in which the topic is opened later learns of stopped consumers', async (t) => {
+  const { a, consume, create, groups, lagAt, run, send } = await open(t);
+  await create(1, false);
+  await consume(a);
+  const d = await groups.add(t, 'broker-d', { joinsCatalogue: true });
+  await run(6_000);
+  equal(await lagAt(d), null);
+  await create(1, false);
+  await send(d);
+  equal(await lagAt(d), 1);
+});
+
+test('a new leader tells what the former one could not, and nothing is written twice', async (t) => {
+  const { a, b, c, consume, create, lagAt, run, send } = await open(t);
+  await create(1, false);
+  await send(c);
+  c.isSilent = true;
+  await consume(b);
+  await run(1_000);
+  const appliedIndex = a.replica.state.appliedIndex;
+  b.replica.loseLeadership(null, 'vanish');
+  c.isSilent = false;
+  b.replica.lead();
+  await run(1_000);
+  deepEqual([await lagAt(c), a.replica.state.appliedIndex], [1, appliedIndex]);
+});
+
+test('a member that pulls is sent to the start of a new topic whose queue has another owner', async (t) => {
+  const { a, ask, carryOut, create, groups, owners, run, send } = await open(t);
+  const pull = async (offset: number) => {
+    const queue = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(offset) };
+    const request = { kind: 'pull', ...queue, filter: { tags: [] }, countMax: 8, waitMs: 0 } as const;
+    const { nextOffset, outcome } = await ask(request, a);
+    return `${outcome} ${nextOffset}`;
+  };
+  await create(1);
+  const before = owners();
+  await send(a, { messageId: 'old' });
+  equal(await pull(0), 'found 1');
+  await run(500);
+  await ask({ kind: 'topicDelete', topic: TOPIC });
+  await create(1);
+  const other = groups.all.find(({ groupId }) => !groupId.endsWith(before))!;
+  equal(await carryOut(moveTo(other.groupId)), null);
+  notEqual(owners(), before);
+  for (const messageId of ['new-1', 'new-2']) await send(a, { messageId });
+  deepEqual([await pull(1), await pull(0)], ['moved 0', 'found 2']);
+});
+
+test('a copy that misses the deletion of a consumer group still withdraws its releases', async (t) => {
+  const { a, ask, b, carryOut, consume, create, groups, run, send } = await open(t);
+  const createGroup = () => ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, a);
+  const releasedEpoch = () => spanReleaseOf(b.replica.state.tables, GROUP, TOPIC, 0).releasedEpoch;
+  await create(1);
+  await createGroup();
+  for (const to of ['broker-c', 'broker-b']) await carryOut(moveTo(to));
+  await send(b, { messageGroup: 'k' });
+  await consume(b);
+  await run(1_000);
+  notEqual(releasedEpoch(), 0);
+  const { intercept } = groups;
+  groups.intercept = async ({ from, request }, pass) => {
+    const answer = await pass();
+    if (from === b.groupId && request.kind === 'catalogueRead') throw new BrokerError('timeout', '');
+    return answer;
+  };
+  await run();
+  await ask({ kind: 'groupDelete', group: GROUP, withOffsets: true, withTopics: false }, a);
+  await createGroup();
+  groups.intercept = intercept;
+  await run();
+  equal(releasedEpoch(), 0);
+});
