@@ -65,7 +65,13 @@ test('a member that pulls is sent to the start of a new topic whose queue has an
   const { a, ask, carryOut, create, groups, owners, run, send } = await open(t);
   const pull = async (offset: number) => {
     const queue = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(offset) };
-    const request = { kind: 'pull', ...queue, filter: { tags: [] }, countMax: 8, waitMs: 0 } as const;
+    const request = {
+      kind: 'pull',
+      ...queue,
+      filter: { tags: [] },
+      countMax: 8,
+      waitMs: 0,
+    } as const;
     const { nextOffset, outcome } = await ask(request, a);
     return `${outcome} ${nextOffset}`;
   };
@@ -97,7 +103,8 @@ test('a copy that misses the deletion of a consumer group still withdraws its re
   const { intercept } = groups;
   groups.intercept = async ({ from, request }, pass) => {
     const answer = await pass();
-    if (from === b.groupId && request.kind === 'catalogueRead') throw new BrokerError('timeout', '');
+    if (from === b.groupId && request.kind === 'catalogueRead')
+      throw new BrokerError('timeout', '');
     return answer;
   };
   await run();

@@ -25,6 +25,7 @@ const { values: options } = parseArgs({
     story: { type: 'string' },
     only: { type: 'string' },
     without: { type: 'string' },
+    marks: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
   },
 });
@@ -49,6 +50,7 @@ async function main(): Promise<number> {
   // Another stretch of seeds in every run; the number is printed and can be given with --from.
   const firstSeed = Number(options.seed ?? options.from ?? Date.now() % 1_000_000_000);
   const untilMs = performance.now() + Number(options.minutes) * MINUTE_MS;
+  const wanted = [...MARKS, ...(sizes.includes('several') ? CLUSTER_MARKS : [])];
   const reached = new Set<string>();
   const failedRuns = new Map<string, number>();
   let [seed, sendCount] = [firstSeed, 0];
@@ -62,6 +64,8 @@ async function main(): Promise<number> {
       for (const mark of result.marks.keys()) reached.add(mark);
       for (const kind of kinds) failedRuns.set(kind, (failedRuns.get(kind) ?? 0) + 1);
       if (kinds.size > 0) console.log(reportOf(result, (only ?? without) && features));
+      if (options.marks)
+        console.log(`seed ${seed} misses: ${wanted.filter((mark) => !result.marks.has(mark))}`);
       if (options.story !== undefined) console.log(linesAbout(result.ledger, options.story));
       if (options.seed !== undefined)
         console.log(`digest ${result.digest}, ${result.eventCount} events, features: ${features}`);
@@ -71,7 +75,6 @@ async function main(): Promise<number> {
   }
   console.log(`seeds ${firstSeed} to ${seed}: ${sendCount} messages`);
   for (const [kind, count] of failedRuns) console.log(`${kind} in ${count} runs`);
-  const wanted = [...MARKS, ...(sizes.includes('several') ? CLUSTER_MARKS : [])];
   const missed = wanted.filter((mark) => !reached.has(mark));
   if (options.seed === undefined && missed.length > 0)
     console.log(`not reached: ${missed.join(', ')}`);

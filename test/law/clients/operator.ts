@@ -70,7 +70,7 @@ export class Operator {
         const code = error instanceof BrokerError ? error.code : null;
         if (!(error instanceof BrokerError || error instanceof NoNodesKnown) || code === 'internal')
           throw error;
-        if (!code?.endsWith('NotFound'))
+        if (!code?.endsWith('NotFound') && code !== 'timeout')
           ledger.tell(null, `${request.kind} fails: ${error.message}`);
         if (code !== null && code !== 'timeout' && code !== 'busy') return null;
       }
@@ -149,7 +149,11 @@ export class Operator {
 
   /** `topic create` again opens a spread topic in the broker groups that have come since. */
   async extendTopic(topic: string): Promise<void> {
+    const { ledger } = this.#world;
+    const opening = { topic, fromMs: ledger.nowMs(), untilMs: Infinity };
+    if (ledger.hasSeveral) ledger.openings.push(opening);
     await this.ask({ kind: 'topicPut', topic, queueCount: this.#queueCounts.get(topic) ?? 1 });
+    opening.untilMs = ledger.nowMs();
   }
 
   async createGroup({ name: group, maxAttempts, deadLetterTopic }: ConsumerGroup): Promise<void> {

@@ -37,6 +37,8 @@ export class Ledger {
   readonly decisions: Decision[] = [];
   readonly faults: Fault[] = [];
   readonly fixings: Fixing[] = [];
+  /** `topic create` opens a spread topic in broker groups that have passed its sends on until then. */
+  readonly openings: (Span & { readonly topic: string })[] = [];
   /** While a broker group copied nothing from the catalogue. No send may fail for that. */
   readonly staleCopies: Span[] = [];
   /** When a leader was elected. */
@@ -234,7 +236,10 @@ export class Ledger {
       key?.by === 'messageGroup' ||
       send.isLite ||
       this.fixingOf(topic, firstTryMs, untilMs) !== undefined;
-    if (!hasOwner && places.length <= new Set(asked).size) return false;
+    const isOpened = this.openings.some(
+      (each) => each.topic === topic && each.untilMs >= firstTryMs && each.fromMs <= untilMs,
+    );
+    if (!hasOwner && (isOpened || places.length <= new Set(asked).size)) return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.

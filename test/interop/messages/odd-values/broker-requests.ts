@@ -29,7 +29,9 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
   spanReset: { queues: [{ queueId: 0, resetId: 1, resetEpoch: 0, resetTo: 0, isSkipping: false }] },
   subscriptionsTell: {
-    subscriptions: [{ topic: 'orders', topicId: 1, group: 'billing', groupId: 0, isOnlyIfUsed: false }],
+    subscriptions: [
+      { topic: 'orders', topicId: 1, group: 'billing', groupId: 0, isOnlyIfUsed: false },
+    ],
   },
   queueAdopt: { handOvers: [{ queueId: 0, epoch: 1, first: 1 }] },
 };

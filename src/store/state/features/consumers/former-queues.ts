@@ -26,7 +26,10 @@ export const formerQueues = defineTable({
 
 /** The topic is about to be deleted. */
 export function keepFormerQueues(tables: Tables, deleted: Topic): void {
-  const { config: { topic }, number } = deleted;
+  const {
+    config: { topic },
+    number,
+  } = deleted;
   const former = tables.of(formerQueues);
   const pulledHere = [...tables.of(pulledQueues).rows({ topicNumber: number })].filter(
     ({ group, queueId }) =>
