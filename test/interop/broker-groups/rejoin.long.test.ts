@@ -157,6 +157,6 @@ test(
       );
       await run('topic move orders --to broker-b --yes');
       await run('send orders back');
-      match(await run('consume orders --until-empty'), /moved.*back/);
+      match(await run('consume orders --group readers --until-empty'), /moved.*back/);
     }),
 );

@@ -246,7 +246,8 @@ export const CANARIES: readonly CanaryCase[] = [
     bug: "A queue's new owner continues one offset too early, so pull consumers skip its first message",
     finds: ['unseen', 'out-of-turn'],
     workloads: ['moves'],
-    seconds: 30,
+    // The second group has to start and join first.
+    seconds: 45,
     steps: [],
   },
 ];
