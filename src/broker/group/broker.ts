@@ -190,8 +190,7 @@ export class Broker {
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;
     this.#holding = new Holding(context);
-    const onParked = options.onTransactionParked ?? (() => undefined);
-    const checker = new TransactionChecker(context, onParked);
+    const checker = new TransactionChecker(context, options.onTransactionParked ?? (() => {}));
     const lite = new LiteTopics(context);
     const pulling = new Pulling(context, this.meters);
     this.#pulling = pulling;

@@ -164,7 +164,7 @@ export const catalogueRead = defineRequest('catalogueRead', 1003, {
     items: field(4, list(item)),
     /** Where the next page begins; empty: this is the last. */
     next: field(5, text),
-    /** Of the catalogue's log. An answer from one that a restore has replaced is not taken. */
+    /** The history of the catalogue's log. An answer is not taken once a restore has replaced it. */
     history: field(6, text),
   }),
   routeBy: 'namedGroup',

@@ -65,7 +65,7 @@ export const queueSeal = defineRequest('queueSeal', 1010, {
   },
   answer: answer('queuesSealed', 1010, {
     handOvers: field(1, list(handOver)),
-    /** Of the log that has the seal. */
+    /** The history of the log that has the seal. */
     history: field(2, text),
   }),
   routeBy: 'namedGroup',

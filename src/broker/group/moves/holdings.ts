@@ -104,13 +104,10 @@ function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean
   const isOpen = isFixed
     ? layout?.queues.some(({ own }) => own.length > 0)
     : !isReservedKind(topic) && !layout?.placement.closed.includes(groupId);
-  return (
-    isOpen === true ||
-    state.topic(liteHomeOf(topic)) !== null ||
-    (!isFixed && state.orderedQueueCount(topic) !== null) ||
-    heldCountOf(state, topic, delivery, transaction, parked, outbound) > 0 ||
-    rangesOf(state, config).some(({ min, next }) => min < next)
-  );
+  if (isOpen === true || state.topic(liteHomeOf(topic)) !== null) return true;
+  if (!isFixed && state.orderedQueueCount(topic) !== null) return true;
+  if (heldCountOf(state, topic, delivery, transaction, parked, outbound) > 0) return true;
+  return rangesOf(state, config).some(({ min, next }) => min < next);
 }
 
 function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: boolean): Holding {
