@@ -1,4 +1,5 @@
 /** What classic consumers of a fixed topic hand back to its home: physical offsets, POP handles and queue locks. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { PhysicalOffset } from '../../src/base/units.ts';
@@ -15,6 +16,7 @@ import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
+import { aCluster } from './move-scene.ts';
 import { finished } from './moved-scene.ts';
 
 const GROUP = 'billing';
@@ -156,4 +158,14 @@ test('a fixed topic is registered by its home and heir, and a closed one for rea
     { queueCounts: [0, 2], permissions: [0, 4] },
     { queueCounts: [1, 0], permissions: [6, 0], homes },
   ]);
+});
+
+test("a consume mode is also kept by the catalogue's group, which inherits the names of retired ones", async (t) => {
+  const { a, b, ask, create } = await aCluster(t);
+  await create(2);
+  const mode = { kind: 'popMode', group: 'billing', topic: TOPIC } as const;
+  for (const wanted of [true, false]) {
+    await ask({ ...mode, wanted }, b);
+    for (const at of [a, b]) equal((await ask({ ...mode, wanted: null }, at)).isPop, wanted);
+  }
 });

@@ -180,3 +180,47 @@ test('a consumer group that was stopped during a move keeps its offset when the 
   await b.commit({ kind: 'brokerGroupPut', ...row });
   equal(await get(b), 1);
 });
+
+/** A member has consumed two messages at broker-b. Then the topic is created again, with three in broker-a. */
+async function openRecreated(t: TestContext, kind: 'fixed' | 'spread') {
+  const scene = await openQueue(t);
+  const { groups, a, b, pull, store } = scene;
+  await groups.move(0, b);
+  await store(b, 'old0', 'old1');
+  equal(await pull(0), 'found old0@0 old1@1 2');
+  const recreate = async (at = groups.all) => {
+    for (const each of at) await each.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+    await groups.createSpread(1);
+    const spans = [{ queueId: 0, epoch: 0, brokerGroup: a.groupId, first: 0 }];
+    if (kind === 'fixed') await groups.place(TOPIC, { topicId: 'again', spans }, at);
+    await store(a, 'N0', 'N1', 'N2');
+  };
+  return { ...scene, recreate };
+}
+
+for (const kind of ['fixed', 'spread'] as const) {
+  test(`a running member begins a new ${kind} topic of the same name at its start, also in another group`, async (t) => {
+    const { get, pull, put, recreate } = await openRecreated(t, kind);
+    await recreate();
+    await put(2);
+    equal(await get(), 0);
+    equal(await pull(2), 'moved 0');
+    equal(await pull(0), 'found N0@0 N1@1 N2@2 3');
+    await put(3);
+    equal(await get(), 3);
+  });
+}
+
+test('the earlier owner need not have heard of the deletion, and other consumer groups start where they like', async (t) => {
+  const { a, pull, recreate } = await openRecreated(t, 'fixed');
+  await recreate([a]);
+  equal(await pull(2), 'moved 0');
+  equal(await pull(2, { group: 'new' }), 'found N2@2 3');
+});
+
+test('a silent broker group does not keep a new consumer group from starting in the middle', async (t) => {
+  const { a, c, pull, store } = await openQueue(t);
+  await store(a, 'A0', 'A1');
+  c.isSilent = true;
+  equal(await pull(1), 'found A1@1 2');
+});

@@ -208,6 +208,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'liteSync':
       case 'liteLost':
       case 'receiptHeard':
+      case 'formerQueues':
       case 'importMessages':
       case 'importOffsets':
       case 'groupLags':

@@ -68,6 +68,7 @@ import { MOVE_REQUESTS } from './moves.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
+  formerQueues,
   membersReport,
   offsetAtTime,
   offsetGet,
@@ -175,6 +176,7 @@ const REQUESTS = [
   sendBack,
   queueLock,
   popMode,
+  formerQueues,
   subscribe,
   readPosition,
   pullPermit,

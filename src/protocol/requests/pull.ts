@@ -179,6 +179,16 @@ export const popMode = defineRequest('popMode', 77, {
   routeBy: 'askedGroup',
 });
 
+/** Between broker groups: the queues that the consumer group pulled in a deleted topic of this name. */
+export const formerQueues = defineRequest('formerQueues', 1073, {
+  needs: 'operator',
+  since: 3,
+  /** `topicId` is that of the present topic; empty if it has none. */
+  fields: { group: field(1, text), topic: field(2, text), topicId: field(3, text) },
+  answer: answer('formerQueues', 1073, { queueIds: field(1, u32List) }),
+  routeBy: 'namedGroup',
+});
+
 /** A member could not consume a message. The group gets it again later, or it is a dead letter. */
 export const sendBack = defineRequest('sendBack', 65, {
   needs: ({ group, copy }) =>
@@ -204,6 +214,7 @@ export const sendBack = defineRequest('sendBack', 65, {
 });
 
 export type SendBackRequest = RequestOf<typeof sendBack>;
+export type FormerQueuesRequest = RequestOf<typeof formerQueues>;
 export type PopModeRequest = RequestOf<typeof popMode>;
 export type QueueLockRequest = RequestOf<typeof queueLock>;
 export type PullRequest = RequestOf<typeof pull>;

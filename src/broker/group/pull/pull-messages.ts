@@ -49,6 +49,7 @@ export class PullMessages {
     const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
     const untilMs = clock.monotonicMs() + waitMs;
     let from = request.queueOffset;
+    if (request.broadcaster === undefined) await this.#places.formerOwners.check(request, from);
     for (;;) {
       const { permission } = queueOf(replica.state, request);
       if ((permission & PERMISSION.read) === 0) {

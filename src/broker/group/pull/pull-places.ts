@@ -8,6 +8,7 @@ import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
 import { DeletedTopics } from './deleted-topics.ts';
+import { FormerOwners } from './former-owners.ts';
 import { firstLeftOf } from './pull-scan.ts';
 import type { QueueReader } from './queue-reader.ts';
 
@@ -15,12 +16,14 @@ export type NextPullAt = AnswerTo<PullRequest>['nextPullAt'];
 
 export class PullPlaces {
   readonly deletedTopics: DeletedTopics;
+  readonly formerOwners: FormerOwners;
   readonly #context: GroupContext;
   readonly #reader: QueueReader;
   readonly #meters: Meters;
 
   constructor(context: GroupContext, reader: QueueReader, meters: Meters) {
     this.deletedTopics = new DeletedTopics(context);
+    this.formerOwners = new FormerOwners(context);
     this.#context = context;
     this.#reader = reader;
     this.#meters = meters;

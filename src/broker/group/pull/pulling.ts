@@ -1,7 +1,8 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
-import type { PopModeRequest } from '../../common/broker-api.ts';
+import { BrokerError, type PopModeRequest } from '../../common/broker-api.ts';
+import { OTHER_GROUPS } from '../../common/limits.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';
 import type { Meters } from '../../common/quota-meters.ts';
 import type { GroupContext } from '../context.ts';
@@ -9,6 +10,7 @@ import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../messages/queues.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import { formerQueueIdsOf } from './former-owners.ts';
 import { GroupMemberTable } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { watchInheritance } from './inherited-locks.ts';
@@ -31,6 +33,7 @@ type Kind =
   | 'membersReport'
   | 'sendBack'
   | 'queueLock'
+  | 'formerQueues'
   | 'popMode';
 
 export class Pulling {
@@ -102,10 +105,16 @@ export class Pulling {
       offsetPut: read(async (request) => {
         const queue = state.layout(request.topic)?.queues[request.queueId];
         if (queue !== undefined) return putAtSpans(this.#context, this, queue, request);
+        checkGroupName(request.group);
+        await this.places.formerOwners.check(request, request.queueOffset);
         await offsets.put(request);
         await subscribers.savesOffset(request);
         return { kind: 'offsetKept' };
       }),
+      formerQueues: read((request) => ({
+        kind: 'formerQueues',
+        queueIds: formerQueueIdsOf(state, request),
+      })),
       offsetAtTime: read(({ topic, queueId, atMs }) => {
         queueOf(state, { topic, queueId });
         const queueOffset = firstStoredFrom(state, topic, queueId, atMs);
@@ -159,16 +168,30 @@ export class Pulling {
  * Whether members that let the broker choose consume a topic by pop or by pull (tables/consumers/pop-modes.ts).
  * @returns whether they use pop from now on
  */
-async function popMode(
-  { group, topic, wanted }: PopModeRequest,
-  { proposer, state, time }: GroupContext,
-): Promise<boolean> {
+async function popMode(request: PopModeRequest, context: GroupContext): Promise<boolean> {
+  const { proposer, state, time } = context;
+  const { group, topic, wanted } = request;
   checkGroupName(group);
   if (state.topic(topic) === null) throw topicNotFound(topic);
+  if (wanted !== null) await setAtHeir(request, context);
   const topicNumber = state.topicNumber(topic);
   const isPop = state.rows(popModes).get({ topicNumber, group }) !== null;
   if (wanted === null || wanted === isPop) return isPop;
   const command = { kind: 'popModePut', group, topic, isPop: wanted, atMs: time.nowMs() } as const;
   await proposer.proposeCommand(proposer.requireTerm(), command);
   return wanted;
+}
+
+/** The catalogue's group answers to this group's name once this one has retired, so it needs the mode too. */
+async function setAtHeir(
+  request: PopModeRequest,
+  { brokerGroups, catalogue }: GroupContext,
+): Promise<void> {
+  if (catalogue.home === null || catalogue.isHere) return;
+  try {
+    await brokerGroups().ask(catalogue.home, request, OTHER_GROUPS.partCallMs);
+  } catch (error) {
+    // A topic that a client has created may be in this group only.
+    if (!(error instanceof BrokerError) || error.code !== 'topicNotFound') throw error;
+  }
 }

@@ -12,17 +12,19 @@ import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import type { GroupOffsets } from './group-offsets.ts';
+import type { PullPlaces } from './pull-places.ts';
 import { hasOffset, resetOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
 
 interface Services {
   readonly offsets: GroupOffsets;
+  readonly places: PullPlaces;
   readonly turns: PullTurns;
 }
 
 export async function putAtSpans(
   context: GroupContext,
-  { offsets, turns }: Services,
+  { offsets, places, turns }: Services,
   { own }: QueueLayout,
   request: OffsetPutRequest,
 ): Promise<AnswerTo<OffsetPutRequest>> {
@@ -37,6 +39,7 @@ export async function putAtSpans(
   const local = { ...request, queueOffset };
   const before = own.findLast(({ first }) => first <= at);
   const isInside = before !== undefined && at - before.first < before.localEnd - before.localFirst;
+  await places.formerOwners.check(request, queueOffset);
   if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
     return { ...kept, isOverruled: true };
   await metadata.groupForReceive(group);

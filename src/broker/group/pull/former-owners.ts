@@ -1,0 +1,90 @@
+/**
+ * A deleted topic leaves its former queues (former-queues.ts) in the broker groups that stored them. A new topic of that
+ * name may have those queues in other groups, where running members would go on at their old offsets.
+ *
+ * So before a consumer group first passes messages of a queue that is still complete, the other broker groups are asked.
+ * One that is silent counts as having none: it must not stop consumers of topics that it has no part of.
+ */
+import { InFlightMap } from '../../../base/in-flight-map.ts';
+import type { QueueOffset } from '../../../base/units.ts';
+import { PLACEMENT_LEVEL } from '../../../protocol/requests/placement.ts';
+import type { FormerQueuesRequest } from '../../../protocol/requests/pull.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { formerQueues } from '../../../store/state/features/consumers/former-queues.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { OTHER_GROUPS } from '../../common/limits.ts';
+import { checkGroupName, checkTopicName, TOOLS_GROUP } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import type { GroupQueue } from '../messages/queues.ts';
+
+export class FormerOwners {
+  readonly #context: GroupContext;
+  /** By consumer group and topic. The members of a group come with all their queues at once. */
+  readonly #asking = new InFlightMap<string, Promise<ReadonlySet<number>>>();
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+  }
+
+  /** Call it before a member's offset is used. If it is from a deleted topic, a reset is pending afterwards. */
+  async check(queue: GroupQueue, at: QueueOffset): Promise<void> {
+    if (!this.#isInDoubt(queue, at)) return;
+    const { metadata, proposer, state } = this.#context;
+    const { group, topic, queueId } = queue;
+    const former = await this.#formerElsewhere(group, topic);
+    if (!former.has(queueId)) return;
+    await metadata.groupForReceive(group);
+    if (!this.#isInDoubt(queue, at)) return;
+    const queues = [{ queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset }];
+    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
+    await proposer.proposeCommand(proposer.requireTerm(), command);
+  }
+
+  #isInDoubt(queue: GroupQueue, at: QueueOffset): boolean {
+    const { brokerGroups, state } = this.#context;
+    const { group, topic, queueId } = queue;
+    if (state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return false;
+    if (group === TOOLS_GROUP || state.featureLevel < PLACEMENT_LEVEL) return false;
+    if (brokerGroups().groups.length < 2) return false;
+    if (queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
+    const isComplete = state.queueRange(topic, queueId).min === 0;
+    return isComplete && at > state.progress(group, topic, queueId).consumerOffset;
+  }
+
+  #formerElsewhere(group: string, topic: string): Promise<ReadonlySet<number>> {
+    const key = `${group} ${topic}`;
+    const asking =
+      this.#asking.get(key) ?? this.#askAll(group, topic).finally(() => this.#asking.delete(key));
+    this.#asking.set(key, asking);
+    return asking;
+  }
+
+  async #askAll(group: string, topic: string): Promise<ReadonlySet<number>> {
+    const { brokerGroups, groupId, state } = this.#context;
+    const topicId = state.layout(topic)?.placement.topicId ?? '';
+    const request = { kind: 'formerQueues', group, topic, topicId } as const;
+    const askOne = async (brokerGroup: string): Promise<readonly number[]> => {
+      try {
+        return (await brokerGroups().ask(brokerGroup, request, OTHER_GROUPS.partCallMs)).queueIds;
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        return [];
+      }
+    };
+    const others = brokerGroups().groups.filter((each) => each !== groupId);
+    return new Set((await Promise.all(others.map(askOne))).flat());
+  }
+}
+
+/** This broker group may not have applied the deletion yet: it then has the topic under another id. */
+export function formerQueueIdsOf(
+  state: DerivedState,
+  { group, topic, topicId }: FormerQueuesRequest,
+): readonly number[] {
+  checkGroupName(group);
+  checkTopicName(topic);
+  const ownId = state.layout(topic)?.placement.topicId ?? '';
+  const isOutdated = ownId !== '' && topicId !== '' && ownId !== topicId;
+  const kept = [...state.rows(formerQueues).rows({ group, topic })].map(({ queueId }) => queueId);
+  return isOutdated ? [...kept, ...state.pulling.queues(group, topic)] : kept;
+}
