@@ -1,73 +1,30 @@
-/**
- * A node's entry point for its broker group: serves here when this node leads, forwards to the leader
- * when another does, and waits for one when there is none, all within the caller's deadline. Some reads are
- * first tried on this node's own state (group/follower/).
- *
- * Asking again is safe: sends are recognised (produce/recent-sends.ts), acknowledgements and dead letters
- * find their message gone, a repeated change or poll finds its own effect (`retried`). So a try that ended without
- * an answer is simply repeated, here or elsewhere, unless the request is declared otherwise.
- *
- * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
- */
+/** A node's entry point for its broker group. It joins the calls of one turn, and takes each to the leader. */
 
-import { unreachable } from '../../base/assert.ts';
-import { InFlightMap } from '../../base/in-flight-map.ts';
-import type { NodeId, Term } from '../../base/units.ts';
-import { BrokerCallFailure } from '../../client/broker-call-client.ts';
-import type { Clock } from '../../io/clock.ts';
-import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
   type AckRequest,
   type BrokerCall,
-  BrokerError,
   type BrokerGateway,
   type BrokerReply,
   type BrokerRequest,
   type BrokerResponse,
   type CallContext,
-  errorOfFailure,
   failureReplyOf,
   type LocalView,
   type SendDraftsRequest,
   type SendRequest,
   type TopicDescription,
 } from '../common/broker-api.ts';
-import { CallScope, type ScopeEnd } from '../common/call-scope.ts';
-import type { BrokerCounters } from '../common/counters.ts';
-import type { ForwardTransport } from '../common/forward-transport.ts';
-import { nodeOfFrontRelay } from '../common/front-requests.ts';
-import { HeldBodies } from '../common/held-bodies.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
-import { FOLLOWER_READS, GATEWAY_LIMITS } from '../common/limits.ts';
-import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
-import {
-  asBrokerError,
-  endedEarly,
-  ignoreExpected,
-  noLeader,
-  outcomeUnknown,
-  tooOld,
-} from './gateway-errors.ts';
+import { GATEWAY_LIMITS } from '../common/limits.ts';
+import { asBrokerError } from './gateway-errors.ts';
 import { JOINT_ACKS, JOINT_DRAFTS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
+import { LeaderCalls, type LeaderCallsOptions } from './leader-calls.ts';
 
-/** This node's share of its broker group: group/broker.ts. */
-export interface LocalBroker {
-  serve(request: BrokerRequest, scope: CallScope): Promise<BrokerResponse>;
-  describeTopic(topic: string): TopicDescription | null;
-  readonly counters: BrokerCounters;
-}
-
-export interface GatewayOptions {
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly broker: LocalBroker;
-  readonly transport: ForwardTransport;
+export interface GatewayOptions extends LeaderCallsOptions {
   /** What this node tells clients about itself. */
   readonly ownAddresses: NodeAddresses;
-  /** A member's configured raft address, used until a handshake reports one. */
-  readonly memberRaftAddress: (nodeId: NodeId) => string | null;
   /**
    * Runs it when all sends are here that came at the same time: they go on together. Left out: at the end of this turn,
    * which is when everything that one read of a socket has brought is here.
@@ -97,25 +54,6 @@ export function createGateway(options: GatewayOptions): Gateway {
   return new GroupGateway(options);
 }
 
-/** The state of a call across its tries. */
-interface Attempt {
-  readonly request: BrokerRequest;
-  readonly context: CallContext;
-  readonly startedAtMs: number;
-  /** 0: from a client or the command line; 1: forwarded to us. */
-  readonly hops: number;
-  retried: boolean;
-  /** The next try is on this node's own state, if it does not lead. */
-  triesFollower: boolean;
-}
-
-/** `again`: retry at once. `pause`: our view of the leader is stale; wait briefly for a change. */
-type TryResult =
-  | { readonly kind: 'answer'; readonly response: BrokerResponse }
-  | { readonly kind: 'again' }
-  | { readonly kind: 'pause' }
-  | { readonly kind: 'noLeader' };
-
 const NEW_CALL = { hops: 0, retried: false } as const;
 /** The feature level of `sendEach` and `sendDrafts`. */
 const JOINT_LEVEL = 2;
@@ -125,51 +63,39 @@ const ALL_DRAFTS_LEVEL = 3;
 class GroupGateway implements Gateway {
   readonly local: Gateway['local'];
   readonly #options: GatewayOptions;
-  readonly #nodeId: NodeId;
-  readonly #bootId: string;
-  readonly #scopes = new InFlightMap<number, CallScope>();
-  #scopeCount = 0;
-  readonly #bodies = new HeldBodies();
+  readonly #calls: LeaderCalls;
   readonly #sends: JointCalls<SendRequest>;
   readonly #drafts: JointCalls<SendDraftsRequest>;
   readonly #acks: JointCalls<AckRequest>;
-  #waiting = 0;
-  #attemptCount = 0;
   #isStopping = false;
-  #closed = false;
-  /** The last known leader other than this node. */
-  #lastLeader: NodeId | null = null;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
     const { replica, ownAddresses, soon = queueMicrotask } = options;
-    const { nodeId, bootId } = replica.status();
-    this.#nodeId = nodeId;
-    this.#bootId = bootId;
-    const call: Gateway['call'] = (request, context) => this.#run(request, context, NEW_CALL);
+    const { nodeId: ownId } = replica.status();
+    this.#calls = new LeaderCalls(options);
+    const call: Gateway['call'] = (request, context) => this.#calls.run(request, context, NEW_CALL);
     const mayJoin = () =>
       replica.leadership() !== null || replica.state.featureLevel >= JOINT_LEVEL;
     this.#sends = new JointCalls(JOINT_SENDS, { soon, call, mayJoin });
     this.#drafts = new JointCalls(JOINT_DRAFTS, { soon, call, mayJoin });
     this.#acks = new JointCalls(JOINT_ACKS, { soon, call, mayJoin: () => true });
-    replica.onRoleChange(() => this.#onChange());
-    replica.onLeadership(() => this.#onChange());
     this.local = {
       topic: (name) => options.broker.describeTopic(name),
       group: (name) => replica.state.group(name),
       liveNodes: () => [
         {
-          nodeId: this.#nodeId,
+          nodeId: ownId,
           grpcAddress: ownAddresses.grpc,
           isLeaving: this.local.isLeaving(),
         },
         ...replica.status().peers.flatMap(({ nodeId, isReachable, addresses }) => {
-          if (!isReachable || addresses === null || nodeId === this.#nodeId) return [];
+          if (!isReachable || addresses === null || nodeId === ownId) return [];
           const isLeaving = replica.state.admin.drained.includes(nodeId);
           return [{ nodeId, grpcAddress: addresses.grpc, isLeaving }];
         }),
       ],
-      isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(this.#nodeId),
+      isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(ownId),
       hasLeader: () => replica.leader() !== null,
       takesDrafts: (withAllFields) =>
         replica.state.featureLevel >= (withAllFields ? ALL_DRAFTS_LEVEL : JOINT_LEVEL),
@@ -191,7 +117,7 @@ class GroupGateway implements Gateway {
   readonly elsewhere: BrokerGateway['elsewhere'] = async () => [];
 
   get waitingCount(): number {
-    return this.#waiting;
+    return this.#calls.waitingCount;
   }
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
@@ -201,7 +127,7 @@ class GroupGateway implements Gateway {
       return this.#drafts.call(request, context).catch(this.#onFailure);
     // Only the caller of several drafts knows which of them end as refusals.
     const onFailure = request.kind === 'sendDrafts' ? throwAsBrokerError : this.#onFailure;
-    return this.#run(request, context, NEW_CALL).catch(onFailure);
+    return this.#calls.run(request, context, NEW_CALL).catch(onFailure);
   }
 
   readonly #onFailure = (error: unknown): never => {
@@ -217,7 +143,7 @@ class GroupGateway implements Gateway {
     const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
     const context = { deadlineAtMonotonicMs, signal };
     try {
-      const response = await this.#run(call.request, context, call);
+      const response = await this.#calls.run(call.request, context, call);
       return { kind: 'answer', response };
     } catch (error) {
       if (error instanceof LeadershipLost) {
@@ -232,253 +158,10 @@ class GroupGateway implements Gateway {
   }
 
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    for (const scope of this.#scopes.values()) scope.end('closed');
-    this.#options.transport.close();
-  }
-
-  /** @throws LeadershipLost for forwarded calls only */
-  #run(
-    request: BrokerRequest,
-    context: CallContext,
-    origin: { readonly hops: number; readonly retried: boolean },
-  ): Promise<BrokerResponse> {
-    return this.#bodies.during(request, () =>
-      this.#untilAnswered({
-        request: origin.hops === 0 ? this.#asRelay(request) : request,
-        context,
-        startedAtMs: this.#options.clock.monotonicMs(),
-        hops: origin.hops,
-        retried: origin.retried,
-        triesFollower: origin.hops === 0 && allowsFollower(request),
-      }),
-    );
-  }
-
-  async #untilAnswered(attempt: Attempt): Promise<BrokerResponse> {
-    checkRequestBounds(attempt.request);
-    for (;;) {
-      const result = await this.#tryOnce(attempt);
-      switch (result.kind) {
-        case 'answer':
-          return result.response;
-        case 'again':
-          break;
-        case 'pause':
-          await this.#untilChange(attempt, GATEWAY_LIMITS.retryPauseMs);
-          break;
-        case 'noLeader':
-          await this.#untilLeader(attempt);
-          break;
-        default:
-          unreachable(result);
-      }
-    }
-  }
-
-  async #tryOnce(attempt: Attempt): Promise<TryResult> {
-    const { replica } = this.#options;
-    const leadership = replica.leadership();
-    const { answeredBy } = BROKER_CALLS.formOf(attempt.request);
-    if (answeredBy === 'askedNode' || leadership !== null) {
-      return this.#serveHere(attempt, leadership?.term ?? null);
-    }
-    if (attempt.triesFollower) {
-      attempt.triesFollower = false;
-      return this.#serveHere(attempt, null);
-    }
-    attempt.triesFollower = attempt.hops === 0 && allowsFollower(attempt.request);
-    const leader = replica.leader();
-    // This node has won the election; requests wait until its no-op is applied.
-    if (leader === this.#nodeId) return { kind: 'noLeader' };
-    if (attempt.hops > 0) throw new LeadershipLost();
-    if (leader === null) return this.#withoutLeader(attempt);
-    this.#lastLeader = leader;
-    return this.#forward(attempt, leader, () => replica.leader() === leader);
-  }
-
-  /**
-   * A removed node hears of no new leader, so calls must not wait for one. They go to the last known leader, which
-   * answers or names its successor.
-   */
-  async #withoutLeader(attempt: Attempt): Promise<TryResult> {
-    if (!this.#options.replica.status().isRemoved) return { kind: 'noLeader' };
-    const last = this.#lastLeader;
-    if (last !== null) return this.#forward(attempt, last, () => true);
-    throw new BrokerError('timeout', 'This node was removed from its group. Ask another one.');
-  }
-
-  async #serveHere(attempt: Attempt, term: Term | null): Promise<TryResult> {
-    const { broker, replica } = this.#options;
-    const isStillRight = () => term === null || replica.leadership()?.term === term;
-    const scope = this.#openScope(attempt, isStillRight);
-    const serving = broker.serve(this.#currentRequest(attempt), scope);
-    try {
-      const first = await scope.race(serving);
-      if (typeof first === 'object') return { kind: 'answer', response: first };
-      ignoreExpected(serving);
-      return this.#onScopeEnd(attempt, first);
-    } catch (error) {
-      if (!(error instanceof LeadershipLost)) throw error;
-      if (attempt.hops > 0) throw error;
-      // This node could not answer as a follower, and has done nothing.
-      if (term === null && allowsFollower(attempt.request)) return { kind: 'again' };
-      noteTry(attempt);
-      return { kind: isStillRight() ? 'pause' : 'again' };
-    } finally {
-      scope.complete();
-    }
-  }
-
-  async #forward(
-    attempt: Attempt,
-    leader: NodeId,
-    isStillRight: () => boolean,
-  ): Promise<TryResult> {
-    const { broker, memberRaftAddress, replica, transport } = this.#options;
-    const address = replica.addressesOf(leader)?.raft ?? memberRaftAddress(leader);
-    if (address === null) return { kind: 'pause' };
-    const scope = this.#openScope(attempt, isStillRight);
-    broker.counters.forwarded++;
-    const forwarding = transport.call(
-      address,
-      {
-        remainingMs: this.#remainingMs(attempt),
-        hops: attempt.hops + 1,
-        leaderTerm: replica.term(),
-        retried: attempt.retried,
-        request: this.#currentRequest(attempt),
-      },
-      scope.signal,
-    );
-    try {
-      const first = await scope.race(forwarding);
-      if (typeof first === 'object') {
-        if (first.kind === 'notLeader') this.#lastLeader = first.leader ?? this.#lastLeader;
-        return resultOf(first, attempt);
-      }
-      ignoreExpected(forwarding);
-      return this.#onScopeEnd(attempt, first);
-    } catch (error) {
-      if (!(error instanceof BrokerCallFailure)) throw error;
-      if (error.reason === 'unsupported') {
-        // `unsupported` may also mean that the request had a number out of range.
-        checkNumbers(attempt.request);
-        throw tooOld(leader, attempt.request);
-      }
-      noteTry(attempt);
-      return { kind: 'pause' };
-    } finally {
-      scope.complete();
-    }
-  }
-
-  #onScopeEnd(attempt: Attempt, end: ScopeEnd): TryResult {
-    if (end !== 'moved') throw endedEarly(end);
-    if (attempt.hops > 0) throw new LeadershipLost();
-    noteTry(attempt);
-    return { kind: 'again' };
-  }
-
-  async #untilLeader(attempt: Attempt): Promise<void> {
-    if (this.#waiting >= GATEWAY_LIMITS.waitingCallsMax) {
-      throw new BrokerError(
-        'busy',
-        `The group has no leader and ${this.#waiting} calls wait for one; the limit is ${GATEWAY_LIMITS.waitingCallsMax}. Try again in a moment.`,
-      );
-    }
-    this.#waiting++;
-    try {
-      await this.#untilChange(attempt, attempt.triesFollower ? FOLLOWER_READS.retryPeriodMs : null);
-    } finally {
-      this.#waiting--;
-    }
-  }
-
-  /** @param pauseMsMax null: as long as the caller waits */
-  async #untilChange(attempt: Attempt, pauseMsMax: number | null): Promise<void> {
-    const { clock, replica } = this.#options;
-    const scope = this.#openScope(attempt, () => false);
-    const timer = pauseMsMax === null ? null : clock.setTimer(pauseMsMax, () => scope.end('moved'));
-    try {
-      const end = await scope.ended();
-      if (end === 'moved') return;
-      if (end === 'timedOut' && replica.leader() === null) throw noLeader();
-      this.#onScopeEnd(attempt, end);
-    } finally {
-      timer?.cancel();
-      scope.complete();
-    }
-  }
-
-  #openScope(attempt: Attempt, isStillRight: () => boolean): CallScope {
-    const number = this.#scopeCount++;
-    const scope = new CallScope({
-      clock: this.#options.clock,
-      remainingMs: this.#remainingMs(attempt),
-      isRetry: attempt.retried,
-      callerSignal: attempt.context.signal,
-      onDispose: () => this.#scopes.delete(number),
-      isStillRight,
-    });
-    // The scope is over already if the caller has gone.
-    if (!scope.isOver) this.#scopes.set(number, scope);
-    if (this.#closed) scope.end('closed');
-    return scope;
-  }
-
-  #onChange(): void {
-    for (const scope of this.#scopes.values()) scope.onLeadershipChange();
-  }
-
-  #remainingMs({ context }: Attempt): number {
-    return Math.max(0, context.deadlineAtMonotonicMs - this.#options.clock.monotonicMs());
-  }
-
-  /** A long poll that moves from one leader to the next does not start its waiting time again. */
-  #currentRequest({ request, startedAtMs }: Attempt): BrokerRequest {
-    if (request.kind !== 'receive') return request;
-    const waitedMs = this.#options.clock.monotonicMs() - startedAtMs;
-    return { ...request, waitMs: Math.max(0, Math.round(request.waitMs - waitedMs)) };
-  }
-
-  /**
-   * Tells the leader which node relays the answer of a poll to the client.
-   * A poll without an attempt id gets one, so that a repeated try can find what it was given.
-   */
-  #asRelay(request: BrokerRequest): BrokerRequest {
-    if (request.kind !== 'receive') return request;
-    const isOwnFront = nodeOfFrontRelay(request.relay ?? '') === this.#bootId;
-    const relayed = isOwnFront ? request : { ...request, relay: this.#bootId };
-    if (request.attemptId !== '') return relayed;
-    const { clock } = this.#options;
-    this.#attemptCount++;
-    return { ...relayed, attemptId: `${this.#nodeId}.${clock.wallMs()}.${this.#attemptCount}` };
+    this.#calls.close();
   }
 }
 
 function throwAsBrokerError(error: unknown): never {
   throw asBrokerError(error);
-}
-
-function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {
-  switch (reply.kind) {
-    case 'answer':
-      return { kind: 'answer', response: reply.response };
-    case 'failure':
-      throw errorOfFailure(reply);
-    case 'notLeader':
-      noteTry(attempt);
-      return { kind: 'pause' };
-    default:
-      return unreachable(reply);
-  }
-}
-
-/** Records that a try ended without an answer and may have taken effect. */
-function noteTry(attempt: Attempt): void {
-  attempt.retried = true;
-  if (BROKER_CALLS.formOf(attempt.request).repeat === 'safe') return;
-  throw outcomeUnknown(attempt.request);
 }

@@ -1,0 +1,347 @@
+/**
+ * Takes one call to the leader of this node's broker group: serves here when this node leads, forwards when another
+ * does, and waits when there is none, all within the caller's deadline. Some reads are first tried on this node's own
+ * state (group/follower/).
+ *
+ * Asking again is safe: sends are recognised (produce/recent-sends.ts), acknowledgements and dead letters
+ * find their message gone, a repeated change or poll finds its own effect (`retried`). So a try that ended without
+ * an answer is simply repeated, here or elsewhere, unless the request is declared otherwise.
+ *
+ * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
+ */
+
+import { unreachable } from '../../base/assert.ts';
+import { InFlightMap } from '../../base/in-flight-map.ts';
+import type { NodeId, Term } from '../../base/units.ts';
+import { BrokerCallFailure } from '../../client/broker-call-client.ts';
+import type { Clock } from '../../io/clock.ts';
+import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { Replica } from '../../replica/replica.ts';
+import {
+  BrokerError,
+  type BrokerReply,
+  type BrokerRequest,
+  type BrokerResponse,
+  type CallContext,
+  errorOfFailure,
+  type TopicDescription,
+} from '../common/broker-api.ts';
+import { CallScope, type ScopeEnd } from '../common/call-scope.ts';
+import type { BrokerCounters } from '../common/counters.ts';
+import type { ForwardTransport } from '../common/forward-transport.ts';
+import { nodeOfFrontRelay } from '../common/front-requests.ts';
+import { HeldBodies } from '../common/held-bodies.ts';
+import { LeadershipLost } from '../common/leadership-lost.ts';
+import { FOLLOWER_READS, GATEWAY_LIMITS } from '../common/limits.ts';
+import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
+import { endedEarly, ignoreExpected, noLeader, outcomeUnknown, tooOld } from './gateway-errors.ts';
+
+/** This node's share of its broker group: group/broker.ts. */
+interface LocalBroker {
+  serve(request: BrokerRequest, scope: CallScope): Promise<BrokerResponse>;
+  describeTopic(topic: string): TopicDescription | null;
+  readonly counters: BrokerCounters;
+}
+
+export interface LeaderCallsOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly broker: LocalBroker;
+  readonly transport: ForwardTransport;
+  /** A member's configured raft address, used until a handshake reports one. */
+  readonly memberRaftAddress: (nodeId: NodeId) => string | null;
+}
+
+/** The state of a call across its tries. */
+interface Attempt {
+  readonly request: BrokerRequest;
+  readonly context: CallContext;
+  readonly startedAtMs: number;
+  /** 0: from a client or the command line; 1: forwarded to us. */
+  readonly hops: number;
+  retried: boolean;
+  /** The next try is on this node's own state, if it does not lead. */
+  triesFollower: boolean;
+}
+
+/** `again`: retry at once. `pause`: our view of the leader is stale; wait briefly for a change. */
+type TryResult =
+  | { readonly kind: 'answer'; readonly response: BrokerResponse }
+  | { readonly kind: 'again' }
+  | { readonly kind: 'pause' }
+  | { readonly kind: 'noLeader' };
+
+export class LeaderCalls {
+  readonly #options: LeaderCallsOptions;
+  readonly #nodeId: NodeId;
+  readonly #bootId: string;
+  readonly #scopes = new InFlightMap<number, CallScope>();
+  #scopeCount = 0;
+  readonly #bodies = new HeldBodies();
+  #waiting = 0;
+  #attemptCount = 0;
+  #closed = false;
+  /** The last known leader other than this node. */
+  #lastLeader: NodeId | null = null;
+
+  constructor(options: LeaderCallsOptions) {
+    const { replica } = options;
+    const { nodeId, bootId } = replica.status();
+    this.#options = options;
+    this.#nodeId = nodeId;
+    this.#bootId = bootId;
+    replica.onRoleChange(() => this.#onChange());
+    replica.onLeadership(() => this.#onChange());
+  }
+
+  get waitingCount(): number {
+    return this.#waiting;
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    for (const scope of this.#scopes.values()) scope.end('closed');
+    this.#options.transport.close();
+  }
+
+  /** @throws LeadershipLost for forwarded calls only */
+  run(
+    request: BrokerRequest,
+    context: CallContext,
+    origin: { readonly hops: number; readonly retried: boolean },
+  ): Promise<BrokerResponse> {
+    return this.#bodies.during(request, () =>
+      this.#untilAnswered({
+        request: origin.hops === 0 ? this.#asRelay(request) : request,
+        context,
+        startedAtMs: this.#options.clock.monotonicMs(),
+        hops: origin.hops,
+        retried: origin.retried,
+        triesFollower: origin.hops === 0 && allowsFollower(request),
+      }),
+    );
+  }
+
+  async #untilAnswered(attempt: Attempt): Promise<BrokerResponse> {
+    checkRequestBounds(attempt.request);
+    for (;;) {
+      const result = await this.#tryOnce(attempt);
+      switch (result.kind) {
+        case 'answer':
+          return result.response;
+        case 'again':
+          break;
+        case 'pause':
+          await this.#untilChange(attempt, GATEWAY_LIMITS.retryPauseMs);
+          break;
+        case 'noLeader':
+          await this.#untilLeader(attempt);
+          break;
+        default:
+          unreachable(result);
+      }
+    }
+  }
+
+  async #tryOnce(attempt: Attempt): Promise<TryResult> {
+    const { replica } = this.#options;
+    const leadership = replica.leadership();
+    const { answeredBy } = BROKER_CALLS.formOf(attempt.request);
+    if (answeredBy === 'askedNode' || leadership !== null) {
+      return this.#serveHere(attempt, leadership?.term ?? null);
+    }
+    if (attempt.triesFollower) {
+      attempt.triesFollower = false;
+      return this.#serveHere(attempt, null);
+    }
+    attempt.triesFollower = attempt.hops === 0 && allowsFollower(attempt.request);
+    const leader = replica.leader();
+    // This node has won the election; requests wait until its no-op is applied.
+    if (leader === this.#nodeId) return { kind: 'noLeader' };
+    if (attempt.hops > 0) throw new LeadershipLost();
+    if (leader === null) return this.#withoutLeader(attempt);
+    this.#lastLeader = leader;
+    return this.#forward(attempt, leader, () => replica.leader() === leader);
+  }
+
+  /**
+   * A removed node hears of no new leader, so calls must not wait for one. They go to the last known leader, which
+   * answers or names its successor.
+   */
+  async #withoutLeader(attempt: Attempt): Promise<TryResult> {
+    if (!this.#options.replica.status().isRemoved) return { kind: 'noLeader' };
+    const last = this.#lastLeader;
+    if (last !== null) return this.#forward(attempt, last, () => true);
+    throw new BrokerError('timeout', 'This node was removed from its group. Ask another one.');
+  }
+
+  async #serveHere(attempt: Attempt, term: Term | null): Promise<TryResult> {
+    const { broker, replica } = this.#options;
+    const isStillRight = () => term === null || replica.leadership()?.term === term;
+    const scope = this.#openScope(attempt, isStillRight);
+    const serving = broker.serve(this.#currentRequest(attempt), scope);
+    try {
+      const first = await scope.race(serving);
+      if (typeof first === 'object') return { kind: 'answer', response: first };
+      ignoreExpected(serving);
+      return this.#onScopeEnd(attempt, first);
+    } catch (error) {
+      if (!(error instanceof LeadershipLost)) throw error;
+      if (attempt.hops > 0) throw error;
+      // This node could not answer as a follower, and has done nothing.
+      if (term === null && allowsFollower(attempt.request)) return { kind: 'again' };
+      noteTry(attempt);
+      return { kind: isStillRight() ? 'pause' : 'again' };
+    } finally {
+      scope.complete();
+    }
+  }
+
+  async #forward(
+    attempt: Attempt,
+    leader: NodeId,
+    isStillRight: () => boolean,
+  ): Promise<TryResult> {
+    const { broker, memberRaftAddress, replica, transport } = this.#options;
+    const address = replica.addressesOf(leader)?.raft ?? memberRaftAddress(leader);
+    if (address === null) return { kind: 'pause' };
+    const scope = this.#openScope(attempt, isStillRight);
+    broker.counters.forwarded++;
+    const forwarding = transport.call(
+      address,
+      {
+        remainingMs: this.#remainingMs(attempt),
+        hops: attempt.hops + 1,
+        leaderTerm: replica.term(),
+        retried: attempt.retried,
+        request: this.#currentRequest(attempt),
+      },
+      scope.signal,
+    );
+    try {
+      const first = await scope.race(forwarding);
+      if (typeof first === 'object') {
+        if (first.kind === 'notLeader') this.#lastLeader = first.leader ?? this.#lastLeader;
+        return resultOf(first, attempt);
+      }
+      ignoreExpected(forwarding);
+      return this.#onScopeEnd(attempt, first);
+    } catch (error) {
+      if (!(error instanceof BrokerCallFailure)) throw error;
+      if (error.reason === 'unsupported') {
+        // `unsupported` may also mean that the request had a number out of range.
+        checkNumbers(attempt.request);
+        throw tooOld(leader, attempt.request);
+      }
+      noteTry(attempt);
+      return { kind: 'pause' };
+    } finally {
+      scope.complete();
+    }
+  }
+
+  #onScopeEnd(attempt: Attempt, end: ScopeEnd): TryResult {
+    if (end !== 'moved') throw endedEarly(end);
+    if (attempt.hops > 0) throw new LeadershipLost();
+    noteTry(attempt);
+    return { kind: 'again' };
+  }
+
+  async #untilLeader(attempt: Attempt): Promise<void> {
+    if (this.#waiting >= GATEWAY_LIMITS.waitingCallsMax) {
+      throw new BrokerError(
+        'busy',
+        `The group has no leader and ${this.#waiting} calls wait for one; the limit is ${GATEWAY_LIMITS.waitingCallsMax}. Try again in a moment.`,
+      );
+    }
+    this.#waiting++;
+    try {
+      await this.#untilChange(attempt, attempt.triesFollower ? FOLLOWER_READS.retryPeriodMs : null);
+    } finally {
+      this.#waiting--;
+    }
+  }
+
+  /** @param pauseMsMax null: as long as the caller waits */
+  async #untilChange(attempt: Attempt, pauseMsMax: number | null): Promise<void> {
+    const { clock, replica } = this.#options;
+    const scope = this.#openScope(attempt, () => false);
+    const timer = pauseMsMax === null ? null : clock.setTimer(pauseMsMax, () => scope.end('moved'));
+    try {
+      const end = await scope.ended();
+      if (end === 'moved') return;
+      if (end === 'timedOut' && replica.leader() === null) throw noLeader();
+      this.#onScopeEnd(attempt, end);
+    } finally {
+      timer?.cancel();
+      scope.complete();
+    }
+  }
+
+  #openScope(attempt: Attempt, isStillRight: () => boolean): CallScope {
+    const number = this.#scopeCount++;
+    const scope = new CallScope({
+      clock: this.#options.clock,
+      remainingMs: this.#remainingMs(attempt),
+      isRetry: attempt.retried,
+      callerSignal: attempt.context.signal,
+      onDispose: () => this.#scopes.delete(number),
+      isStillRight,
+    });
+    // The scope is over already if the caller has gone.
+    if (!scope.isOver) this.#scopes.set(number, scope);
+    if (this.#closed) scope.end('closed');
+    return scope;
+  }
+
+  #onChange(): void {
+    for (const scope of this.#scopes.values()) scope.onLeadershipChange();
+  }
+
+  #remainingMs({ context }: Attempt): number {
+    return Math.max(0, context.deadlineAtMonotonicMs - this.#options.clock.monotonicMs());
+  }
+
+  /** A long poll that moves from one leader to the next does not start its waiting time again. */
+  #currentRequest({ request, startedAtMs }: Attempt): BrokerRequest {
+    if (request.kind !== 'receive') return request;
+    const waitedMs = this.#options.clock.monotonicMs() - startedAtMs;
+    return { ...request, waitMs: Math.max(0, Math.round(request.waitMs - waitedMs)) };
+  }
+
+  /**
+   * Tells the leader which node relays the answer of a poll to the client.
+   * A poll without an attempt id gets one, so that a repeated try can find what it was given.
+   */
+  #asRelay(request: BrokerRequest): BrokerRequest {
+    if (request.kind !== 'receive') return request;
+    const isOwnFront = nodeOfFrontRelay(request.relay ?? '') === this.#bootId;
+    const relayed = isOwnFront ? request : { ...request, relay: this.#bootId };
+    if (request.attemptId !== '') return relayed;
+    const { clock } = this.#options;
+    this.#attemptCount++;
+    return { ...relayed, attemptId: `${this.#nodeId}.${clock.wallMs()}.${this.#attemptCount}` };
+  }
+}
+
+function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {
+  switch (reply.kind) {
+    case 'answer':
+      return { kind: 'answer', response: reply.response };
+    case 'failure':
+      throw errorOfFailure(reply);
+    case 'notLeader':
+      noteTry(attempt);
+      return { kind: 'pause' };
+    default:
+      return unreachable(reply);
+  }
+}
+
+/** Records that a try ended without an answer and may have taken effect. */
+function noteTry(attempt: Attempt): void {
+  attempt.retried = true;
+  if (BROKER_CALLS.formOf(attempt.request).repeat === 'safe') return;
+  throw outcomeUnknown(attempt.request);
+}
