@@ -115,7 +115,7 @@ public final class InteropClient {
           String body = topic + " " + next.getAndIncrement();
           try {
             send(producer, PROVIDER.newMessageBuilder().setTopic(topic).setTag("load"), body);
-          } catch (ClientException e) {
+          } catch (ClientException | StatusRuntimeException e) {
             say("failed", body, String.valueOf(e));
             pause();
           }
@@ -152,7 +152,7 @@ public final class InteropClient {
             send(producer, PROVIDER.newMessageBuilder().setTopic(topic).setMessageGroup(group), body);
             number++;
             LockSupport.parkNanos(SEND_PAUSE_NANOS);
-          } catch (ClientException e) {
+          } catch (ClientException | StatusRuntimeException e) {
             say("failed", body, String.valueOf(e));
             pause();
           }
@@ -223,7 +223,7 @@ public final class InteropClient {
         } else if (words[0].equals("commit")) open.get(body).commit();
         else open.get(body).rollback();
         say("done", words[0], body);
-      } catch (ClientException e) {
+      } catch (ClientException | StatusRuntimeException e) {
         say("failed", words[0] + " " + body, String.valueOf(e));
       }
     }
@@ -263,6 +263,7 @@ public final class InteropClient {
     return Collections.singletonMap(topic, FilterExpression.SUB_ALL);
   }
 
+  /** If the last attempt times out or loses its connection, the client throws gRPC's exception, not its own. */
   private static void send(Producer producer, org.apache.rocketmq.client.apis.message.MessageBuilder builder, String body)
       throws ClientException {
     Message message = builder.setBody(body.getBytes(UTF_8)).build();
