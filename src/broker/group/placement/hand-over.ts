@@ -23,7 +23,7 @@ type OfTopic = Readonly<Record<'topic' | 'topicId', string>>;
 /** These leave room to count on. */
 const EPOCH_MAX = 2 ** 31;
 const FIRST_MAX = 2 ** 52;
-/** Refusals quote the name, and nodes read it there. */
+/** The name is stored with the span, and quoted in refusals. */
 const BROKER_GROUP_NAME = /^[!#-~]{1,128}$/;
 
 /** @param onSealed is told the topic, also if the seal's answer reaches nobody */
