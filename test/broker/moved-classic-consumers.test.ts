@@ -12,6 +12,7 @@ import {
   PHYSICAL_OFFSET_AT,
 } from '../../src/protocol/message/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
+import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
@@ -48,6 +49,15 @@ async function openHome(t: TestContext) {
   return { ...scene, list, lock, client: await port.connect() };
 }
 
+/** The id, queue offset and physical offset of the first record. Tools ask for the message again by the last. */
+function foundIn({ body }: Frame) {
+  const record = Buffer.from(body);
+  const shown = record.readBigUInt64BE(PHYSICAL_OFFSET_AT);
+  record.writeBigUInt64BE(0n, PHYSICAL_OFFSET_AT);
+  const message = decodeMessageRecord(record);
+  return [messageIdOf(message), message.queueOffset, shown];
+}
+
 test('the offset of a pulled record leads back to its broker group, which keeps the dead letter', async (t) => {
   const { a, b, client } = await openHome(t);
   const pull = { ...OF_QUEUE, queueOffset: 1, maxMsgNums: 8, sysFlag: 4, subscription: '*' };
@@ -55,10 +65,9 @@ test('the offset of a pulled record leads back to its broker group, which keeps 
   const shown = Buffer.from(body).readBigUInt64BE(PHYSICAL_OFFSET_AT);
   equal(shown >> 53n, 2n);
   const offset = String(shown);
-  const viewed = decodeMessageRecord(
-    (await client.ask(REQUEST_CODE.viewMessageById, { offset })).body,
-  );
-  deepEqual([messageIdOf(viewed), viewed.queueOffset], ['B1', 1]);
+  deepEqual(foundIn(await client.ask(REQUEST_CODE.viewMessageById, { offset })), ['B1', 1, shown]);
+  const search = { topic: TOPIC, key: 'B1', maxNum: 8, beginTimestamp: 0, endTimestamp: 2 ** 52 };
+  deepEqual(foundIn(await client.ask(REQUEST_CODE.queryMessage, search)), ['B1', 1, shown]);
   const back = await client.ask(REQUEST_CODE.consumerSendMessageBack, {
     group: GROUP,
     offset,
@@ -88,8 +97,7 @@ test('the offset id of a send that another broker group stored leads to the mess
   const fields = { a: 'g', b: TOPIC, e: 0, f: 0, g: 17, i: 'UNIQ_KEY\x01B2\x02' };
   const sent = await client.ask(REQUEST_CODE.sendMessageV2, fields, 'x');
   const offset = String(BigInt(`0x${sent.fields.get('msgId')?.slice(-16)}`));
-  const { body } = await client.ask(REQUEST_CODE.viewMessageById, { offset });
-  equal(messageIdOf(decodeMessageRecord(body)), 'B2');
+  equal(foundIn(await client.ask(REQUEST_CODE.viewMessageById, { offset }))[0], 'B2');
 });
 
 test('POP shows cluster offsets, and its handles reach the broker group that delivered', async (t) => {

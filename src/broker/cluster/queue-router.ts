@@ -2,7 +2,7 @@
  * Routes the requests that name a place in a fixed queue, or a message by its broker group's number. Classic clients
  * ask the nodes of a topic's home for all of its queues, and those nodes forward (ADR-23).
  */
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes, viewOf } from '../../base/bytes.ts';
 import { QueueOffset } from '../../base/units.ts';
 import { isNumberedHandle } from '../../protocol/message/named-handle.ts';
 import { isFixed, type QueueLayout, type TopicLayout } from '../../protocol/topic-layout.ts';
@@ -16,7 +16,13 @@ import {
   type OffsetPutRequest,
   type QueueStats,
 } from '../common/broker-api.ts';
-import { groupNumbered, withIssuerName, withIssuerNumber } from '../common/group-numbers.ts';
+import { layoutsOf } from '../common/drafts.ts';
+import {
+  groupNumbered,
+  numberOf,
+  withIssuerName,
+  withIssuerNumber,
+} from '../common/group-numbers.ts';
 import { FOUND } from '../common/limits.ts';
 import { TOOLS_GROUP } from '../common/names.ts';
 import type { Gateway } from './gateway.ts';
@@ -235,14 +241,17 @@ async function findByKey(
   context: CallContext,
 ): Promise<BrokerResponse> {
   const parts: AnswerTo<FindByKeyRequest>[] = [];
+  const groupNumbers: number[] = [];
   let sizeBytes = 0;
   for (const brokerGroup of groupsOfChains(options, queues).toReversed()) {
     if (sizeBytes > FOUND.sizeBytesMax) break;
     const part = await options.ask(brokerGroup, request, context);
     parts.push(part);
+    const number = numberOf(options, brokerGroup);
+    groupNumbers.push(...layoutsOf(viewOf(part.records)).map(() => number));
     sizeBytes += part.records.length;
   }
   const isUnconfirmed = parts.some((part) => part.isUnconfirmed === true);
   const records = concatBytes(parts.map((part) => part.records));
-  return { kind: 'found', records, ...(isUnconfirmed && { isUnconfirmed }) };
+  return { kind: 'found', records, groupNumbers, ...(isUnconfirmed && { isUnconfirmed }) };
 }

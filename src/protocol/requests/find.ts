@@ -35,7 +35,11 @@ export const findByKey = defineRequest('findByKey', 67, {
     askedNode: field(7, optional(text)),
     ...followerOption,
   },
-  answer: answer('found', 67, records),
+  answer: answer('found', 67, {
+    ...records,
+    /** For a fixed topic: the number of the broker group of each record. Added by the node that routes the request. */
+    groupNumbers: field(3, optional(listOf(u32))),
+  }),
   routeBy: 'askedGroup',
 });
 

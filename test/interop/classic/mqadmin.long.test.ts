@@ -1,10 +1,10 @@
 /** The table of mqadmin commands, against mq-raft and against RocketMQ itself. */
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { aWorkingDirectory } from '../helpers/dev-process.ts';
+import { aWorkingDirectory, mqRaft } from '../helpers/dev-process.ts';
 import { ForeignClient } from '../helpers/foreign-client.ts';
 import {
   classicJavaProgram,
@@ -12,11 +12,12 @@ import {
   rocketMqServer,
 } from '../helpers/foreign-programs.ts';
 import { testWith } from '../helpers/foreign-scenes.ts';
-import { ADMIN_FILES, ADMIN_ROWS, type AdminRow } from '../helpers/mqadmin-commands.ts';
+import { ADMIN_FILES, ADMIN_ROWS, type AdminRow, MOVED_ROWS } from '../helpers/mqadmin-commands.ts';
 import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../helpers/owner.ts';
 import { startRocketMq } from '../helpers/rocketmq-process.ts';
-import { TestCluster } from '../helpers/test-cluster.ts';
+import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
 
+const OWN_PROGRAM = 'mq-raft ';
 const COMMAND_TIMEOUT_MS = 60_000;
 /** These commands show state that clients and brokers report periodically, at worst every 30 s. */
 const POLLED = /^(clusterList$|topicRoute|consumerProgress|producerConnection)/;
@@ -48,6 +49,20 @@ testWith(typeof server === 'string' ? server : shell, 'mqadmin 5.5.0 against Roc
   owning(async (owner) => {
     if (typeof server === 'string') throw new Error(server);
     await runRows(owner, program, await startRocketMq(owner, server), ADMIN_ROWS);
+  }, LONG_BODY_TIMEOUT_MS),
+);
+
+testWith(shell, 'mqadmin 5.5.0 on a fixed topic that has moved', (program) =>
+  owning(async (owner) => {
+    const a = await TestCluster.start({ nodeCount: 1 });
+    owner.after(() => a.close());
+    const { nameServer } = a;
+    const b = await TestCluster.start({ nodeCount: 1, groupId: 'broker-b', nameServer });
+    owner.after(() => b.close());
+    const show = () => mqRaftOutput(owner, 'catalogue show', nameServer);
+    const hasCopy = async () => /follows/.test((await show()).stdout) || null;
+    await waitFor('the copy of the catalogue', hasCopy);
+    await runRows(owner, program, nameServer, MOVED_ROWS);
   }, LONG_BODY_TIMEOUT_MS),
 );
 
@@ -95,6 +110,11 @@ async function runRows(
       if (values[name] === undefined) throw new Error(`No ${name} after: ${mismatches.join('\n')}`);
       return values[name];
     });
+    if (command.startsWith(OWN_PROGRAM)) {
+      const end = await mqRaftOutput(owner, command.slice(OWN_PROGRAM.length), endpoints);
+      equal(end.code, 0, end.stderr);
+      continue;
+    }
     let output = await outputOf(admin, command);
     for (
       let left = POLLED.test(command) ? POLL_COUNT_MAX : 0;
@@ -109,6 +129,11 @@ async function runRows(
     Object.assign(values, found?.groups);
   }
   deepEqual(mismatches, []);
+}
+
+function mqRaftOutput(owner: Owner, line: string, nameServer: string) {
+  const common = ['--namesrv', nameServer, '--timeout', '30s'];
+  return mqRaft(owner, aWorkingDirectory(owner), ...line.split(' '), ...common);
 }
 
 /** Without the frames of stack traces. */

@@ -98,3 +98,27 @@ export const ADMIN_ROWS: readonly AdminRow[] = [
   ['deleteTopic -c $cluster -t orders', /delete topic \[orders\] from NameServer success/],
   ['topicRoute -t orders', /CODE: 17 /],
 ];
+
+/** One fixed queue, with offsets 0 to 2 in its home, broker-a, and 3 in broker-b, whose number is 2. */
+// biome-ignore format: a table
+export const MOVED_ROWS: readonly AdminRow[] = [
+  ['mq-raft topic create orders --fixed --queues 1', /^/],
+  ['topicRoute -t orders', /"brokerName":"broker-a"/],
+  ['start', /ids (?<id>\w+) (?<offsetId>\w+)\s+client (?<client>\S+)/],
+  ['mq-raft topic move orders --to broker-b', /^/],
+  ['sendMessage -t orders -p fourth -k order-3', /^broker-a +0 +SEND_OK +(?<laterId>\w+)/m],
+  ['topicStatus -t orders', /^broker-a +0 +0 +4 +20\d\d-/m],
+  ['consumerProgress -g billing', /^orders +broker-a +0 +4 +4 +0 /m],
+  ['queryMsgById -t orders -i $offsetId', /Keys: +\[order-0\][\s\S]*Queue Offset: +0\b[\s\S]*trackType=CONSUMED/],
+  ['queryMsgByKey -t orders -k order-3', /^[0-9A-F]{32,} +0 +3\b/m],
+  ['queryMsgByUniqueKey -t orders -i $laterId', /Keys: +\[order-3\][\s\S]*Queue Offset: +3\b[\s\S]*trackType=CONSUMED/],
+  ['queryMsgByOffset -t orders -b broker-a -i 0 -o 3', /OffsetID: +(?<laterOffsetId>\w+)[\s\S]*Keys: +\[order-3\]/],
+  ['queryMsgById -t orders -i $laterOffsetId', /OffsetID: +\w{16}0040[\s\S]*Keys: +\[order-3\][\s\S]*Queue Offset: +3\b/],
+  ['queryMsgById -t orders -i $laterOffsetId -g billing -d $client', /consumeResult=CR_SUCCESS/],
+  ['printMsg -t orders', /BODY: payment 0[\s\S]*BODY: fourth/],
+  ['stop', /^$/],
+  ['resetOffsetByTime -g billing -t orders -s 0', /^broker-a +0 +0\b/m],
+  ['consumerProgress -g billing', /Diff Total: 4$/m],
+  ['skipAccumulatedMessage -g billing -t orders', /^broker-a +0 +4\b/m],
+  ['consumerProgress -g billing', /Diff Total: 0$/m],
+];

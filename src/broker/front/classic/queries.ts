@@ -27,7 +27,11 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
     allowsFollower: true,
   };
   const context = within(environment, peer, LIMITS.callMs);
-  const { records, isUnconfirmed } = await ask(environment.gateway, request, context);
+  const {
+    records,
+    groupNumbers = [],
+    isUnconfirmed,
+  } = await ask(environment.gateway, request, context);
   if (records.length === 0) {
     if (isUnconfirmed === true) throw notFoundHere();
     const remark = `No message of topic "${header.topic}" has the key "${header.key}".`;
@@ -41,7 +45,7 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
     ...OK,
     ...remark,
     fields: fieldsOfIndex,
-    body: await foundRecords(records, environment),
+    body: await foundRecords(records, groupNumbers, environment),
   };
 };
 
@@ -59,7 +63,7 @@ export async function recordAt(
   const context = within(environment, peer, LIMITS.callMs);
   const request = { kind: 'findByPlace', ...place, allowsFollower: true } as const;
   const { records, isUnconfirmed } = await ask(environment.gateway, request, context);
-  if (records.length > 0) return foundRecords(records, environment);
+  if (records.length > 0) return foundRecords(records, [place.groupNumber ?? 0], environment);
   if (isUnconfirmed === true) throw notFoundHere();
   throw new Refusal(CODE.systemError, `No message is at ${place.physicalOffset} in the log.`);
 }

@@ -7,6 +7,7 @@ import {
   messageLayoutAt,
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
+import { stampGroupNumber } from '../../../protocol/remoting/shown-offset.ts';
 import { FOUND } from '../../common/limits.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import { asDelivered } from './delivered-properties.ts';
@@ -33,17 +34,29 @@ export async function pulledRecords(records: Uint8Array, tools: Tools): Promise<
   };
 }
 
-/** A search cannot be resumed, so only the size limit ends the answer. */
-export async function foundRecords(records: Uint8Array, tools: Tools): Promise<Uint8Array> {
+/**
+ * A search cannot be resumed, so only the size limit ends the answer.
+ * @param groupNumbers one for each record. Tools build offset ids from the records, and ask for the message by them.
+ */
+export async function foundRecords(
+  records: Uint8Array,
+  groupNumbers: readonly number[],
+  tools: Tools & Pick<Environment, 'storeHost'>,
+): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   let sizeBytes = 0;
-  for (const message of decodeMessageRecords(records)) {
+  for (const [at, message] of decodeMessageRecords(records).entries()) {
     if (sizeBytes > FOUND.sizeBytesMax) break;
     const readable = await tools.bodies.one(message, 'classic');
-    parts.push(encodePlacedRecord(readable));
+    const groupNumber = groupNumbers[at] ?? 0;
+    // Tools call a message consumed only if its store host is the broker whose name its queue has.
+    const shown = groupNumber === 0 ? readable : { ...readable, storeHost: tools.storeHost };
+    const record = asDelivered(encodePlacedRecord(shown), tools.clusterName);
+    stampGroupNumber(record, groupNumber);
+    parts.push(record);
     sizeBytes += readable.body.length;
   }
-  return asDelivered(concatBytes(parts), tools.clusterName);
+  return concatBytes(parts);
 }
 
 /** Runs on every pull, so it does not decode the records. */
