@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { PLACEMENT_COMMANDS } from '../../../../test/store/placement-commands.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { COMMAND_HEADER_SIZE_BYTES, sealCommand } from '../../../protocol/log/command-header.ts';
 import { levelOfRecords } from '../../../protocol/log/records.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../protocol/quota.ts';
-import { PHASES } from '../../../protocol/requests/catalogue.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import {
   field,
@@ -32,19 +32,7 @@ const aTimeMs = fc.oneof(fc.maxSafeNat(), fc.constant(0));
 const aU32 = fc.nat(2 ** 31 - 1);
 
 const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
-const some = <T>(fields: { [Name in keyof T]: fc.Arbitrary<T[Name]> }) =>
-  fc.array(fc.record(fields, PLAIN), { maxLength: 3 });
 
-const aHead = {
-  catalogueId: aName,
-  version: fc.maxSafeNat(),
-  mark: aU32,
-  home: aName,
-  phase: fc.constantFrom(...PHASES),
-  joining: aName,
-  next: aName,
-};
-const aHandOver = { queueId: aU32, epoch: aU32, first: anOffset };
 const aReplay = {
   deadLetterTopic: aName,
   letterQueueId: aU32,
@@ -526,70 +514,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     { kind: fc.constant('catalogueClose' as const), brokerGroup: aName, topics: fc.array(aName) },
     PLAIN,
   ),
-  fc.record(
-    {
-      kind: fc.constant('catalogueBegin' as const),
-      ...aHead,
-      localPrefixes: fc.array(aName),
-      maxAttemptsDefault: aU32,
-    },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('catalogueAdvance' as const),
-      ...aHead,
-      rows: some({ key: aName, id: anOffset, version: anOffset, standing: aName, note: aName }),
-    },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('brokerGroupPut' as const),
-      brokerGroup: aName,
-      number: aU32,
-      isLeaving: fc.boolean(),
-      heir: aName,
-    },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('placementPut' as const),
-      topic: aName,
-      topicId: aName,
-      fixedCount: aU32,
-      home: aName,
-      spans: some({ ...aHandOver, brokerGroup: aName }),
-      closed: fc.array(aName),
-      orderedCount: aU32,
-      stopped: some({ brokerGroup: aName, atMs: aTimeMs }),
-      here: aName,
-    },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('queueSeal' as const),
-      topic: aName,
-      queues: some({ queueId: aU32, epoch: aU32 }),
-      to: aName,
-      topicNumber: maybe(aU32),
-    },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('queueAdopt' as const),
-      topic: aName,
-      handOvers: some(aHandOver),
-      from: aName,
-      atMs: maybe(aTimeMs),
-      topicNumber: maybe(aU32),
-      history: maybe(aName),
-    },
-    PLAIN,
-  ),
+  ...PLACEMENT_COMMANDS,
   fc.record({ kind: fc.constant('groupUse' as const), group: aName, atMs: aTimeMs }, PLAIN),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   fc.record(
