@@ -88,4 +88,63 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
     },
     PLAIN,
   ),
+  fc.record(
+    {
+      kind: fc.constant('topicMovePut' as const),
+      topic: aName,
+      openIn: fc.array(aName),
+      makesFixed: fc.boolean(),
+      queues: fc.array(fc.record({ queueId: aU32, epoch: aU32, to: aName }, PLAIN)),
+      actor: aName,
+      wasOpenIn: fc.array(aName),
+    },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('topicMoveEnd' as const), topic: aName }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('retirementPut' as const),
+      brokerGroup: aName,
+      allowsDuplicates: fc.boolean(),
+      actor: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('spanRelease' as const),
+      group: aName,
+      topic: aName,
+      queues: fc.array(fc.record({ queueId: aU32, releasedEpoch: aU32, resetId: aU64 }, PLAIN), {
+        maxLength: 4,
+      }),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('spanReset' as const),
+      group: aName,
+      topic: aName,
+      queues: fc.array(
+        fc.record({ queueId: aU32, resetId: aU64, resetEpoch: aU32, resetTo: aU64 }, PLAIN),
+        { maxLength: 4 },
+      ),
+    },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('nameInherit' as const), brokerGroup: aName, atMs: aU64 }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('catalogueEnter' as const),
+      topic: aName,
+      extendedUpTo: fc.nat(),
+      id: maybe(fc.maxSafeNat()),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    { kind: fc.constant('catalogueClose' as const), brokerGroup: aName, topics: fc.array(aName) },
+    PLAIN,
+  ),
 ];

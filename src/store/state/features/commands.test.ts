@@ -31,8 +31,6 @@ const anOffset = fc.oneof(fc.maxSafeNat(), fc.constant(0)).map(QueueOffset);
 const aTimeMs = fc.oneof(fc.maxSafeNat(), fc.constant(0));
 const aU32 = fc.nat(2 ** 31 - 1);
 
-const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
-
 const aReplay = {
   deadLetterTopic: aName,
   letterQueueId: aU32,
@@ -166,28 +164,6 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record({ kind: fc.constant('orderBegin' as const), topic: aName }, PLAIN),
-  fc.record(
-    {
-      kind: fc.constant('topicMovePut' as const),
-      topic: aName,
-      openIn: fc.array(aName),
-      makesFixed: fc.boolean(),
-      queues: fc.array(fc.record({ queueId: aU32, epoch: aU32, to: aName }, PLAIN)),
-      actor: aName,
-      wasOpenIn: fc.array(aName),
-    },
-    PLAIN,
-  ),
-  fc.record({ kind: fc.constant('topicMoveEnd' as const), topic: aName }, PLAIN),
-  fc.record(
-    {
-      kind: fc.constant('retirementPut' as const),
-      brokerGroup: aName,
-      allowsDuplicates: fc.boolean(),
-      actor: aName,
-    },
-    PLAIN,
-  ),
   fc.record({ kind: fc.constant('priorityBegin' as const), topic: aName, priority: aU32 }, PLAIN),
   fc.record({ kind: fc.constant('liteBegin' as const), topic: aName, liteTopic: aName }, PLAIN),
   fc.record(
@@ -296,34 +272,6 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       isPop: fc.boolean(),
       atMs: aTimeMs,
     },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('spanRelease' as const),
-      group: aName,
-      topic: aName,
-      queues: fc.array(
-        fc.record({ queueId: aU32, releasedEpoch: aU32, resetId: anOffset }, PLAIN),
-        { maxLength: 4 },
-      ),
-    },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('spanReset' as const),
-      group: aName,
-      topic: aName,
-      queues: fc.array(
-        fc.record({ queueId: aU32, resetId: anOffset, resetEpoch: aU32, resetTo: anOffset }, PLAIN),
-        { maxLength: 4 },
-      ),
-    },
-    PLAIN,
-  ),
-  fc.record(
-    { kind: fc.constant('nameInherit' as const), brokerGroup: aName, atMs: anOffset },
     PLAIN,
   ),
   fc.record(
@@ -499,19 +447,6 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       atMs: fc.maxSafeNat(),
       validUntilMs: fc.maxSafeNat(),
     },
-    PLAIN,
-  ),
-  fc.record(
-    {
-      kind: fc.constant('catalogueEnter' as const),
-      topic: aName,
-      extendedUpTo: fc.nat(),
-      id: maybe(fc.maxSafeNat()),
-    },
-    PLAIN,
-  ),
-  fc.record(
-    { kind: fc.constant('catalogueClose' as const), brokerGroup: aName, topics: fc.array(aName) },
     PLAIN,
   ),
   ...PLACEMENT_COMMANDS,
