@@ -134,6 +134,35 @@ test('a reset forward takes a member past the spans between', async (t) => {
   equal(await pull(4), 'found A4@4 A5@5 6');
 });
 
+test('a member finds a reset after its queue has moved there and back, and skips nothing', async (t) => {
+  for (const [to, first] of [['earliest', 0], ['latest', 2]] as const) {
+    const { a, b, groups, pull, reset, store } = await openQueue(t);
+    await store(a, 'A0', 'A1');
+    await pull(0);
+    await reset({ kind: to });
+    await groups.move(0, b);
+    await store(b, 'B2');
+    await groups.move(0, a);
+    await store(a, 'A3');
+    equal(await pull(1), `moved ${first}`);
+    equal(await pull(first), first === 0 ? 'found A0@0 A1@1 2' : 'found B2@2 3');
+  }
+});
+
+test('a pull that waits while its topic becomes fixed gets nothing at its old offsets', async (t) => {
+  const { a, b, groups } = await openGroups(t);
+  await groups.createSpread(1);
+  await a.send({ messageId: 'A0' });
+  const asked = { ...QUEUE, filter: { tags: [] }, queueOffset: QueueOffset(0), countMax: 8 };
+  const waiting = b.call({ kind: 'pull', ...asked, waitMs: 10_000 });
+  await settled();
+  const spans = [{ queueId: 0, epoch: 0, brokerGroup: a.groupId, first: 0 }];
+  await groups.place(TOPIC, { fixedCount: 1, home: a.groupId, spans });
+  await groups.move(0, b);
+  await b.send({ messageId: 'B1' });
+  equal((await finished(groups, waiting)).outcome, 'nothingNew');
+});
+
 test('a search by time or key covers all spans', async (t) => {
   const { groups, clock, a, b, c, store } = await openQueue(t);
   await store(a, 'A0');

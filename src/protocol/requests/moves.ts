@@ -146,6 +146,8 @@ const holding = {
   keptMs: field(18, u64),
   /** Consumer groups with a broadcasting member that has not pulled everything, leaving out open spans. */
   broadcasting: field(19, listOf(text)),
+  /** A consumer group writes its dead letters there, which each broker group does in its own queue. */
+  takesDeadLetters: field(30, flag),
 };
 
 const holdings = {

@@ -48,9 +48,10 @@ const spanState = {
   isFinished: field(6, flag),
   /** The first message that was stored at `atMs` or later. */
   atTime: field(7, u64),
-  /** These two are the same for all spans of a queue in one broker group (span-releases.ts). */
+  /** These three are the same for all spans of a queue in one broker group (span-releases.ts). */
   releasedEpoch: field(8, u32),
   resetId: field(9, u64),
+  resetEpoch: field(10, u32),
   pulling: field(20, optional(message(pulling))),
 };
 
@@ -95,6 +96,7 @@ const subscription = {
   groupId: field(4, u64),
   /** The asked broker group is closed for the topic, and needs it only if it has stored messages of it. */
   isOnlyIfUsed: field(5, flag),
+  isBroadcasting: field(6, flag),
 };
 
 /** Consumer groups that consume a topic in the caller's broker group. */

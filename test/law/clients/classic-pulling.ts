@@ -65,8 +65,10 @@ export class ClassicPulling {
     program.every(PERSIST_MS, async () => {
       for (const queue of this.#queues.values()) {
         // The real client repeats an unchanged offset for ever. That matters only while decisions are made.
-        if (
-          program.nowMs < program.world.calmMs + REPEATING_MS ||
+        const { calmMs, cluster, troubleMs } = program.world;
+        // The crashes of a move may go on in the calm.
+        const lastMs = Math.max(calmMs, (cluster.hasSeveral && troubleMs.get('brokers')) || 0);
+        if (program.nowMs < lastMs + REPEATING_MS ||
           queue.saved !== consumedOf(queue)
         )
           this.#persist(queue);

@@ -240,6 +240,9 @@ export class Ledger {
       (each) => each.topic === topic && each.untilMs >= firstTryMs && each.fromMs <= untilMs,
     );
     if (!hasOwner && (isOpened || places.length <= new Set(asked).size)) return false;
+    // A classic retry names its own queue, and is stored again if another broker group owns that.
+    const differ = (name: keyof Place) => new Set(places.map((each) => each[name])).size === places.length;
+    if (send.receipt?.queueId !== null && key === null && differ('queueId') && differ('brokerGroup')) return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.
@@ -251,6 +254,8 @@ export class Ledger {
   #isClosed(reader: Reader, send: Send, askedMs: number): boolean {
     const { acknowledged, replays } = this.accountOf(reader, send);
     if (!reader.acknowledgesEach || acknowledged === null || send.places.length > 1) return false;
+    // Another broker group may have a second copy that this reader has not had yet.
+    if (this.hasSeveral && send.asked.length > 1) return false;
     const reopenings = this.decisions.filter(
       (each) => 'group' in each && each.group === reader.group,
     );

@@ -1,5 +1,6 @@
 /** Operator requests on consumer groups: put, change, delete, describe and list. */
 import { assert } from '../../../base/assert.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
@@ -131,6 +132,10 @@ export class Groups {
 
   #checkDeadLetterTopic(group: string, topic: string): void {
     checkTopicName(topic);
+    if (isFixed(this.#context.state.layout(topic))) {
+      const why = 'each broker group writes dead letters to a queue of its own';
+      throw new BrokerError('badRequest', `Topic "${topic}" is fixed, and ${why}. Choose another.`);
+    }
     if (!topicsConsumedBy(this.#context.state, group).includes(topic)) return;
     throw new BrokerError(
       'badRequest',

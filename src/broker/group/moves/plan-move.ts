@@ -36,6 +36,7 @@ export function obstacleOf(facts: TopicFacts): string | null {
   for (const [group, holding] of facts.held) {
     if (holding.hasLiteTopics)
       return `it has lite topics in ${group}, whose subscriptions cannot move`;
+    if (holding.takesDeadLetters) return 'it takes the dead letters of a consumer group';
     if (holding.hasPriorities) return `it has queues for priorities in ${group}`;
     if (holding.topicId !== '') return `it is fixed in ${group}, but not in the catalogue`;
     if (holding.queueCount !== queueCount) {

@@ -7,6 +7,7 @@ import { assert } from '../../../base/assert.ts';
 import { joinBytes } from '../../../base/bytes.ts';
 import type { QueueOffset } from '../../../base/units.ts';
 import type { AnswerTo } from '../../../protocol/broker-api.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName, TOOLS_GROUP } from '../../common/names.ts';
@@ -55,7 +56,9 @@ export class PullMessages {
       if ((permission & PERMISSION.read) === 0) {
         throw topicNotReadable(request.topic);
       }
-      if (mustResolveReset(replica.state, request))
+      // A pull that waited while its topic became fixed has local offsets, which may now be those of a later span.
+      const isOutdated = request.epoch === undefined && isFixed(replica.state.layout(request.topic));
+      if (isOutdated || mustResolveReset(replica.state, request))
         return this.#answer(request, 'nothingNew', request.queueOffset);
       const elsewhere = await this.#redirect(request, from);
       if (elsewhere !== null) return elsewhere;

@@ -12,6 +12,7 @@ import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.t
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
 import { parseDeath } from '../../common/death.ts';
@@ -58,6 +59,7 @@ export class SendBack {
       checkMessage(request.copy);
     }
     gate.requireRoom();
+    this.#requireStaying(request);
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
     // The member was processing this retry when a reset skipped it.
@@ -74,6 +76,17 @@ export class SendBack {
       this.#count(group.group, message);
     });
     return isDead;
+  }
+
+  /**
+   * What a retired broker group stores is lost. A member sends its own copy to any group of its route, so a leaving one
+   * refuses that at once, before the retirement looks at what is left. The client then takes the next group.
+   */
+  #requireStaying({ copy }: SendBackRequest): void {
+    const { groupId, state } = this.#context;
+    const row = state.rows(brokerGroups).get({ brokerGroup: groupId });
+    if (row === null || (row.heir === '' && (copy === null || !row.isLeaving))) return;
+    throw new BrokerError('busy', `Broker group ${groupId} is leaving. Send it to another one.`);
   }
 
   #count(group: string, message: StoredMessage): void {

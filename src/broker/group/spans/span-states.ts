@@ -28,7 +28,7 @@ export function spanStatesOf(
     if (own.length === 0) return [];
     const { min, next } = state.queueRange(topic, queueId);
     const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
-    const { releasedEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
+    const { releasedEpoch, resetEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
     const atTime = atMs === undefined ? next : firstStoredFrom(state, topic, queueId, atMs);
     return own.map((span) => {
       const { epoch, first, localFirst, localEnd } = span;
@@ -46,6 +46,7 @@ export function spanStatesOf(
         atTime: within(atTime),
         releasedEpoch,
         resetId,
+        resetEpoch,
         ...(request.withPulling && {
           pulling: pullingOf(state, { group, topic, queueId }, span, nowMs),
         }),

@@ -14,8 +14,8 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { SUBSCRIPTION_TELLING as LIMITS } from '../../common/limits.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
-import { groupsConsuming } from '../metadata/group-topics.ts';
-import { consumes, itemIdOf } from './subscriptions.ts';
+import { groupsReading } from '../metadata/group-topics.ts';
+import { itemIdOf, reads } from './subscriptions.ts';
 
 interface Debt {
   readonly topic: string;
@@ -102,7 +102,7 @@ export class SubscriptionTeller implements LeaderTask {
     );
     if (others.length > 0) {
       await forEachInSlices(clock, topics ?? state.topics().map(({ topic }) => topic), (topic) => {
-        for (const group of groupsConsuming(state, topic))
+        for (const group of groupsReading(state, topic))
           debts.set(`${topic} ${group}`, { topic, group, to: null });
       });
       const [all, silent] = [[...debts.values()], new Set<string>()];
@@ -125,7 +125,7 @@ export class SubscriptionTeller implements LeaderTask {
     const live = page.flatMap((debt) => {
       const { group, topic } = debt;
       const topicId = itemIdOf(state, 'topic', topic);
-      if (topicId === 0 || !consumes(state, group, topic)) return [];
+      if (topicId === 0 || !reads(state, group, topic)) return [];
       const ids = { topicId, groupId: itemIdOf(state, 'group', group) };
       // Members that pull keep their offsets across a deletion, and the next topic may be in any broker group.
       const layout = state.pulling.queues(group, topic).size > 0 ? null : state.layout(topic);
@@ -141,7 +141,7 @@ export class SubscriptionTeller implements LeaderTask {
       );
       if (own.length === 0) return;
       const told = own.map(({ closed, group, groupId, topic, topicId }) => {
-        return { topic, topicId, group, groupId, isOnlyIfUsed: closed.includes(other) };
+        return { topic, topicId, group, groupId, isOnlyIfUsed: closed.includes(other), isBroadcasting: state.pulling.isBroadcasting(group, topic) === true };
       });
       const missed = silent.has(other) ? null : await this.#ask(other, told);
       if (missed === null) silent.add(other);

@@ -45,10 +45,10 @@ export function itemIdOf(state: DerivedState, kind: 'topic' | 'group', name: str
   return row?.standing === STANDING.same || row?.standing === STANDING.kept ? row.id : 0;
 }
 
-export function consumes(state: DerivedState, group: string, topic: string): boolean {
+/** By broadcast too. */
+export function reads(state: DerivedState, group: string, topic: string): boolean {
   if (state.group(group) === null) return false;
-  const isBroadcasting = state.pulling.isBroadcasting(group, topic);
-  return isBroadcasting === null ? state.topicsOf(group).includes(topic) : !isBroadcasting;
+  return state.pulling.isBroadcasting(group, topic) !== null || state.topicsOf(group).includes(topic);
 }
 
 /**
@@ -83,8 +83,8 @@ export async function recordSubscriptions(
   const verdicts = subscriptions.map(verdictOf);
   const records = subscriptions
     .filter((_, at) => verdicts[at] === 'new')
-    .map(({ group, topic }) =>
-      commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting: false }),
+    .map(({ group, isBroadcasting, topic }) =>
+      commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting }),
     );
   if (records.length > 0) await proposer.propose(term, records);
   return verdicts.flatMap((each, at) => (each === 'differs' || each === 'needsGroup' ? at : []));
