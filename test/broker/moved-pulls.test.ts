@@ -135,7 +135,10 @@ test('a reset forward takes a member past the spans between', async (t) => {
 });
 
 test('a member finds a reset after its queue has moved there and back, and skips nothing', async (t) => {
-  for (const [to, first] of [['earliest', 0], ['latest', 2]] as const) {
+  for (const [to, first] of [
+    ['earliest', 0],
+    ['latest', 2],
+  ] as const) {
     const { a, b, groups, pull, reset, store } = await openQueue(t);
     await store(a, 'A0', 'A1');
     await pull(0);

@@ -12,3 +12,13 @@ test(`the law holds in ${SEED_COUNT} mixed runs`, async () => {
     equal(result.ledger.violations.length, 0, reportOf(result));
   }
 });
+
+/** At twice the pace, since idle polls are most of their cost. */
+const SEVERAL_SEEDS = [8, 9, 10, 11, 12, 15];
+
+test(`the law holds in ${SEVERAL_SEEDS.length} mixed runs with several broker groups`, async () => {
+  for (const seed of SEVERAL_SEEDS) {
+    const result = await runSeed(seed, { hasSeveral: true, pace: 2 });
+    equal(result.ledger.violations.length, 0, reportOf(result));
+  }
+});

@@ -23,7 +23,7 @@ test('the law holds when each leader is killed after each step of each kind of m
 test('the law holds in a sample that reaches every feature of several broker groups', async () => {
   const missing = new Set(CLUSTER_MARKS.filter((mark) => !SWEEP_MARKS.includes(mark)));
   for (const seed of SEEDS) {
-    const result = await runSeed(seed, { hasSeveral: true });
+    const result = await runSeed(seed, { hasSeveral: true, pace: 2 });
     equal(result.ledger.violations.length, 0, reportOf(result));
     for (const mark of result.marks.keys()) missing.delete(mark);
   }

@@ -4,7 +4,14 @@ import type { QueueLayout, TopicLayout } from '../../protocol/topic-layout.ts';
 import type { AnswerTo, CallContext, PullRequest } from '../common/broker-api.ts';
 import { numberOf } from '../common/group-numbers.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../common/limits.ts';
-import { type ChainOptions, type ChainSpan, chainsOf, firstUnfinished, isRetired, whole } from './span-chains.ts';
+import {
+  type ChainOptions,
+  type ChainSpan,
+  chainsOf,
+  firstUnfinished,
+  isRetired,
+  whole,
+} from './span-chains.ts';
 
 type Pulled = AnswerTo<PullRequest>;
 
@@ -90,6 +97,8 @@ async function resetTargetOf(
   // A span that began after the reset never gets it, and is still to be read.
   const isLater = ({ epoch }: ChainSpan) => pending.resetId > 0 && epoch > pending.resetEpoch;
   if (earlier.some((span) => !isLater(span) && span.resetId < pending.resetId)) return null;
-  const open = chain.filter((span) => span.isReset || isLater(span) || (span.hasOffset && !span.isPulled));
+  const open = chain.filter(
+    (span) => span.isReset || isLater(span) || (span.hasOffset && !span.isPulled),
+  );
   return QueueOffset((firstUnfinished(open, 'consumerOffset') ?? pending).consumerOffset);
 }

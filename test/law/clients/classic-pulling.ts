@@ -68,9 +68,7 @@ export class ClassicPulling {
         const { calmMs, cluster, troubleMs } = program.world;
         // The crashes of a move may go on in the calm.
         const lastMs = Math.max(calmMs, (cluster.hasSeveral && troubleMs.get('brokers')) || 0);
-        if (program.nowMs < lastMs + REPEATING_MS ||
-          queue.saved !== consumedOf(queue)
-        )
+        if (program.nowMs < lastMs + REPEATING_MS || queue.saved !== consumedOf(queue))
           this.#persist(queue);
       }
     });

@@ -241,8 +241,15 @@ export class Ledger {
     );
     if (!hasOwner && (isOpened || places.length <= new Set(asked).size)) return false;
     // A classic retry names its own queue, and is stored again if another broker group owns that.
-    const differ = (name: keyof Place) => new Set(places.map((each) => each[name])).size === places.length;
-    if (send.receipt?.queueId !== null && key === null && differ('queueId') && differ('brokerGroup')) return false;
+    const differ = (name: keyof Place) =>
+      new Set(places.map((each) => each[name])).size === places.length;
+    if (
+      send.receipt?.queueId !== null &&
+      key === null &&
+      differ('queueId') &&
+      differ('brokerGroup')
+    )
+      return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.

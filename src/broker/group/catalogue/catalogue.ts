@@ -112,6 +112,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     throw new BrokerError('busy', sentence);
   }
 
+  /** Before a change in a group that knows no catalogue. @throws BrokerError */
+  async seekIfNew(): Promise<void> {
+    if (this.#run !== null) await this.#forming.seekIfNew();
+  }
+
   /** Lets a request wait while this group is new and lacks the catalogue. @throws BrokerError busy */
   async untilComplete({ remainingMs, signal }: ServeContext): Promise<void> {
     const waitMs = Math.min(remainingMs, CATALOGUE.questionMs);

@@ -77,14 +77,21 @@ export class Changes {
     if (head.row.joining === 'new' && !SERVED_WHILE_NEW.includes(request.kind)) {
       return this.#catalogue.untilComplete(call).then(() => this.answer(request, call));
     }
-    if (home === null) return this.#here(request, call);
     const keys = keysOf(request);
+    if (home === null)
+      return keys === null ? this.#here(request, call) : this.#alone(request, call);
     // A name that is too long for a key is refused by the request's own checks.
     if (keys?.every((key) => Buffer.byteLength(key) <= CATALOGUE.keyLengthMax)) {
       return isHere ? this.#atHome(request, call) : this.#elsewhere(home, request, keys, call);
     }
     const isPassed = !isHere && routeOf(request).to === 'catalogue';
     return isPassed ? this.#ask(home, request, call) : this.#here(request, call);
+  }
+
+  async #alone(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
+    await this.#catalogue.seekIfNew();
+    const isAlone = this.#catalogue.home === null && this.#catalogue.head.row.joining !== 'new';
+    return isAlone ? this.#here(request, call) : this.answer(request, call);
   }
 
   async #atHome(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {

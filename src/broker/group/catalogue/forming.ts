@@ -29,7 +29,11 @@ interface Survey {
   readonly standings: readonly Standing[];
   /** Why some group cannot take part; null if all can. */
   readonly obstacle: string | null;
+  /** Some group is below the feature level of the catalogue. */
+  readonly hasOlder: boolean;
 }
+
+const TOO_OLD = `is below feature level ${CATALOGUE_LEVEL}`;
 
 export function seniorityOf(state: DerivedState): number {
   if (state.topicCount() > 0) return 2;
@@ -64,6 +68,19 @@ export class Forming {
     const { position } = await this.#context.brokerGroups().ask(home, join, CATALOGUE.callMs);
     const joining = this.#joining();
     await this.#replace(term, promised, { home, phase: 'copying', joining, ...position });
+  }
+
+  /**
+   * A new group that took a change for itself would keep it, such as a spread topic with the name of a fixed one. So it
+   * first needs the answer of the others, unless one is too old for a catalogue. @throws BrokerError
+   */
+  async seekIfNew(): Promise<void> {
+    const isNew = this.#joining() === 'new' && this.#context.state.featureLevel >= CATALOGUE_LEVEL;
+    if (!isNew || this.#others().length === 0) return;
+    const { hasOlder, obstacle, standings } = await this.#survey();
+    const isFounded = standings.some(({ phase }) => phase === 'home' || hasJoined(phase));
+    if (isFounded) await this.seek();
+    else if (obstacle !== null && !hasOlder) throw notYet(obstacle);
   }
 
   /** Does nothing if this group has the catalogue. @throws BrokerError if it may not found it */
@@ -163,7 +180,7 @@ export class Forming {
   async #survey(others = this.#others()): Promise<Survey> {
     const request = { kind: 'catalogueStanding', withDifferences: false } as const;
     const answers = await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
-      const tooOld = `${brokerGroup} is below feature level ${CATALOGUE_LEVEL}`;
+      const tooOld = `${brokerGroup} ${TOO_OLD}`;
       try {
         const groups = this.#context.brokerGroups();
         const answer = await groups.ask(brokerGroup, request, CATALOGUE.questionMs);
@@ -175,6 +192,7 @@ export class Forming {
     });
     return {
       standings: answers.filter((answer) => typeof answer !== 'string'),
+      hasOlder: answers.some((answer) => typeof answer === 'string' && answer.endsWith(TOO_OLD)),
       obstacle: answers.find((answer) => typeof answer === 'string') ?? null,
     };
   }

@@ -57,7 +57,8 @@ export class PullMessages {
         throw topicNotReadable(request.topic);
       }
       // A pull that waited while its topic became fixed has local offsets, which may now be those of a later span.
-      const isOutdated = request.epoch === undefined && isFixed(replica.state.layout(request.topic));
+      const isOutdated =
+        request.epoch === undefined && isFixed(replica.state.layout(request.topic));
       if (isOutdated || mustResolveReset(replica.state, request))
         return this.#answer(request, 'nothingNew', request.queueOffset);
       const elsewhere = await this.#redirect(request, from);

@@ -28,7 +28,12 @@ export function spanStatesOf(
     if (own.length === 0) return [];
     const { min, next } = state.queueRange(topic, queueId);
     const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
-    const { releasedEpoch, resetEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
+    const { releasedEpoch, resetEpoch, resetId } = spanReleaseOf(
+      state.tables,
+      group,
+      topic,
+      queueId,
+    );
     const atTime = atMs === undefined ? next : firstStoredFrom(state, topic, queueId, atMs);
     return own.map((span) => {
       const { epoch, first, localFirst, localEnd } = span;

@@ -141,7 +141,14 @@ export class SubscriptionTeller implements LeaderTask {
       );
       if (own.length === 0) return;
       const told = own.map(({ closed, group, groupId, topic, topicId }) => {
-        return { topic, topicId, group, groupId, isOnlyIfUsed: closed.includes(other), isBroadcasting: state.pulling.isBroadcasting(group, topic) === true };
+        return {
+          topic,
+          topicId,
+          group,
+          groupId,
+          isOnlyIfUsed: closed.includes(other),
+          isBroadcasting: state.pulling.isBroadcasting(group, topic) === true,
+        };
       });
       const missed = silent.has(other) ? null : await this.#ask(other, told);
       if (missed === null) silent.add(other);

@@ -48,7 +48,9 @@ export function itemIdOf(state: DerivedState, kind: 'topic' | 'group', name: str
 /** By broadcast too. */
 export function reads(state: DerivedState, group: string, topic: string): boolean {
   if (state.group(group) === null) return false;
-  return state.pulling.isBroadcasting(group, topic) !== null || state.topicsOf(group).includes(topic);
+  return (
+    state.pulling.isBroadcasting(group, topic) !== null || state.topicsOf(group).includes(topic)
+  );
 }
 
 /**

@@ -30,7 +30,14 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   spanReset: { queues: [{ queueId: 0, resetId: 1, resetEpoch: 0, resetTo: 0, isSkipping: false }] },
   subscriptionsTell: {
     subscriptions: [
-      { topic: 'orders', topicId: 1, group: 'billing', groupId: 0, isOnlyIfUsed: false, isBroadcasting: false },
+      {
+        topic: 'orders',
+        topicId: 1,
+        group: 'billing',
+        groupId: 0,
+        isOnlyIfUsed: false,
+        isBroadcasting: false,
+      },
     ],
   },
   queueAdopt: { handOvers: [{ queueId: 0, epoch: 1, first: 1 }] },
