@@ -214,6 +214,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'liteSync':
       case 'liteLost':
       case 'receiptHeard':
+      case 'formerQueues':
       case 'importMessages':
       case 'importOffsets':
       case 'groupLags':

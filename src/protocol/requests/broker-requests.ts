@@ -69,6 +69,7 @@ import { MOVE_REQUESTS } from './moves.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
+  formerQueues,
   membersReport,
   offsetAtTime,
   offsetGet,
@@ -178,6 +179,7 @@ const REQUESTS = [
   sendBack,
   queueLock,
   popMode,
+  formerQueues,
   subscribe,
   readPosition,
   pullPermit,

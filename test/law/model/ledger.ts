@@ -37,6 +37,8 @@ export class Ledger {
   readonly decisions: Decision[] = [];
   readonly faults: Fault[] = [];
   readonly fixings: Fixing[] = [];
+  /** `topic create` opens a spread topic in broker groups that have passed its sends on until then. */
+  readonly openings: (Span & { readonly topic: string })[] = [];
   /** While a broker group copied nothing from the catalogue. No send may fail for that. */
   readonly staleCopies: Span[] = [];
   /** When a leader was elected. */
@@ -234,7 +236,20 @@ export class Ledger {
       key?.by === 'messageGroup' ||
       send.isLite ||
       this.fixingOf(topic, firstTryMs, untilMs) !== undefined;
-    if (!hasOwner && places.length <= new Set(asked).size) return false;
+    const isOpened = this.openings.some(
+      (each) => each.topic === topic && each.untilMs >= firstTryMs && each.fromMs <= untilMs,
+    );
+    if (!hasOwner && (isOpened || places.length <= new Set(asked).size)) return false;
+    // A classic retry names its own queue, and is stored again if another broker group owns that.
+    const differ = (name: keyof Place) =>
+      new Set(places.map((each) => each[name])).size === places.length;
+    if (
+      send.receipt?.queueId !== null &&
+      key === null &&
+      differ('queueId') &&
+      differ('brokerGroup')
+    )
+      return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.
@@ -246,6 +261,8 @@ export class Ledger {
   #isClosed(reader: Reader, send: Send, askedMs: number): boolean {
     const { acknowledged, replays } = this.accountOf(reader, send);
     if (!reader.acknowledgesEach || acknowledged === null || send.places.length > 1) return false;
+    // Another broker group may have a second copy that this reader has not had yet.
+    if (this.hasSeveral && send.asked.length > 1) return false;
     const reopenings = this.decisions.filter(
       (each) => 'group' in each && each.group === reader.group,
     );

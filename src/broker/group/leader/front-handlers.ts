@@ -10,7 +10,6 @@ export function frontHandlers(askFront: AskFront): Handlers<Exclude<FrontKind, '
     liteLost: decided((request) => askFront(request)),
     frontRelays: decided((request) => askFront(request)),
     reply: decided((request) => askFront(request)),
-    receiptHeard: decided((request) => askFront(request)),
     auditSearch: decided((request) => askFront(request)),
     accessReport: decided((request) => askFront(request)),
   };

@@ -104,13 +104,10 @@ function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean
   const isOpen = isFixed
     ? layout?.queues.some(({ own }) => own.length > 0)
     : !isReservedKind(topic) && !layout?.placement.closed.includes(groupId);
-  return (
-    isOpen === true ||
-    state.topic(liteHomeOf(topic)) !== null ||
-    (!isFixed && state.orderedQueueCount(topic) !== null) ||
-    heldCountOf(state, topic, delivery, transaction, parked, outbound) > 0 ||
-    rangesOf(state, config).some(({ min, next }) => min < next)
-  );
+  if (isOpen === true || state.topic(liteHomeOf(topic)) !== null) return true;
+  if (!isFixed && state.orderedQueueCount(topic) !== null) return true;
+  if (heldCountOf(state, topic, delivery, transaction, parked, outbound) > 0) return true;
+  return rangesOf(state, config).some(({ min, next }) => min < next);
 }
 
 function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: boolean): Holding {
@@ -138,6 +135,7 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     isClosed: layout?.placement.closed.includes(groupId) ?? false,
     orderedCount: state.orderedQueueCount(topic) ?? 0,
     hasLiteTopics: state.topic(liteHomeOf(topic)) !== null,
+    takesDeadLetters: state.groups().some(({ deadLetterTopic }) => deadLetterTopic === topic),
     hasPriorities: config.priorityQueues.length > 0,
     isUsed: ranges.some(({ next }) => next > 0),
     spans: own?.spans ?? [],
@@ -198,6 +196,7 @@ function unclaimedCountOf(state: DerivedState, topic: string, storedCount: numbe
 /** From the store times in the log, so a new leader measures the same. */
 async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal) {
   const fromMs = time.nowMs() - MOVES.loadWindowMs;
+  const forLetters = new Set(state.groups().map(({ deadLetterTopic }) => deadLetterTopic));
   const busy: { readonly load: TopicLoad; readonly count: number }[] = [];
   const visit = (config: TopicConfig): void => {
     const { topic } = config;
@@ -206,8 +205,9 @@ async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal
     });
     if (sum(counts) === 0) return;
     const isPlain = config.priorityQueues.length === 0 && state.topic(liteHomeOf(topic)) === null;
+    const canBeFixed = isPlain && !isReservedKind(topic) && !forLetters.has(topic);
     const hasOrder = state.orderedQueueCount(topic) !== null;
-    const load = { topic, counts, hasOrder, canBeFixed: isPlain && !isReservedKind(topic) };
+    const load = { topic, counts, hasOrder, canBeFixed };
     busy.push({ load, count: sum(counts) });
   };
   await forEachInSlices(clock, state.topics(), visit, signal);

@@ -28,7 +28,12 @@ export function spanStatesOf(
     if (own.length === 0) return [];
     const { min, next } = state.queueRange(topic, queueId);
     const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
-    const { releasedEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
+    const { releasedEpoch, resetEpoch, resetId } = spanReleaseOf(
+      state.tables,
+      group,
+      topic,
+      queueId,
+    );
     const atTime = atMs === undefined ? next : firstStoredFrom(state, topic, queueId, atMs);
     const shown = state.shownQueue(topic, queueId);
     return own.map((span) => {
@@ -46,6 +51,7 @@ export function spanStatesOf(
         atTime: within(atTime),
         releasedEpoch,
         resetId,
+        resetEpoch,
         ...(request.withPulling && {
           pulling: pullingOf(state, { group, topic, queueId }, span, nowMs),
         }),

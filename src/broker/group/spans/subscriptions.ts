@@ -45,10 +45,12 @@ export function itemIdOf(state: DerivedState, kind: 'topic' | 'group', name: str
   return row?.standing === STANDING.same || row?.standing === STANDING.kept ? row.id : 0;
 }
 
-export function consumes(state: DerivedState, group: string, topic: string): boolean {
+/** By broadcast too. */
+export function reads(state: DerivedState, group: string, topic: string): boolean {
   if (state.group(group) === null) return false;
-  const isBroadcasting = state.pulling.isBroadcasting(group, topic);
-  return isBroadcasting === null ? state.topicsOf(group).includes(topic) : !isBroadcasting;
+  return (
+    state.pulling.isBroadcasting(group, topic) !== null || state.topicsOf(group).includes(topic)
+  );
 }
 
 /**
@@ -83,8 +85,8 @@ export async function recordSubscriptions(
   const verdicts = subscriptions.map(verdictOf);
   const records = subscriptions
     .filter((_, at) => verdicts[at] === 'new')
-    .map(({ group, topic }) =>
-      commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting: false }),
+    .map(({ group, isBroadcasting, topic }) =>
+      commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting }),
     );
   if (records.length > 0) await proposer.propose(term, records);
   return verdicts.flatMap((each, at) => (each === 'differs' || each === 'needsGroup' ? at : []));
@@ -92,13 +94,12 @@ export async function recordSubscriptions(
 
 function verdictOn(
   { groupId: here, state }: GroupContext,
-  { group, groupId, isClosed, topic, topicId }: ToldSubscription,
+  { group, groupId, isOnlyIfUsed, topic, topicId }: ToldSubscription,
 ): 'new' | 'needless' | 'differs' | 'needsGroup' {
   if (topicId === 0 || itemIdOf(state, 'topic', topic) !== topicId) return 'differs';
-  if (isClosed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
+  if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the copy creates a consumer group of the catalogue. Else a late call would bring a deleted one back.
   if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
   if (state.group(group) === null) return 'needsGroup';
-  const isKnown = state.pulling.isBroadcasting(group, topic) !== null;
-  return isKnown || consumes(state, group, topic) ? 'needless' : 'new';
+  return state.pulling.isBroadcasting(group, topic) === null ? 'new' : 'needless';
 }

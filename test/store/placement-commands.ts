@@ -1,0 +1,150 @@
+/** Generators of the commands that copy the catalogue and place queues, for commands.test.ts. */
+import fc from 'fast-check';
+import { PHASES } from '../../src/protocol/requests/catalogue.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
+
+/** As decoders make them. */
+const PLAIN = { noNullPrototype: true } as const;
+const aName = fc.string({ unit: 'grapheme', maxLength: 20 });
+const aU32 = fc.nat(2 ** 31 - 1);
+const aU64 = fc.oneof(fc.maxSafeNat(), fc.constant(0));
+const maybe = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined });
+const some = <T>(fields: { [Name in keyof T]: fc.Arbitrary<T[Name]> }) =>
+  fc.array(fc.record(fields, PLAIN), { maxLength: 3 });
+
+const aHead = {
+  catalogueId: aName,
+  version: fc.maxSafeNat(),
+  mark: aU32,
+  home: aName,
+  phase: fc.constantFrom(...PHASES),
+  joining: aName,
+  next: aName,
+};
+const aHandOver = { queueId: aU32, epoch: aU32, first: aU64 };
+
+export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
+  fc.record(
+    {
+      kind: fc.constant('catalogueBegin' as const),
+      ...aHead,
+      localPrefixes: fc.array(aName),
+      maxAttemptsDefault: aU32,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('catalogueAdvance' as const),
+      ...aHead,
+      rows: some({ key: aName, id: aU64, version: aU64, standing: aName, note: aName }),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('brokerGroupPut' as const),
+      brokerGroup: aName,
+      number: aU32,
+      isLeaving: fc.boolean(),
+      heir: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('placementPut' as const),
+      topic: aName,
+      topicId: aName,
+      fixedCount: aU32,
+      home: aName,
+      spans: some({ ...aHandOver, brokerGroup: aName }),
+      closed: fc.array(aName),
+      orderedCount: aU32,
+      stopped: some({ brokerGroup: aName, atMs: aU64 }),
+      here: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('queueSeal' as const),
+      topic: aName,
+      queues: some({ queueId: aU32, epoch: aU32 }),
+      to: aName,
+      topicNumber: maybe(aU32),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('queueAdopt' as const),
+      topic: aName,
+      handOvers: some(aHandOver),
+      from: aName,
+      atMs: maybe(aU64),
+      topicNumber: maybe(aU32),
+      history: maybe(aName),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('topicMovePut' as const),
+      topic: aName,
+      openIn: fc.array(aName),
+      makesFixed: fc.boolean(),
+      queues: fc.array(fc.record({ queueId: aU32, epoch: aU32, to: aName }, PLAIN)),
+      actor: aName,
+      wasOpenIn: fc.array(aName),
+    },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('topicMoveEnd' as const), topic: aName }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('retirementPut' as const),
+      brokerGroup: aName,
+      allowsDuplicates: fc.boolean(),
+      actor: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('spanRelease' as const),
+      group: aName,
+      topic: aName,
+      queues: fc.array(fc.record({ queueId: aU32, releasedEpoch: aU32, resetId: aU64 }, PLAIN), {
+        maxLength: 4,
+      }),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('spanReset' as const),
+      group: aName,
+      topic: aName,
+      queues: fc.array(
+        fc.record({ queueId: aU32, resetId: aU64, resetEpoch: aU32, resetTo: aU64 }, PLAIN),
+        { maxLength: 4 },
+      ),
+    },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('nameInherit' as const), brokerGroup: aName, atMs: aU64 }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('catalogueEnter' as const),
+      topic: aName,
+      extendedUpTo: fc.nat(),
+      id: maybe(fc.maxSafeNat()),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    { kind: fc.constant('catalogueClose' as const), brokerGroup: aName, topics: fc.array(aName) },
+    PLAIN,
+  ),
+];
