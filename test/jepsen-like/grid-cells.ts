@@ -83,6 +83,5 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
     add('mix-classic', ['kill', 'partition', 'client-cut'], ['classic'], nodeCount);
   }
   add('mix-moves', ['kill', 'partition', 'pause'], ['moves'], 3);
-  add('mix-sites', ['kill', 'pause'], ['sites'], 3);
   return cells;
 }

@@ -1,0 +1,115 @@
+/** The law holds when the main site is lost, and the simulation finds what a faulty `site reconcile` would do. */
+import { deepEqual, equal, fail } from 'node:assert/strict';
+import { test } from 'node:test';
+import { Term } from '../../../src/base/units.ts';
+import type { BrokerRequest } from '../../../src/broker/common/broker-api.ts';
+import { type Broker, createBroker } from '../../../src/broker/group/broker.ts';
+import type { LostResendRequest } from '../../../src/protocol/requests/reconcile.ts';
+import { withOverrides } from '../../stack/planted/with-overrides.ts';
+import type { Violation } from '../model/facts.ts';
+import { featuresOf, reportOf, runSeed } from '../run.ts';
+import { NO_BUG, type Plant } from '../world/broker-node.ts';
+import { disaster, SITE_MARKS, type Tamper, withSites } from './disaster.ts';
+
+/** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
+const SEEDS = [1, 3];
+/** For the day on which a change moves the runs. */
+const SEED_COUNT_MAX = 40;
+
+test('the law holds and the list is exact in a sample of runs that lose a site', async () => {
+  const missing = new Set(SITE_MARKS);
+  for (const seed of SEEDS) {
+    const only = withSites(featuresOf(seed));
+    const result = await runSeed(seed, { only });
+    equal(result.ledger.violations.length, 0, reportOf(result, only));
+    for (const mark of result.marks.keys()) missing.delete(mark);
+  }
+  deepEqual([...missing], []);
+});
+
+/** The survivors get another request than the command made. */
+function resending(change: (request: LostResendRequest) => LostResendRequest): Plant {
+  return (options) => {
+    const broker = createBroker(options);
+    const changed = (request: BrokerRequest) =>
+      request.kind === 'lostResend' ? change(request) : request;
+    const serve: Broker['serve'] = (request, context) => broker.serve(changed(request), context);
+    return withOverrides(broker, { serve });
+  };
+}
+
+function withEach(fields: Partial<LostResendRequest['messages'][number]>): Plant {
+  return resending((request) => ({
+    ...request,
+    messages: request.messages.map((each) => ({ ...each, ...fields })),
+  }));
+}
+
+interface Canary {
+  readonly bug: string;
+  readonly only: readonly string[];
+  readonly foundBy: Violation['kind'];
+  readonly plant?: Plant;
+  readonly tamper?: Tamper;
+}
+
+let runCount = 0;
+const PLAIN = ['grpc sends', 'grpc simple'];
+
+const CANARIES: readonly Canary[] = [
+  {
+    bug: 'the list begins one message too late',
+    only: PLAIN,
+    foundBy: 'unlisted',
+    tamper: (items) =>
+      items.toSpliced(
+        items.findIndex(({ kind }) => kind === 'message'),
+        1,
+      ),
+  },
+  {
+    bug: 'the list calls everything on the disk committed',
+    only: PLAIN,
+    foundBy: 'misListed',
+    tamper: (items) => items.map((item) => ({ ...item, isCommitted: true })),
+  },
+  {
+    bug: 'the progress of resending is forgotten',
+    only: PLAIN,
+    foundBy: 'twice',
+    plant: resending((request) => ({
+      ...request,
+      lostTerm: Term(++runCount),
+      messages: request.messages.map((each) => ({ ...each, hasEquals: true })),
+    })),
+  },
+  {
+    bug: 'a message that its producer has repeated is stored again',
+    only: PLAIN,
+    foundBy: 'twice',
+    plant: withEach({ hasEquals: true }),
+  },
+  {
+    bug: 'a delayed message loses its due time',
+    only: ['grpc delays', 'classic delays', 'grpc simple'],
+    foundBy: 'early',
+    plant: withEach({ dueMs: 0 }),
+  },
+  {
+    bug: 'nothing is stored',
+    only: ['classic sends', 'push', 'late consumers'],
+    foundBy: 'unaccounted',
+    plant: resending((request) => ({ ...request, isDryRun: true })),
+  },
+];
+
+for (const { bug, foundBy, only, plant = NO_BUG, tamper } of CANARIES) {
+  test(`planted: ${bug}`, async (t) => {
+    for (let seed = 1; seed <= SEED_COUNT_MAX; seed++) {
+      const { ledger } = await runSeed(seed, { only, plant, pace: 3, extra: [disaster(tamper)] });
+      if (ledger.violations.some(({ kind }) => kind === foundBy))
+        return t.diagnostic(`seed ${seed}`);
+    }
+    fail(`No seed shows ${foundBy}`);
+  });
+}
