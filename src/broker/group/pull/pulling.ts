@@ -106,7 +106,9 @@ export class Pulling {
         const queue = state.layout(request.topic)?.queues[request.queueId];
         if (queue !== undefined) return putAtSpans(this.#context, this, queue, request);
         checkGroupName(request.group);
-        const queueOffset = state.shownQueue(request.topic, request.queueId).local(request.queueOffset);
+        const queueOffset = state
+          .shownQueue(request.topic, request.queueId)
+          .local(request.queueOffset);
         await this.places.formerOwners.check(request, queueOffset);
         await offsets.put({ ...request, queueOffset });
         await subscribers.savesOffset(request);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { aReconcileCommand } from '../../../../test/store/reconcile-commands.ts';
 import { PLACEMENT_COMMANDS } from '../../../../test/store/placement-commands.ts';
+import { aReconcileCommand } from '../../../../test/store/reconcile-commands.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
