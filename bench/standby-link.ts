@@ -98,7 +98,7 @@ async function startSites(owner: Owner) {
     ...['--advertise-raft', home, '--segment-size-bytes', String(64 * MIB)],
   ]);
   const cwd = aWorkingDirectory(owner);
-  const add = `member add s1 --addr ${link.address} --standby --region far -o json`;
+  const add = `member add s1 --addr ${link.address} --as-standby --region far -o json`;
   const token = await waitFor('a token', async () => {
     const { stdout } = await mqRaft(owner, cwd, ...add.split(' '), '--namesrv', cluster.nameServer);
     return /"token":"([^"]+)"/.exec(stdout)?.[1] ?? null;

@@ -39,7 +39,7 @@ interface JoinFlags extends ChangeFlags, ProductionFlags {
 
 interface AddOptions extends JoinFlags {
   readonly addr: string;
-  readonly standby?: true;
+  readonly asStandby?: true;
 }
 
 const add: Verb = {
@@ -52,12 +52,12 @@ A standby is a learner in another region, for the loss of this one.
 Examples:
   mq-raft member add n4 --addr 10.0.0.4:10912 --dry-run
   mq-raft member add n4 --addr 10.0.0.4:10912
-  mq-raft member add s1 --addr 10.1.0.1:10912 --standby --region west`,
+  mq-raft member add s1 --addr 10.1.0.1:10912 --as-standby --region west`,
   build: (command, run) =>
     void addJoinOptions(
       nodeArgument(command, 'name of the new node, never used before')
         .requiredOption('--addr <host:port>', 'advertised raft address of the new node')
-        .option('--standby', 'keep it for the loss of a site: in no route; needs --region'),
+        .option('--as-standby', 'keep it for the loss of a site: in no route; needs --region'),
     ).action((name: string, options: AddOptions, self: Command) =>
       run(
         self,
@@ -68,12 +68,12 @@ Examples:
             nodeId: nodeIdOf(name),
             raftAddress,
             ...locationOf(options),
-            ...(options.standby && { isStandby: true }),
+            ...(options.asStandby && { isStandby: true }),
           };
-          const role = options.standby ? ' --standby' : '';
+          const role = options.asStandby ? ' --as-standby' : '';
           const typed = `add ${name} --addr ${options.addr}${role}${typedFlags(options)}`;
           const where = groupFlag(invocation) + invocation.targetFlags;
-          const next = options.standby
+          const next = options.asStandby
             ? `\`mq-raft status${where}\` shows how far ${name} is behind`
             : `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
           const writeFolder = joinerFolder(invocation, options, change);

@@ -76,7 +76,7 @@ async function openScene(owner: Owner) {
   for (const [group, name, id] of standbys) {
     const { raft } = await group.addNode(id);
     const ticket = await eventually(
-      `mq-raft member add ${id} --addr ${raft} --standby --region standby --group ${name}`,
+      `mq-raft member add ${id} --addr ${raft} --as-standby --region standby --group ${name}`,
     );
     const [, token = ''] = /--token[\s=\\]+(\S+)/.exec(ticket) ?? [];
     await group.startNodeWith(id, ['--join', group.nodes[0]!.raft, '--token', token]);

@@ -58,7 +58,7 @@ async function addStandby(cluster: Cluster): Promise<BrokerNode> {
   const [node, work] = [cluster.takeSpare(), await Change.begin(cluster)];
   if (node === null) throw new Error('The run has no place for a standby');
   const { raft } = cluster.network.addressesOf(node.nodeId);
-  const add = () => work.add(node.nodeId, raft, '--standby', '--region', REGIONS.standby);
+  const add = () => work.add(node.nodeId, raft, '--as-standby', '--region', REGIONS.standby);
   node.ticket = await until('a ticket for the standby', HEAL_TIMEOUT_MS, add);
   await node.start();
   await succeed(cluster, 'member', 'catchup', node.nodeId);

@@ -24,7 +24,8 @@ interface Options extends DryRunFlag {
   readonly to: string;
   readonly without?: string;
   readonly confirm?: string;
-  readonly wait?: number;
+  /** true: given without a duration. */
+  readonly wait?: number | true;
 }
 
 interface ClusterPlan {
@@ -52,7 +53,7 @@ Examples:
       .option(...DRY_RUN_OPTION)
       .option('--confirm <word>', `'${CONFIRMATION}', instead of typing it`)
       .option(
-        '--wait <duration>',
+        '--wait [duration]',
         'wait this long for the new leaders (default: 5m)',
         parseDurationMs,
       )
@@ -78,7 +79,8 @@ async function failOver(invocation: Invocation, options: Options): Promise<CliEx
     group.step === 'force' ? force(invocation, group, to, incarnation) : null,
   );
   // A new leader needs all other groups, so after a failure none is waited for.
-  const waitMs = failures.some(Boolean) ? 0 : (options.wait ?? WAIT_MS_DEFAULT);
+  const askedMs = typeof options.wait === 'number' ? options.wait : WAIT_MS_DEFAULT;
+  const waitMs = failures.some(Boolean) ? 0 : askedMs;
   const untilMs = environment.clock.monotonicMs() + waitMs;
   // All at once: each waits for the group that has the catalogue, wherever that is in the list.
   const results = await Promise.all(

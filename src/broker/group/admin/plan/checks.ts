@@ -150,7 +150,7 @@ function replacedCheck(
     limit: 'a voter, and another node in its place',
     remedy: isSame
       ? 'choose a new id: a wiped directory has forgotten what it promised under the old one'
-      : `use \`mq-raft remove ${oldNodeId}\` and \`mq-raft add ${newNodeId}\`${isStandby(view.membership, oldNodeId) ? ' with --standby' : ''}`,
+      : `use \`mq-raft remove ${oldNodeId}\` and \`mq-raft add ${newNodeId}\`${isStandby(view.membership, oldNodeId) ? ' with --as-standby' : ''}`,
   });
 }
 

@@ -183,7 +183,7 @@ function namedChecks(
   const ofStandby = check('nodeKnown', standbyCount > 0, {
     observed: `${standbyCount} standby members`,
     limit: 'a standby member, or every send would be refused',
-    remedy: 'add one first: `mq-raft member add --standby`',
+    remedy: 'add one first: `mq-raft member add --as-standby`',
   });
   return [...(leaders ? [ofZones] : []), ...(standbyLagMaxMessages > 0 ? [ofStandby] : [])];
 }

@@ -54,7 +54,7 @@ export function switchOverChecks(region: string, course: Course, view: GroupView
     check('standbyRegion', regions.includes(region), {
       observed: regions.length === 0 ? 'no standby' : `standbys are in ${regions.join(', ')}`,
       limit: `standbys in ${region}`,
-      remedy: `add them: mq-raft member add ID --addr HOST:PORT --standby --region ${region}`,
+      remedy: `add them: mq-raft member add ID --addr HOST:PORT --as-standby --region ${region}`,
     }),
     check('wayBack', unplaced.length === 0, {
       subject: unplaced[0] ?? null,
