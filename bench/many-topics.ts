@@ -21,7 +21,7 @@ import { NodeClock } from '../src/io/node/node-clock.ts';
 import { outgoing, receiveRequest } from '../test/broker/broker-fixture.ts';
 import { RawClient } from '../test/grpc/raw-client.ts';
 import type { RouteAnswer } from '../test/grpc/requests.ts';
-import { type NodePlan, TestCluster } from '../test/interop/helpers/test-cluster.ts';
+import { type NodePlan, TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { medianBy } from './median.ts';
 import { cpuSecondsOf, ownBytesOf } from './process-stats.ts';
 
@@ -30,6 +30,7 @@ const ANSWER_MS_MAX = 1_000;
 const PARALLEL = 200;
 const WIDE_TOPIC_COUNT = 1_000;
 const QUEUE_COUNT = 4;
+const STARTED_TOGETHER = 4;
 const ROUTE_COUNT = 100;
 /** Two registrations of each node. */
 const IDLE_MS = 60_000;
@@ -96,7 +97,12 @@ async function fill(client: MqClient, brokerGroups: readonly string[]): Promise<
     return client.askGroup(ownerOf(i), request, PATIENT);
   };
   await client.groupPut('wide', 16, PATIENT);
-  await times(topicCount, (i) => client.topicPut(topicOf(i), QUEUE_COUNT, PATIENT));
+  await times(topicCount, (i) => {
+    const request = { kind: 'topicPut', topic: topicOf(i), queueCount: QUEUE_COUNT } as const;
+    return client.askGroup(brokerGroups[0]!, request, PATIENT);
+  });
+  // Each group answers once it has copied the whole catalogue.
+  await client.topicPut(topicOf(0), QUEUE_COUNT, PATIENT);
   console.log(`Topics created after ${Math.round(process.uptime())} s`);
   await times(topicCount, (i) => {
     const messages = [outgoing({ topic: topicOf(i), keys: [`key-${i}`] })];
@@ -194,9 +200,14 @@ const directory = new NodeDirectory({ nameServers, endpoints: [], clock });
 const client = new MqClient({ directory, connect: createBrokerCallClient, clock, ...PATIENT });
 try {
   const brokerGroups = Array.from({ length: brokerGroupCount }, (_, i) => `broker-${i}`);
-  for (const groupId of brokerGroups.slice(1)) {
+  await mapBounded(brokerGroups.slice(1), STARTED_TOGETHER, async (groupId) => {
     clusters.push(await TestCluster.start({ nodeCount: 1, groupId, nameServer }));
-  }
+  });
+  await waitFor('the catalogue', async () => {
+    const followerCount = (await run('catalogue show')).text.match(/follows/g)?.length ?? 0;
+    return followerCount === brokerGroupCount - 1 || null;
+  });
+  console.log(`Started after ${Math.round(process.uptime())} s`);
   await fill(client, brokerGroups);
   console.log(
     `${topicCount} topics and ${groupCount} consumer groups in ${brokerGroupCount} broker groups, ` +

@@ -27,7 +27,7 @@ export const switchOverVerb: Verb = {
   description: 'move every broker group to the region of its standbys; loses nothing',
   help: `The standbys of the region become the voters, and the voters become standbys.
 Both regions must be up. Broker groups take turns, and none begins unless all
-can. If interrupted, rerun the command to resume; name the old region to go back.
+can. If interrupted, rerun the command to resume. Name the old region to return.
 
 Examples:
   mq-raft site switch-over --to west --dry-run

@@ -4,7 +4,7 @@ import { connect } from '../../../src/bin/library.ts';
 import { localShell, pageTests, type Shell } from '../../docs/run-blocks.ts';
 import { atNewestLevel } from '../helpers/access-scene.ts';
 import { clientOf } from '../helpers/audit.ts';
-import { aWorkingDirectory } from '../helpers/dev-process.ts';
+import { aBasePort, aWorkingDirectory, DevProcess } from '../helpers/dev-process.ts';
 import { ForeignClient } from '../helpers/foreign-client.ts';
 import { classicJavaProgram, rocketMqServer } from '../helpers/foreign-programs.ts';
 import type { Owner } from '../helpers/owner.ts';
@@ -83,6 +83,13 @@ pageTest('docs/operations/recover.md', null, async (owner, runNext) => {
     await shell(`cp -a ${cluster.node(nodeId).directory} ${nodeId}`);
   }
   match(await runNext(shell), /^lost +entry 54/m);
+});
+
+pageTest('docs/operations/moving.md', null, async (owner, runNext) => {
+  const cwd = aWorkingDirectory(owner);
+  await DevProcess.start(owner, cwd, '--groups', '2', '--base-port', String(await aBasePort()));
+  const shell = localShell(owner, cwd);
+  match(await runNext(shell), /payments is at broker-b/);
 });
 
 const [server, client] = [await rocketMqServer('4.9.7'), await classicJavaProgram('4.9.8')];
