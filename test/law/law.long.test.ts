@@ -14,7 +14,7 @@ test(`the law holds in ${SEED_COUNT} mixed runs`, async () => {
 });
 
 /** At twice the pace, since idle polls are most of their cost. */
-const SEVERAL_SEEDS = [8, 9, 10, 11, 12, 15];
+const SEVERAL_SEEDS = [8, 9, 11, 12, 15, 24, 33];
 
 test(`the law holds in ${SEVERAL_SEEDS.length} mixed runs with several broker groups`, async () => {
   for (const seed of SEVERAL_SEEDS) {

@@ -128,7 +128,7 @@ const CANARIES: readonly Canary[] = [
     bug: 'a message overtakes one from before a move',
     plant: ignoresEarlierSpans,
     only: [...MOVING, 'failing listeners'],
-    fromSeed: 1,
+    fromSeed: 7,
     foundBy: 'outOfOrder',
   },
   {
@@ -151,14 +151,14 @@ const CANARIES: readonly Canary[] = [
       'group added',
       'moves',
     ],
-    fromSeed: 1,
+    fromSeed: 7,
     foundBy: 'lagTooLow',
   },
   {
     bug: 'a broker group retires with messages that are not consumed',
     plant: retiresWithBacklog,
     only: ['several groups', 'grpc sends', 'grpc simple', 'failing listeners', 'retirement'],
-    fromSeed: 1,
+    fromSeed: 11,
   },
 ];
 

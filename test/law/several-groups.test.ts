@@ -7,8 +7,8 @@ import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { reportOf, runSeed } from './run.ts';
 
 /** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
-const SEEDS = [4, 2];
-const SWEEP_MARKS = SWEEP.marks ?? [];
+const SEEDS = [10, 310, 311];
+const SWEEP_MARKS = [SWEEP.name, ...(SWEEP.marks ?? [])];
 
 test('the law holds when each leader is killed after each step of each kind of move', async () => {
   const only = [SEVERAL_GROUPS, FIXED_TOPICS, SWEEP.name, 'grpc push', 'grpc simple'];

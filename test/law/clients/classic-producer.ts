@@ -161,7 +161,9 @@ export class ClassicProducer {
       if (answer?.code === 0) return { answer, brokerName };
       program.troubled();
       const why = `${brokerName} (${to}): ${answer?.remark ?? 'no answer'}`;
-      for (const send of sends) ledger.failed(send, { host: program.host, fromMs, why });
+      // A leaving broker group refuses the copies of failed messages on purpose.
+      for (const send of why.includes('is leaving.') ? [] : sends)
+        ledger.failed(send, { host: program.host, fromMs, why });
       if (chosen !== undefined) break;
       if (answer !== null && !RETRIED_CODES.includes(answer.code)) break;
       program.world.saw('classic retry');
