@@ -147,6 +147,7 @@ test('dev hands its options over, with defaults', async () => {
       directory: './.mq-raft',
       nodeCount: 1,
       groupCount: null,
+      standbyCount: null,
       basePort: null,
       json: false,
       autoCreateTopics: false,

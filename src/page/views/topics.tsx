@@ -2,7 +2,6 @@
 
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
-import { withoutJumps } from '../../protocol/fork-offsets.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import type { TopicPage, TopicRow, TopicView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
@@ -176,8 +175,8 @@ export function Topic({ name }: { readonly name: string }): VNode {
 
 type Queue = TopicView['topic']['queues'][number] & { readonly brokerGroup?: string };
 
-function messageCountOf({ fixed, minOffset, nextOffset }: Queue): number {
-  return fixed?.messageCount ?? withoutJumps(nextOffset - minOffset);
+function messageCountOf({ fixed, messageCount, minOffset, nextOffset }: Queue): number {
+  return fixed?.messageCount ?? messageCount ?? nextOffset - minOffset;
 }
 
 function TopicDetails({ view }: { readonly view: TopicView }): VNode {

@@ -1,7 +1,6 @@
 /** Each broker group describes its own spans of a fixed queue. Merged, they make one row with the queue's owner. */
 
 import { QueueOffset } from '../../base/units.ts';
-import { withoutJumps } from '../fork-offsets.ts';
 import { field, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
 
@@ -29,6 +28,7 @@ interface Row {
 interface TopicRow extends Row {
   readonly minOffset: QueueOffset;
   readonly nextOffset: QueueOffset;
+  readonly messageCount?: number | undefined;
 }
 
 interface GroupRow extends Row {
@@ -38,8 +38,8 @@ interface GroupRow extends Row {
   readonly lag: number;
 }
 
-export function messageCountIn({ fixed, minOffset, nextOffset }: TopicRow): number {
-  return fixed?.messageCount ?? withoutJumps(nextOffset - minOffset);
+export function messageCountIn({ fixed, messageCount, minOffset, nextOffset }: TopicRow): number {
+  return fixed?.messageCount ?? messageCount ?? nextOffset - minOffset;
 }
 
 /** Names the owner as the broker group of each fixed queue. */

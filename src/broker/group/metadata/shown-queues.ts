@@ -19,7 +19,12 @@ export function shownQueues<
     const queue = state.shownQueue(topic, row.queueId);
     return { ...row, ...Object.fromEntries(offsets.map((name) => [name, queue.shown(row[name])])) };
   };
-  if (!isFixed(layout)) return state.forks.incarnation === 0 ? rows : rows.map(shown);
+  const counted = (row: Row): Row => {
+    if (!('minOffset' in row)) return shown(row);
+    const { min, next } = state.queueRange(topic, row.queueId);
+    return { ...shown(row), messageCount: next - min };
+  };
+  if (!isFixed(layout)) return state.forks.incarnation === 0 ? rows : rows.map(counted);
   return rows.flatMap((row) => {
     const queue = layout.queues[row.queueId];
     if (queue === undefined || queue.own.length === 0) return [];
