@@ -6,6 +6,7 @@ import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
 import { askEvery, type Located } from '../../src/client/every-group.ts';
 import { GROUP, ids, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, type Groups, openGroups } from './groups-fixture.ts';
+import { aCluster, moveTo } from './move-scene.ts';
 import { handles, openMovedQueue } from './moved-queue-scene.ts';
 
 const LANE = { group: GROUP, topic: TOPIC } as const;
@@ -83,9 +84,17 @@ test('lag counts a new span although the consumer group has never polled its own
 });
 
 test('after one poll at one group, lag counts the spans of all', async (t) => {
-  const { b, clock, groups } = await zigzag(t);
+  // Subscriptions are told only for topics of the catalogue.
+  const { a, b, carryOut, create, groups, run, send } = await aCluster(t);
+  await create(1);
+  await carryOut(moveTo('broker-a'));
+  for (const _ of [0, 1]) await send(a);
+  for (const to of ['broker-b', 'broker-a', 'broker-b']) {
+    assert.equal(await carryOut(moveTo(to)), null);
+    await send(a);
+  }
   await b.receive();
-  await clock.advanceSettling(1);
+  await run(1_000);
   assert.equal((await progress(groups))[0]?.lag, 5);
 });
 

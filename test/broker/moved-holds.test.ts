@@ -206,7 +206,7 @@ test('a message without a chosen queue is delivered in a queue that its group st
   deepEqual([await wholeQueue(groups, 1), groups.calls], [['m', 'n', 'o'], []]);
 });
 
-test('dead letters, and their copies, reach a fixed queue of another group', async (t) => {
+test('the copy of a dead letter reaches a fixed queue of another group, which cannot be a dead-letter topic', async (t) => {
   const { groups, clock, a, b } = await openGroups(t);
   await groups.createFixed([b], 'fixed');
   const bury = async (messageId: string) => {
@@ -226,13 +226,10 @@ test('dead letters, and their copies, reach a fixed queue of another group', asy
     isRepeated: false,
   };
   await a.serve({ kind: 'deadLetterReplay', ...order }, 'deadLettersReplayed');
-  await a.serve(
-    { kind: 'groupChange', group: GROUP, deadLetterTopic: 'fixed', mayCreate: true },
-    'groupChanged',
-  );
-  await bury('buried');
+  const change = { group: GROUP, deadLetterTopic: 'fixed', mayCreate: true };
+  await rejects(a.serve({ kind: 'groupChange', ...change }, 'groupChanged'), /is fixed/);
   await clock.advanceSettling(10);
-  deepEqual([(await storedAt(b, 0, 'fixed')).length, await storedAt(a, 0, 'fixed')], [2, []]);
+  deepEqual([(await storedAt(b, 0, 'fixed')).length, await storedAt(a, 0, 'fixed')], [1, []]);
 });
 
 test('outbound messages of a deleted topic enter no later topic of that name', async (t) => {

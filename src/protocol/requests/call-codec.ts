@@ -130,9 +130,9 @@ export class CallCodec<
   /** @throws CodecError when the bytes are no reply that this program knows */
   decodeReply(bytes: Uint8Array): ReplyOf<A, Code> {
     const { reply } = decode(this.#reply, bytes, 'reply') as { readonly reply: AnyMessage };
-    // Nearly every failure is without tasks, and then has no such member.
-    if (reply.kind === 'failure' && Reflect.get(reply, 'tasks') === undefined)
-      Reflect.deleteProperty(reply, 'tasks');
+    // Nearly every failure is without these, and then has no such members.
+    for (const name of reply.kind === 'failure' ? ['tasks', 'elsewhere'] : [])
+      if (Reflect.get(reply, name) === undefined) Reflect.deleteProperty(reply, name);
     const isAnswer = reply.kind !== 'failure' && reply.kind !== 'notLeader';
     // The shape made it from one of the forms above.
     return (isAnswer ? { kind: 'answer', response: reply } : reply) as ReplyOf<A, Code>;
