@@ -23,7 +23,7 @@ const RELEASED =
 function emptyRequest({ kind, fields }: Form): AnyMessage {
   const values = Object.entries(fields).map(([name, { type }]) => [
     name,
-    type.absent === undefined ? {} : type.absent,
+    type.absent === undefined && type.isOptional !== true ? {} : type.absent,
   ]);
   return { ...Object.fromEntries(values), kind };
 }
