@@ -1,4 +1,5 @@
 /** The catalogue's list of the cluster's broker groups. A retired one keeps its row, so its name and number are never reused. */
+import { NODE_ID } from '../../../../base/units.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -63,6 +64,8 @@ export interface ListedGroup {
 export function listedGroup(tables: Tables, key: string | number): ListedGroup | null {
   const rows = tables.of(brokerGroups);
   if (typeof key === 'number') return [...rows.rows()].find(({ number }) => number === key) ?? null;
+  // The name may come from a request, and be too long for a key.
+  if (!NODE_ID.test(key)) return null;
   const row = rows.get({ brokerGroup: key });
   return row && { ...row, brokerGroup: key };
 }
