@@ -541,8 +541,9 @@ test('zones are told to the leader, minded and never refused; that of a dead nod
   const stale = await admins.ask({ kind: 'members' }, {}, { at, stale: true });
   ok(stale.kind === 'members');
   deepEqual(
-    stale.report.members.map(({ nodeId, zone }) => (nodeId === at ? 'own' : zone)).sort(),
-    [null, null, null, 'own'].sort(),
+    stale.report.members.map(({ zone }) => zone),
+    ['a', 'a', 'b', null],
+    'without asking the others, it knows the zones that the membership has recorded',
   );
   const ended = await admins.wait({ ...replace(1, 4), oldNodeId: dead });
   equal(ended.state, 'done');
