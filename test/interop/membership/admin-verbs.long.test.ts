@@ -184,6 +184,11 @@ const COMMANDS: Readonly<Record<string, readonly (readonly [string, ...number[]]
   'cluster events': [['', 0]],
   'cluster features': [['', 0]],
   'cluster rolling-restart': [['--plan', 0]],
+  'cluster rebalance': [['--dry-run', 0]],
+  'cluster retire': [
+    ['broker-a --yes', 4],
+    ['broker-z --yes', 3],
+  ],
   'cluster require': [['', 0]],
   'cluster unlock': [['', 0]],
   'unsafe-recover': [['DIRECTORY', 4]],
