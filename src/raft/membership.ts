@@ -36,7 +36,7 @@ export interface SitePolicy {
   /** Where the leader should be, best first. */
   readonly leaderZones?: readonly string[];
   readonly standbyLagMaxMessages?: number;
-  /** Who lifted `commitsInTwo`. It is recorded here because no other entry can commit before the lifting. */
+  /** The lifting of `commitsInTwo`. It is recorded here because no other entry can commit before the lifting. */
   readonly lifted?: { readonly rule: SiteKind; readonly actor: string; readonly atMs: number };
 }
 

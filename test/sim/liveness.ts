@@ -272,7 +272,7 @@ export class LivenessProbe implements Checker {
   /** A leader whom nobody paused or cut off; in the core phase, one that the core can hear. */
   #leader(): SimNode | undefined {
     const { nodes, faults } = this.#world;
-    // What is left of an older incarnation may lead on, if it never meets the newest.
+    // Nodes of an older incarnation may keep a leader, if they never meet the newest.
     const newest = incarnationOf(Term(this.#maxTerm()));
     const running = nodes.filter((node) => node.isUp && !faults.isPaused(node));
     return leaderOf(running.filter(({ status }) => incarnationOf(status.term) === newest));

@@ -21,7 +21,7 @@ interface Attempt {
 
 const FENCE_SPREAD_MS = 300;
 const FORCE_AFTER_MS_MAX = 1_500;
-/** Of the nodes of a region, the command misses so many. */
+/** The command misses one in so many nodes of a region. */
 const MISSED_ONE_IN = 5;
 const ABANDONED_ONE_IN = 6;
 

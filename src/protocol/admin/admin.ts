@@ -278,7 +278,7 @@ const setSites = defineRequest('setSites', 1081, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** Changes the recorded location of a member. What is left out stays as it is. */
+/** Changes the recorded location of a member. Omitted fields keep their values. */
 const locate = defineRequest('locate', 1082, {
   since: SITES_LEVEL,
   needs: changes,

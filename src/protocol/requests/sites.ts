@@ -38,7 +38,7 @@ const policy = {
   lifted: field(5, optional(message(lift))),
 };
 
-/** What is left out stays as it is. */
+/** Omitted fields keep their values. */
 export const policyChange = {
   survives: field(1, optional(word([...FAILURE_DOMAINS, 'off']))),
   commitsInTwo: field(2, optional(word([...SITE_KINDS, 'off']))),

@@ -32,7 +32,7 @@ export interface TwoRegionsOptions {
 
 export class TwoRegions {
   readonly #owner: Owner;
-  /** Of the brokers and of commands. */
+  /** The environment of the brokers and of commands. */
   readonly variables: Readonly<Record<string, string>>;
   /** Commands run here, and find the cluster in `.mq-raft`. */
   readonly cwd: string;

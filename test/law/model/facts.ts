@@ -45,7 +45,7 @@ export interface Send extends Contents {
 /** A try that got no OK. */
 export interface Failure extends Span {
   readonly host: string;
-  /** Of the node that was asked. */
+  /** The broker group of the node that was asked. */
   readonly brokerGroup: string;
   readonly why: string;
 }

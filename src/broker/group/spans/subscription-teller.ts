@@ -2,7 +2,7 @@
  * Tells the other broker groups which consumer groups consume a topic of the catalogue. Each counts lag, and spares
  * messages from retention by size, only for those that it knows, and a consumer may never have polled it.
  *
- * What is still to be told is kept in memory only, so a new leader tells everything again. That writes nothing.
+ * Pending subscriptions are kept in memory only, so a new leader sends them all again. A repetition writes nothing.
  */
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';

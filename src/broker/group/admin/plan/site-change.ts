@@ -16,7 +16,7 @@ import type { GroupView } from '../view/group-view.ts';
 export type SiteChange = Extract<AdminChange, { kind: 'setSites' | 'locate' | 'lift' }>;
 type SetSites = Extract<SiteChange, { kind: 'setSites' }>;
 
-/** Who lifts the rule, and when. A plan needs neither. */
+/** The actor and time of a lifting. A plan needs neither. */
 export type Signature = Omit<NonNullable<SitePolicy['lifted']>, 'rule'>;
 const UNSIGNED: Signature = { actor: '', atMs: 0 };
 
