@@ -1,0 +1,236 @@
+/** The account of a topic in one broker group, and what left it unconsumed. Each answer is of one position of the log. */
+import { onGroup, onTopic } from '../security/access.ts';
+import {
+  field,
+  flag,
+  list,
+  logIndex,
+  message,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import { listOf, optional, orNull, word } from './call-fields.ts';
+import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
+
+export const ACCOUNT_LEVEL = 3;
+
+export const ACCOUNT_LIMITS = {
+  /** LOG. Days that can be asked for, the present one among them. */
+  keptDayCount: 40,
+  /** LOG. Losses of all topics of a broker group. The oldest go first. */
+  keptLossCount: 100_000,
+  /** Consumer groups or losses in one answer. */
+  pageCountMax: 500,
+  /** Characters of the name that a loss records. */
+  actorLengthMax: 200,
+} as const;
+
+export const DAY_MS = 24 * 60 * 60 * 1_000;
+
+/** Days since 1970, in UTC. */
+export function dayOf(atMs: number): number {
+  return Math.floor(atMs / DAY_MS);
+}
+
+/** The right side of the equation whose left side is `stored`. */
+export const ACCOUNT_TERMS = [
+  'acknowledged',
+  'waiting',
+  'inFlight',
+  'dead',
+  'filteredOut',
+  'skipped',
+  'purged',
+  'expired',
+] as const;
+
+/** `waiting` and `inFlight` are balances. All others are totals, which never fall. */
+const groupCounts = {
+  /** Each time that a message was put before the group: the topic's `stored` - `before` + `replayed` + `rewound`. */
+  stored: field(1, u64),
+  acknowledged: field(2, u64),
+  waiting: field(3, u64),
+  inFlight: field(4, u64),
+  dead: field(5, u64),
+  filteredOut: field(6, u64),
+  skipped: field(7, u64),
+  purged: field(8, u64),
+  expired: field(9, u64),
+  /** Of `stored`: finished messages that were given again one by one, as dead letters or as retries. */
+  replayed: field(10, u64),
+  /** Of `stored`: finished messages that a move backwards put before the group again. */
+  rewound: field(11, u64),
+  /** Not in `stored`: messages that were gone, or finished, when the counting for this group began. */
+  before: field(12, u64),
+  /** Of `acknowledged`: passed by an offset that a pulling member saved. It may have filtered them, or sent them back. */
+  byOffset: field(13, u64),
+  /** Of `skipped`: before the offset at which the group began. */
+  atStart: field(14, u64),
+  /** Copies that pulling members sent back to the group's retry topic, which has an account of its own. */
+  sentBack: field(15, u64),
+  /** Copies that pulling members sent back and that became dead letters. */
+  sentBackDead: field(16, u64),
+};
+
+/** `retained`, `delayed` and `undecided` are balances. All others are totals, which never fall. */
+const topicCounts = {
+  /** Put into a queue. A delayed or transactional message counts when it is released. */
+  stored: field(1, u64),
+  retained: field(2, u64),
+  /** Left the queues, whether consumed or not. */
+  purged: field(3, u64),
+  expired: field(4, u64),
+  /** Of `stored`: left the queues before the counting began. */
+  before: field(5, u64),
+  delayed: field(6, u64),
+  /** Open transactions, also those that are left to an operator. */
+  undecided: field(7, u64),
+  rolledBack: field(8, u64),
+  recalled: field(9, u64),
+  /** Delayed or undecided messages that a purge or a reset removed. */
+  discarded: field(10, u64),
+};
+
+/**
+ * `pulls`: some `acknowledged` are known only by an offset.
+ * `broadcasts`: each member keeps its own offsets, so nothing is counted.
+ * `upgrade`: the group had consumed from the topic before the counting began.
+ * `beganLater`: it began at the end of a queue, or in its middle.
+ * `deleted`: the group is deleted, and its offsets were kept.
+ */
+export const GROUP_NOTES = ['pulls', 'broadcasts', 'upgrade', 'beganLater', 'deleted'] as const;
+
+/**
+ * `upgrade`: the topic is older than the counting.
+ * `failOver`: the log has been through a forced fail-over. What that lost is in no count.
+ * `dayOpen`: the day has not ended, so its closing counts are the present ones.
+ */
+export const TOPIC_NOTES = ['upgrade', 'failOver', 'dayOpen'] as const;
+
+const groupAccount = {
+  group: field(1, text),
+  /** Now, or at the end of the day that was asked for. */
+  counts: field(2, message(groupCounts)),
+  /** At the beginning of that day; null if none was asked for. The movements are the differences. */
+  opening: field(3, orNull(message(groupCounts))),
+  /** The equation holds for `counts` and for `opening`. */
+  balanced: field(4, flag),
+  notes: field(5, listOf(word(GROUP_NOTES))),
+};
+
+/** Refused with `topicNotFound`, and with `badRequest` for a day that is no longer kept or has not begun. */
+export const topicAccount = defineRequest('topicAccount', 1022, {
+  needs: ({ topic, group }) => needsOf(topic, group),
+  since: ACCOUNT_LEVEL,
+  fields: {
+    topic: field(1, text),
+    /** null: every consumer group of the topic. */
+    group: field(2, orNull(text)),
+    /** See {@link dayOf}. null: since the counting began. */
+    day: field(3, orNull(u32)),
+    /** Only the groups whose names sort after this one. */
+    afterGroup: field(4, optional(text)),
+  },
+  answer: answer('topicAccount', 1022, {
+    brokerGroup: field(1, text),
+    /** The last entry that the counts include. */
+    logIndex: field(2, logIndex),
+    atMs: field(3, u64),
+    counts: field(4, message(topicCounts)),
+    opening: field(5, orNull(message(topicCounts))),
+    /** `stored` = `retained` + `purged` + `expired` + `before`, for `counts` and for `opening`. */
+    balanced: field(6, flag),
+    notes: field(7, listOf(word(TOPIC_NOTES))),
+    /** Sorted by name. */
+    groups: field(8, list(groupAccount)),
+    /** More groups follow the last one. */
+    hasMore: field(9, flag),
+    /** Retired broker groups whose heir this one is. What they counted is in no answer. */
+    retired: field(10, listOf(text)),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/**
+ * `age`, `size`: the retention of the log. `topicAge`: the maximum retention of the topic. These count as `expired`.
+ * `purge` counts as `purged`.
+ * `reset`, `start` (the group began behind them) and `import` (an imported offset) count as `skipped`.
+ * `groupDeleted` and `topicDeleted` end the account.
+ */
+export const LOSS_CAUSES = [
+  'age',
+  'size',
+  'topicAge',
+  'purge',
+  'reset',
+  'start',
+  'import',
+  'groupDeleted',
+  'topicDeleted',
+] as const;
+
+/** Losses of one day that have the same cause and actor, and follow each other in a queue, are one. */
+const loss = {
+  /** Empty: the topic had no consumer group. */
+  group: field(1, text),
+  /** null: delayed or undecided messages, which are in no queue. */
+  queueId: field(2, orNull(u32)),
+  /** The first lost offset, and the one after the last, as clients see them. */
+  fromOffset: field(3, u64),
+  toOffset: field(4, u64),
+  /** Less than the range where the group had finished messages in between. */
+  messageCount: field(5, u64),
+  cause: field(6, word(LOSS_CAUSES)),
+  /** Who asked for it. Empty: the broker itself. */
+  actor: field(7, text),
+  firstAtMs: field(8, u64),
+  lastAtMs: field(9, u64),
+};
+
+/** In the order in which they began. They are kept by the topic's name, so they outlive its deletion. */
+export const topicLosses = defineRequest('topicLosses', 1023, {
+  needs: ({ topic, group }) => needsOf(topic, group),
+  since: ACCOUNT_LEVEL,
+  fields: {
+    topic: field(1, text),
+    group: field(2, orNull(text)),
+    day: field(3, orNull(u32)),
+    /** `next` of the previous page; 0 for the first. */
+    from: field(4, u64),
+  },
+  answer: answer('topicLosses', 1023, {
+    brokerGroup: field(1, text),
+    logIndex: field(2, logIndex),
+    /** A page may be empty although more follow. */
+    losses: field(3, list(loss)),
+    /** null: this was the last page. */
+    next: field(4, orNull(u64)),
+    /** Losses of some topic up to this time are no longer listed, but still counted; null: all are listed. */
+    droppedUntilMs: field(5, orNull(u64)),
+  }),
+  routeBy: 'namedGroup',
+});
+
+function needsOf(topic: string, group: string | null) {
+  return group === null
+    ? [onTopic(topic, 'get')]
+    : [onTopic(topic, 'get', 'sub'), onGroup(group, 'get', 'sub')];
+}
+
+export function isBalanced(counts: GroupCounts): boolean {
+  return counts.stored === ACCOUNT_TERMS.reduce((sum, term) => sum + counts[term], 0);
+}
+
+export type GroupCounts = ValueOf<typeof groupCounts>;
+export type TopicCounts = ValueOf<typeof topicCounts>;
+export type GroupAccount = ValueOf<typeof groupAccount>;
+export type GroupNote = (typeof GROUP_NOTES)[number];
+export type TopicNote = (typeof TOPIC_NOTES)[number];
+export type Loss = ValueOf<typeof loss>;
+export type LossCause = (typeof LOSS_CAUSES)[number];
+export type TopicAccountRequest = RequestOf<typeof topicAccount>;
+export type TopicAccount = AnswerOf<typeof topicAccount>;
+export type TopicLossesRequest = RequestOf<typeof topicLosses>;
+export type TopicLosses = AnswerOf<typeof topicLosses>;
