@@ -1,0 +1,51 @@
+/** The names of the topics that the broker makes for dead letters, retries and lite topics. */
+
+const DEAD_LETTER_PREFIX = '%DLQ%';
+const RETRY_PREFIX = '%RETRY%';
+const LITE_PREFIX = '%LITE%';
+export const RESERVED_PREFIXES = [DEAD_LETTER_PREFIX, RETRY_PREFIX, LITE_PREFIX] as const;
+
+export function deadLetterTopicOf({
+  group,
+  deadLetterTopic,
+}: {
+  readonly group: string;
+  readonly deadLetterTopic: string | null;
+}): string {
+  return deadLetterTopic ?? DEAD_LETTER_PREFIX + group;
+}
+
+/** The topic from which a pulling consumer group gets its retries. */
+export function retryTopicOf(group: string): string {
+  return RETRY_PREFIX + group;
+}
+
+/** null: it is no retry topic. */
+export function groupOfRetryTopic(topic: string): string | null {
+  return topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
+}
+
+/** The consumer group that a retry or dead-letter topic is named after; null for other topics. */
+export function groupOfReservedTopic(topic: string): string | null {
+  const prefix = [DEAD_LETTER_PREFIX, RETRY_PREFIX].find((each) => topic.startsWith(each));
+  return prefix === undefined ? null : topic.slice(prefix.length);
+}
+
+/** The internal topic that stores the messages of a topic's lite topics, apart from its ordinary messages. */
+export function liteHomeOf(topic: string): string {
+  return LITE_PREFIX + topic;
+}
+
+export function isLiteHome(topic: string): boolean {
+  return topic.startsWith(LITE_PREFIX);
+}
+
+/** null: the topic is not a lite home. */
+export function topicOfLiteHome(topic: string): string | null {
+  return isLiteHome(topic) ? topic.slice(LITE_PREFIX.length) : null;
+}
+
+/** Made by the broker itself, never by a client's first send. */
+export function isReservedKind(topic: string): boolean {
+  return RESERVED_PREFIXES.some((prefix) => topic.startsWith(prefix));
+}
