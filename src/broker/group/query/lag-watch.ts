@@ -1,7 +1,4 @@
-/**
- * The lag of all consumer groups, for overviews. Derived state is read in slices, so that messages are not delayed, and
- * the longer a scan takes, the less often it runs. Works on every node, even without a leader.
- */
+/** The lag of all consumer groups, for overviews. Works on every node, even without a leader. */
 
 import type { Clock, Timer } from '../../../io/clock.ts';
 import type { GroupLag } from '../../../protocol/requests/lag.ts';
@@ -10,6 +7,7 @@ import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { describeQueues } from '../metadata/group-description.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { PacedScan } from './paced-scan.ts';
 
 export interface LagWatchOptions {
   readonly state: DerivedState;
@@ -29,10 +27,6 @@ export interface TopicLag {
 interface Look {
   readonly groups: readonly GroupLag[];
   readonly topics: readonly TopicLag[];
-  readonly appliedIndex: number;
-  /** Monotonic time until which the result is reused. */
-  readonly untilMs: number;
-  readonly workMs: number;
 }
 
 interface Sample {
@@ -43,14 +37,20 @@ interface Sample {
 
 export class LagWatch {
   readonly #options: LagWatchOptions;
-  #look: Look | null = null;
-  #looking: Promise<Look> | null = null;
+  readonly #scan: PacedScan<Look>;
   #samples: readonly Sample[] = [];
   #timer: Timer | null = null;
   #isClosed = false;
 
   constructor(options: LagWatchOptions) {
+    const { clock, state } = options;
     this.#options = options;
+    this.#scan = new PacedScan({
+      clock,
+      scan: () => scanLags(state),
+      empty: { groups: [], topics: [] },
+      version: () => state.appliedIndex,
+    });
   }
 
   handlers(): Handlers<'groupLags' | 'lagHistory'> {
@@ -62,27 +62,11 @@ export class LagWatch {
 
   /** Sorted by name. */
   async groups(): Promise<readonly GroupLag[]> {
-    return (await this.#latest()).groups;
+    return (await this.#scan.latest()).groups;
   }
 
   async topics(): Promise<readonly TopicLag[]> {
-    return (await this.#latest()).topics;
-  }
-
-  #latest(): Promise<Look> {
-    const { clock, state } = this.#options;
-    const known = this.#look;
-    const isOfNow =
-      known !== null &&
-      (known.appliedIndex === state.appliedIndex || clock.monotonicMs() < known.untilMs);
-    if (isOfNow) return Promise.resolve(known);
-    this.#looking ??= this.#lookAtAll().finally(() => {
-      this.#looking = null;
-    });
-    // A long scan goes on in the background, and the caller gets the result of the last one.
-    return known !== null && known.workMs > LIMITS.awaitedWorkMsMax
-      ? Promise.resolve(known)
-      : this.#looking;
+    return (await this.#scan.latest()).topics;
   }
 
   /** Starts to sample the lags periodically, until `close`. */
@@ -98,6 +82,7 @@ export class LagWatch {
 
   close(): void {
     this.#isClosed = true;
+    this.#scan.close();
     this.#timer?.cancel();
   }
 
@@ -108,32 +93,12 @@ export class LagWatch {
     const sample = { atMs: this.#options.clock.wallMs(), lags };
     this.#samples = [...this.#samples, sample].slice(-LIMITS.samplesMax);
   }
-
-  async #lookAtAll(): Promise<Look> {
-    const { clock, state } = this.#options;
-    const { appliedIndex } = state;
-    const groups: GroupLag[] = [];
-    const topics: TopicLag[] = [];
-    let workMs = 0;
-    let sliceAtMs = clock.monotonicMs();
-    for (const _step of scanLags(state, groups, topics)) {
-      if (this.#isClosed) break;
-      const spentMs = clock.monotonicMs() - sliceAtMs;
-      if (spentMs < LIMITS.sliceMsMax) continue;
-      workMs += spentMs;
-      await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
-      sliceAtMs = clock.monotonicMs();
-    }
-    const nowMs = clock.monotonicMs();
-    workMs += nowMs - sliceAtMs;
-    const untilMs = nowMs + Math.max(LIMITS.ageMsMin, workMs / LIMITS.workShareMax);
-    this.#look = { groups, topics, appliedIndex, untilMs, workMs };
-    return this.#look;
-  }
 }
 
-/** Fills the two lists. It can be paused after each topic, because one consumer group may have thousands. */
-function* scanLags(state: DerivedState, groups: GroupLag[], topics: TopicLag[]): Generator<void> {
+/** It can be paused after each topic, because one consumer group may have thousands. */
+function* scanLags(state: DerivedState): Generator<void, Look> {
+  const groups: GroupLag[] = [];
+  const topics: TopicLag[] = [];
   for (const config of state.groups()) {
     const first = topics.length;
     for (const topic of topicsConsumedBy(state, config.group)) {
@@ -143,6 +108,7 @@ function* scanLags(state: DerivedState, groups: GroupLag[], topics: TopicLag[]):
     groups.push(sumOf(config.group, topics.slice(first)));
     yield;
   }
+  return { groups, topics };
 }
 
 function topicLagOf(state: DerivedState, config: GroupConfig, topic: string): TopicLag {

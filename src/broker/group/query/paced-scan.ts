@@ -1,0 +1,82 @@
+/**
+ * A long read of derived state that many callers share. It runs in slices, so that messages are not delayed, and the
+ * longer it takes, the less often it runs.
+ */
+import type { Clock } from '../../../io/clock.ts';
+import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
+
+export interface PacedScanOptions<Result> {
+  readonly clock: Clock;
+  /** The state may change wherever it yields. */
+  readonly scan: () => Generator<void, Result>;
+  /** The result after `close`. */
+  readonly empty: Result;
+  /** A result is reused for as long as this stays the same. */
+  readonly version: () => number | string;
+}
+
+interface Look<Result> {
+  readonly result: Result;
+  readonly version: number | string;
+  /** Monotonic time until which the result is reused. */
+  readonly untilMs: number;
+  readonly workMs: number;
+}
+
+export class PacedScan<Result> {
+  readonly #options: PacedScanOptions<Result>;
+  #look: Look<Result> | null = null;
+  #looking: Promise<Result> | null = null;
+  #isClosed = false;
+
+  constructor(options: PacedScanOptions<Result>) {
+    this.#options = options;
+  }
+
+  /** The result of the last scan. One that fits in a slice has ended when `latest` returns. */
+  get known(): Result | null {
+    return this.#look?.result ?? null;
+  }
+
+  latest(): Promise<Result> {
+    const { clock, version } = this.#options;
+    const known = this.#look;
+    const isOfNow =
+      known !== null && (known.version === version() || clock.monotonicMs() < known.untilMs);
+    if (isOfNow) return Promise.resolve(known.result);
+    this.#looking ??= this.#run().finally(() => {
+      this.#looking = null;
+    });
+    // A long scan goes on in the background, and the caller gets the result of the last one.
+    return known !== null && known.workMs > LIMITS.awaitedWorkMsMax
+      ? Promise.resolve(known.result)
+      : this.#looking;
+  }
+
+  /** A running scan ends at its next step, with `empty`. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #run(): Promise<Result> {
+    const { clock, empty, scan } = this.#options;
+    const version = this.#options.version();
+    const steps = scan();
+    let workMs = 0;
+    let sliceAtMs = clock.monotonicMs();
+    while (!this.#isClosed) {
+      const step = steps.next();
+      const nowMs = clock.monotonicMs();
+      if (step.done !== true && nowMs - sliceAtMs < LIMITS.sliceMsMax) continue;
+      workMs += nowMs - sliceAtMs;
+      if (step.done === true) {
+        const untilMs = nowMs + Math.max(LIMITS.ageMsMin, workMs / LIMITS.workShareMax);
+        this.#look = { result: step.value, version, untilMs, workMs };
+        return step.value;
+      }
+      await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+      sliceAtMs = clock.monotonicMs();
+    }
+    return empty;
+  }
+}
