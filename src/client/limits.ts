@@ -5,6 +5,8 @@ export const RECONNECT_MS_MAX = 1_000;
 
 /** One name server gets this long before the next is asked. */
 export const NAME_SERVER_TIMEOUT_MS = 1_000;
+/** A command gives up on silent name servers after this long, whatever its timeout. */
+export const LOOKUP_PATIENCE_MS_MAX = 10_000;
 /** One node gets this long for an attempt; it waits for a leader itself for 2 s. */
 export const ATTEMPT_TIMEOUT_MS = 3_000;
 /** One node gets this long for a change of the group, which is several entries, one after the other. */

@@ -6,7 +6,7 @@
 import type { Clock } from '../io/clock.ts';
 import type { GroupRoute } from '../protocol/nodes/name-server.ts';
 import { incarnationOf, isBefore } from '../protocol/nodes/name-server.ts';
-import { NAME_SERVER_TIMEOUT_MS, ROUTES_AGE_MS_MAX } from './limits.ts';
+import { LOOKUP_PATIENCE_MS_MAX, NAME_SERVER_TIMEOUT_MS, ROUTES_AGE_MS_MAX } from './limits.ts';
 import { type NameServer, NameServerUnavailable } from './name-server-client.ts';
 
 export interface KnownNode {
@@ -40,6 +40,11 @@ export interface NodeDirectoryOptions {
   /** Fixed nodes: name servers are not asked. */
   readonly endpoints: readonly KnownNode[];
   readonly clock: Clock;
+  /**
+   * How long a lookup is repeated while every name server times out; absent: it is not. A first connection, with TLS
+   * or from a busy machine, can take longer than one lookup may.
+   */
+  readonly patienceMs?: number;
 }
 
 type Answer =
@@ -144,7 +149,7 @@ export class NodeDirectory {
 
   async #ask(): Promise<Listing> {
     const { nameServers, clock } = this.#options;
-    const answers = await Promise.all(nameServers.map((each) => this.#askOne(each)));
+    const answers = await this.#askAll();
     this.#reports = nameServers.map(({ address }, i) => ({
       address,
       isReachable: answers[i]?.kind === 'groups',
@@ -160,6 +165,20 @@ export class NodeDirectory {
     for (const group of [...retired, ...groups.map((each) => each.group)]) absent.delete(group);
     this.#known = { registered, groups, absent: [...absent.values()], atMs: clock.monotonicMs() };
     return this.#known;
+  }
+
+  async #askAll(): Promise<readonly Answer[]> {
+    const { nameServers, clock, patienceMs = 0 } = this.#options;
+    const untilMs = clock.monotonicMs() + Math.min(patienceMs, LOOKUP_PATIENCE_MS_MAX);
+    for (;;) {
+      const startedAtMs = clock.monotonicMs();
+      const answers = await Promise.all(nameServers.map((each) => this.#askOne(each)));
+      const nowMs = clock.monotonicMs();
+      // A refused connection fails at once, and is not worth a wait.
+      const hasTimedOut = nowMs - startedAtMs >= NAME_SERVER_TIMEOUT_MS / 2;
+      const isSilent = hasTimedOut && answers.every(({ kind }) => kind === 'away');
+      if (!isSilent || nowMs + NAME_SERVER_TIMEOUT_MS > untilMs) return answers;
+    }
   }
 
   async #askOne(nameServer: NameServer): Promise<Answer> {

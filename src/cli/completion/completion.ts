@@ -35,6 +35,9 @@ export function addCompletionCommand(program: Command, run: Run): Command {
   program
     .command(LIST_COMMAND, { hidden: true })
     .addArgument(new Argument('<what>').choices(LISTS))
+    .hook('preAction', () => {
+      program.setOptionValue('timeout', LIST_TIMEOUT_MS);
+    })
     .action((what: ListName, _options, self: Command) =>
       run(self, async (invocation) => {
         for (const name of await namesOf(invocation, what)) invocation.print(`${name}\n`);
@@ -50,7 +53,7 @@ async function namesOf(invocation: Invocation, what: ListName): Promise<readonly
   if (what === 'contexts') return readContexts(environment).contexts.map(({ name }) => name);
   try {
     if (what === 'topics') {
-      const topics = await invocation.client().topicList({ signal, timeoutMs: LIST_TIMEOUT_MS });
+      const topics = await invocation.client().topicList({ signal });
       return topics.map(({ topic }) => topic);
     }
     const { groups } = await clusterStatus(invocation.client(), signal);

@@ -111,10 +111,10 @@ function outputWithoutWaiting(fd: number, { isTty, columns }: Output): Output {
   };
 }
 
-function directoryOf({ kind, addresses }: Target): NodeDirectory {
+function directoryOf({ kind, addresses }: Target, patienceMs: number): NodeDirectory {
   if (kind === 'nameServers') {
     const nameServers = addresses.map((address) => new NameServerClient(address));
-    return new NodeDirectory({ nameServers, endpoints: [], clock });
+    return new NodeDirectory({ nameServers, endpoints: [], clock, patienceMs });
   }
   const endpoints = addresses.map((raft) => ({ nodeId: null, raft, grpc: null, http: null }));
   return new NodeDirectory({ nameServers: [], endpoints, clock });
@@ -145,7 +145,7 @@ function connectWithTls({ caPath, certificatePath }: TlsChoice): void {
 }
 
 function openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient {
-  const directory = directoryOf(target);
+  const directory = directoryOf(target, timeoutMs);
   return new AdminClient({ directory, connect: createAdminCallClient, clock, timeoutMs, group });
 }
 
@@ -227,7 +227,7 @@ function environmentOf(
     clientId: `mq-raft-cli@${hostname()}@${process.pid}`,
     newId,
     openClient: (target, timeoutMs) => {
-      const directory = directoryOf(target);
+      const directory = directoryOf(target, timeoutMs);
       return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
     },
     connectWithTls,

@@ -2,13 +2,12 @@
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import type { MqClient } from '../../../client/mq-client.ts';
-import { type KnownNode, NoNodesKnown } from '../../../client/node-directory.ts';
+import type { KnownNode } from '../../../client/node-directory.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
 import type { NodeStanding } from '../../../protocol/requests/fail-over.ts';
 
 /** A busy survivor that was taken for dead would be removed with its log. */
 const SURVEY_TIMEOUT_MS = 3_000;
-const LOOKUPS_MAX = 5;
 const NODES_AT_ONCE_MAX = 4 * GROUPS_AT_ONCE_MAX;
 
 export interface SurveyedNode extends NodeStanding {
@@ -31,7 +30,8 @@ export async function survey(
   client: MqClient,
   signal: AbortSignal,
 ): Promise<readonly SurveyedGroup[]> {
-  const known = await listedGroups(client, signal);
+  client.directory.forget();
+  const known = await client.directory.wholeCluster();
   const answers = new Map<string, SurveyedNode | BrokerError>();
   const askNew = async (addresses: readonly string[]): Promise<void> => {
     const unasked = [...new Set(addresses)].filter((raft) => !answers.has(raft));
@@ -63,19 +63,6 @@ export async function survey(
     );
     return { name, nodes: [...nodes.values()].sort(byNodeId), refusals };
   });
-}
-
-/** The first connection, with TLS and to another region, can take longer than one lookup may. */
-async function listedGroups({ directory }: MqClient, signal: AbortSignal) {
-  for (let count = 1; ; count++) {
-    directory.forget();
-    try {
-      return await directory.wholeCluster();
-    } catch (error) {
-      if (!(error instanceof NoNodesKnown) || count === LOOKUPS_MAX) throw error;
-      signal.throwIfAborted();
-    }
-  }
 }
 
 async function standingAt(
