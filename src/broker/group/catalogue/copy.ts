@@ -4,6 +4,7 @@
  * Items are read as they are now, not as they were at a version, so taking one twice is harmless. Several reads may be
  * under way; an answer counts only if the position is still the one that it was asked from.
  */
+import { sharedRuns } from '../../../base/shared-runs.ts';
 import type { Term } from '../../../base/units.ts';
 import type { CatalogueItem, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import {
@@ -57,13 +58,17 @@ export class Copy {
     this.#tools = tools;
   }
 
-  /** Takes every change that the catalogue had at the call. @throws BrokerError, LeadershipLost */
-  async catchUp(): Promise<void> {
+  /**
+   * Takes every change that the catalogue had at the call. Shared, because of many reads from one position only one counts.
+   *
+   * @throws BrokerError, LeadershipLost
+   */
+  readonly catchUp = sharedRuns(async (): Promise<void> => {
     const wanted = await this.advance(0);
     while (this.#head.row.phase !== 'following' || this.#head.row.version < wanted) {
       await this.advance(0);
     }
-  }
+  });
 
   /** Reads once. @returns the version of the catalogue */
   async advance(waitMs: number): Promise<number> {
