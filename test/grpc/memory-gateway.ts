@@ -225,6 +225,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'activity':
       case 'diagnostics':
       case 'lagHistory':
+      case 'topicAccount':
+      case 'topicLosses':
       case 'importProgress':
       case 'userChange':
       case 'userDelete':

@@ -13,6 +13,10 @@ export function isOfHolds(command: Command): command is HoldsCommand {
 
 const KINDS = Object.values(HOLD_KIND);
 
+function isOpen({ holdKind }: Hold): boolean {
+  return holdKind !== HOLD_KIND.ended;
+}
+
 export class HoldsModel {
   holds: Hold[] = [];
 
@@ -57,8 +61,8 @@ export class HoldsModel {
           if (found === null) return '';
           const ended = { ...found, holdKind: HOLD_KIND.ended, dueMs: knownUntilMs, outcome };
           if (knownUntilMs === 0) this.holds = this.holds.filter((each) => each !== found);
-          else if (found.outcome === '') this.#put(ended);
-          return found.outcome === '' ? null : found.outcome;
+          else if (isOpen(found)) this.#put(ended);
+          return isOpen(found) ? null : found.outcome;
         });
         return { kind: 'holdsEnded', before };
       }
@@ -73,7 +77,7 @@ export class HoldsModel {
 
   /** One that waits lies before the offset. */
   needBefore(offset: number): boolean {
-    return this.holds.some((each) => each.outcome === '' && each.physicalOffset < offset);
+    return this.holds.some((each) => isOpen(each) && each.physicalOffset < offset);
   }
 
   observed(): unknown {

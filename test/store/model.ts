@@ -144,6 +144,7 @@ export class Model {
       case 'groupUse':
         // test/broker/true-lag.test.ts looks at what follows from it.
         return { kind: command.kind };
+      case 'sentBack':
       case 'historyPut':
       case 'spanRelease':
       case 'spanReset':
@@ -282,16 +283,19 @@ export class Model {
     topic: name,
     queueId,
     queueOffset,
+    isSkipping = false,
   }: Extract<Command, { kind: 'offsetSave' }>) {
     const topic = this.#topicWithQueue(name, queueId);
     if (topic !== null) {
       const progress = progressOf(topic, group, queueId);
       const end = topic.queue(queueId).length;
-      progress.inFlight = progress.inFlight.filter((d) => d.queueOffset < queueOffset);
+      progress.inFlight = progress.inFlight.filter(
+        (d) => d.queueOffset < queueOffset && !isSkipping,
+      );
       const min = this.minOf(topic, queueId);
       const before = Math.max(progress.nextOffset, min);
       progress.nextOffset = Math.max(min, Math.min(queueOffset, end));
-      const isBack = progress.nextOffset < before;
+      const isBack = progress.nextOffset < before && !isSkipping;
       progress.waiting = progress.waiting.flatMap((waiting) =>
         isBack ? waitingIn(topic, queueId, waiting, min, progress.nextOffset) : [],
       );

@@ -32,6 +32,7 @@ import { LeadershipLost } from '../common/leadership-lost.ts';
 import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
 import { Meters } from '../common/quota-meters.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
+import { accountHandlers } from './account/handlers.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { spreadHandlers } from './admin/spread/leader-standing.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
@@ -105,6 +106,9 @@ import { StandbyLag } from './standby/standby-lag.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
 import { accessHandlers } from './users/handlers.ts';
+
+/** In the losses of a topic whose deletion this broker group has copied. The catalogue's group records who asked. */
+const CATALOGUE_ACTOR = 'catalogue';
 
 export interface BrokerOptions {
   readonly replica: Replica;
@@ -187,7 +191,7 @@ export class Broker {
     const surroundings = openContext(options, this.counters, this.#waitingConsumers());
     const catalogue = new Catalogue(surroundings, {
       sealKey: options.keys?.seal ?? null,
-      deleteTopic: (topic) => new Topics(context).delete(topic),
+      deleteTopic: (topic) => new Topics(context).delete(topic, CATALOGUE_ACTOR),
     });
     const context: GroupContext = { ...surroundings, catalogue };
     this.#context = context;
@@ -278,6 +282,7 @@ export class Broker {
       nodeReport(replica, diskRoom?.() ?? null, integrity?.(), this.standbyReport());
     return {
       ...lags.handlers(),
+      ...accountHandlers(this.#context),
       ...activityHandlers(this.#context, { lags, pollers, diagnostics }),
       status: decided(() => ({ kind: 'status', status: report() }) as const),
     };
@@ -426,7 +431,7 @@ function openContext(
     standbys: new StandbyLag({ replica, clock, time, proposer }),
     locks,
     clients: new ClientTable(clock),
-    subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),
+    subscribers: new Subscribers({ state, clock, time, proposer, metadata, locks }),
     subscriptions: new Subscriptions({ clock, counters, onEvent }),
     nodes: new GroupNodes(replica, options.transport ?? null),
     askFront: options.askFront,

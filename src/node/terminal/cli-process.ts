@@ -221,6 +221,7 @@ function environmentOf(
     ask,
     onEnter,
   });
+  const actor = `${userName()}@${hostname()}`;
   return {
     ...common,
     interrupted: first.signal,
@@ -228,7 +229,7 @@ function environmentOf(
     newId,
     openClient: (target, timeoutMs) => {
       const directory = directoryOf(target, timeoutMs);
-      return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
+      return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs, actor });
     },
     connectWithTls,
     signAs: (credentials) =>
@@ -243,7 +244,7 @@ function environmentOf(
       const cut = address.lastIndexOf(':');
       return connect({ host: address.slice(0, cut), port: Number(address.slice(cut + 1)) });
     },
-    actor: `${userName()}@${hostname()}`,
+    actor,
     files: userFiles,
     input: userInput,
     keyboard: isatty(0) ? terminalKeyboard : null,

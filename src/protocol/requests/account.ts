@@ -27,6 +27,11 @@ export const ACCOUNT_LIMITS = {
   actorLengthMax: 200,
 } as const;
 
+/** Who asks, for the record of what a request removes. See `withActor` in broker-requests.ts. */
+export function actorOfRequest(number: number) {
+  return field(number, optional(text));
+}
+
 export const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Days since 1970, in UTC. */
@@ -155,7 +160,7 @@ export const topicAccount = defineRequest('topicAccount', 1022, {
 
 /**
  * `age`, `size`: the retention of the log. `topicAge`: the maximum retention of the topic. These count as `expired`.
- * `purge` counts as `purged`.
+ * `purge` and `disaster` (a recovered log begins later) count as `purged`.
  * `reset`, `start` (the group began behind them) and `import` (an imported offset) count as `skipped`.
  * `groupDeleted` and `topicDeleted` end the account.
  */
@@ -164,6 +169,7 @@ export const LOSS_CAUSES = [
   'size',
   'topicAge',
   'purge',
+  'disaster',
   'reset',
   'start',
   'import',
@@ -187,9 +193,11 @@ const loss = {
   actor: field(7, text),
   firstAtMs: field(8, u64),
   lastAtMs: field(9, u64),
+  /** The messages were in lite topics, which share one queue with offsets of its own. */
+  isLite: field(10, optional(flag)),
 };
 
-/** In the order in which they began. They are kept by the topic's name, so they outlive its deletion. */
+/** By day, consumer group and queue, and there the newest first. They are kept by the topic's name, so they outlive its deletion. */
 export const topicLosses = defineRequest('topicLosses', 1023, {
   needs: ({ topic, group }) => needsOf(topic, group),
   since: ACCOUNT_LEVEL,

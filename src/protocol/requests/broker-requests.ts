@@ -18,6 +18,7 @@ import {
   userList,
   userToken,
 } from './access.ts';
+import { topicAccount, topicLosses } from './account.ts';
 import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.ts';
 import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
@@ -203,6 +204,8 @@ const REQUESTS = [
   importOffsets,
   termHistory,
   lostResend,
+  topicAccount,
+  topicLosses,
   groupLags,
   lagHistory,
   nodeConsumers,
@@ -267,6 +270,23 @@ export const BROKER_CALLS = new CallCodec<
 export function allowsFollower(request: BrokerRequest): boolean {
   const isAllowed = 'allowsFollower' in request && request.allowsFollower === true;
   return isAllowed && BROKER_CALLS.formOf(request).answeredBy === 'replica';
+}
+
+/**
+ * Names who asks, in a request that can remove messages unconsumed. Other requests stay as they are.
+ * @param isProven replaces a name that the request has; otherwise that one stays
+ */
+export function withActor<R extends BrokerRequest>(request: R, actor: string, isProven = false): R {
+  switch (request.kind) {
+    case 'resetOffset':
+    case 'topicPurge':
+    case 'topicDelete':
+    case 'groupDelete':
+    case 'groupPrune':
+      return { ...request, actor: isProven ? actor : (request.actor ?? actor) };
+    default:
+      return request;
+  }
 }
 
 export function routeOf(request: BrokerRequest): Route {

@@ -15,6 +15,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
+import { actorOfRequest } from './account.ts';
 import { listOf, optional, orNull, word, writeText } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
@@ -219,6 +220,7 @@ export const resetOffset = defineRequest('resetOffset', 24, {
     to: field(4, resetTarget),
     /** Answers with the result, but changes nothing. */
     dryRun: field(6, flag),
+    actor: actorOfRequest(7),
   },
   answer: answer('offsetReset', 23, { queues: field(1, list(queueReset)) }),
   routeBy: 'everyGroup',

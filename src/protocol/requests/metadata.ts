@@ -1,4 +1,5 @@
 /** What is asked about topics and consumer groups. */
+
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -13,6 +14,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
+import { actorOfRequest } from './account.ts';
 import { optional, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
 import { fixedRow, mergeGroupRows, mergeTopicRows, withOwners } from './fixed-queues.ts';
@@ -129,7 +131,7 @@ export const topicSet = defineRequest('topicSet', 25, {
 
 export const topicDelete = defineRequest('topicDelete', 16, {
   needs: ({ topic }) => [onTopic(topic, 'delete')],
-  fields: { topic: field(1, text) },
+  fields: { topic: field(1, text), actor: actorOfRequest(2) },
   answer: answer('topicDeleted', 16, { existed: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: existedInAny,
@@ -248,6 +250,7 @@ export const topicPurge = defineRequest('topicPurge', 74, {
     topic: field(1, text),
     beforeOffset: field(2, physicalOffset),
     withDelayed: field(3, flag),
+    actor: actorOfRequest(4),
   },
   answer: answer('topicPurged', 74, {}),
   routeBy: 'namedGroup',
@@ -305,6 +308,7 @@ export const groupDelete = defineRequest('groupDelete', 45, {
     withOffsets: field(2, flag),
     /** Also deletes its retry topic, and its dead-letter topic unless another group uses that. */
     withTopics: field(3, flag),
+    actor: actorOfRequest(4),
   },
   answer: answer('groupDeleted', 45, { existed: field(1, flag) }),
   routeBy: 'everyGroup',

@@ -1,4 +1,5 @@
 /** What the broker groups of a topic ask each other to keep a consumer group's order and lag across moves (ADR-23). */
+
 import {
   field,
   flag,
@@ -10,6 +11,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
+import { actorOfRequest } from './account.ts';
 import { optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { PLACEMENT_LEVEL } from './placement.ts';
@@ -82,7 +84,7 @@ const queueReset = {
 export const spanReset = defineRequest('spanReset', 1021, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
-  fields: { ...ofGroup, queues: field(4, list(queueReset)) },
+  fields: { ...ofGroup, queues: field(4, list(queueReset)), actor: actorOfRequest(5) },
   answer: answer('spansReset', 1021, {}),
   routeBy: 'namedGroup',
 });

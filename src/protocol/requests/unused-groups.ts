@@ -1,6 +1,8 @@
 /** Finding and deleting consumer groups that clients created and no longer use. */
+
 import { onCluster, onGroup } from '../security/access.ts';
 import { field, flag, list, text, u64, type ValueOf } from '../wire/record-fields.ts';
+import { actorOfRequest } from './account.ts';
 import { listOf, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { existedInAny, mergeByName } from './route-by.ts';
@@ -46,7 +48,7 @@ export const groupUsages = defineRequest('groupUsages', 54, {
 export const groupPrune = defineRequest('groupPrune', 55, {
   needs: ({ group }) => [onGroup(group, 'delete')],
   since: 3,
-  fields: { group: field(1, text), unusedForMs: field(2, u64) },
+  fields: { group: field(1, text), unusedForMs: field(2, u64), actor: actorOfRequest(3) },
   answer: answer('groupPruned', 55, { existed: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: existedInAny,

@@ -47,6 +47,8 @@ export const CHUNK_CACHE_MAX = 1024;
 export const CATALOG_CACHE_MAX = 16;
 /** Progress of (group, topic, queue) kept in memory: every poll reads it. */
 export const PROGRESS_CACHE_MAX = 16_384;
+/** Books of consumer groups in memory after a commit, about 300 bytes each. */
+export const BOOK_CACHE_MAX = 16_384;
 /** Pairs of group and topic whose set of pulled queues is kept in memory. */
 export const PULLED_CACHE_MAX = 1_024;
 /** Pending changes that start a commit. More of them share each page that is written, but handing them over blocks the event loop longer. */

@@ -23,6 +23,7 @@ import { noteTouch, touchOf } from './features/catalogue-journal.ts';
 import { COMMANDS, type Command, type CommandResult } from './features/commands.ts';
 import { PullingView } from './features/consumers/pulling-view.ts';
 import type { CommandDeclaration } from './features/define-command.ts';
+import { shownQueueOf } from './features/forks/forks.ts';
 import { endIncarnation } from './features/forks/tables.ts';
 import { HoldsView } from './features/holds/holds-view.ts';
 import { applyMessage, digestMessage } from './features/messages/apply-message.ts';
@@ -76,6 +77,8 @@ export class StateMachine extends StateReader implements DerivedState {
   readonly #options: StateMachineOptions;
   readonly #digest: ApplyDigest;
   readonly #onChange: ChangeListener = (key, value) => this.#digest.addChange(key, value);
+  readonly #shownQueue = (topic: string, queueId: number) =>
+    shownQueueOf(this.tables, topic, queueId, incarnationOf(this.#appliedTerm));
   /** Wait for a commit of what is applied. */
   #viewWaiters: ViewWaiter[] = [];
   readonly #watchers: StateWatcher[] = [];
@@ -233,7 +236,14 @@ export class StateMachine extends StateReader implements DerivedState {
       const rules = commands.rulesOf(command);
       const end = advance(offset, sizeBytes);
       const { levelMax } = commands;
-      const place = { index, offset, end, digestBefore: this.#digest, levelMax };
+      const place = {
+        index,
+        offset,
+        end,
+        digestBefore: this.#digest,
+        levelMax,
+        shownQueue: this.#shownQueue,
+      };
       applied.results.push(rules.apply(this.tables, command, place));
       applied.rules.push(rules);
       const touch = touchOf(this.tables, command);
@@ -241,6 +251,7 @@ export class StateMachine extends StateReader implements DerivedState {
       at += sizeBytes;
     }
     this.tables.holds.settle();
+    this.tables.groupBooks.settle(this.#digest);
   }
 
   async #commitApplied(): Promise<void> {
@@ -251,6 +262,7 @@ export class StateMachine extends StateReader implements DerivedState {
     this.tables.catalog.writeDirty();
     this.tables.window.writeDirty();
     this.tables.trim.writeDirty();
+    this.tables.groupBooks.writeDirty();
     const meta = encodeMeta(this.#rows, {
       version: DERIVED_FORMAT_VERSION,
       appliedIndex: index,

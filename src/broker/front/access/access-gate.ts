@@ -10,7 +10,7 @@ import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
 import type { AuditQuery, AuditSearch } from '../../../protocol/requests/audit.ts';
-import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
+import { BROKER_CALLS, withActor } from '../../../protocol/requests/broker-requests.ts';
 import type { Need, Needs } from '../../../protocol/security/access.ts';
 import {
   type AddressRange,
@@ -233,7 +233,7 @@ export class AccessGate {
       call: (request, context) => {
         const needs = BROKER_CALLS.formOf(request).needsOf(request);
         const call: Lookup = (asked) => gateway.call(asked, context);
-        const act = () => this.touching(asker, request, call, () => call(request));
+        const act = () => this.touching(asker, request, call, () => call(signedBy(asker, request)));
         return this.judged(asker, needs, request, act);
       },
       local: gateway.local,
@@ -358,6 +358,13 @@ export class AccessGate {
     this.#verdicts.set(user, known.set(key, isAllowed));
     return isAllowed;
   }
+}
+
+/** The actor of a loss is the authenticated user. Without one it is the name that the request gives, or the address. */
+export function signedBy(asker: Asker, request: BrokerRequest): BrokerRequest {
+  if (asker.kind === 'node') return request;
+  const isUser = asker.kind === 'user' && asker.name !== KEY_USER;
+  return withActor(request, isUser ? asker.name : asker.from, isUser);
 }
 
 function remoteAdministration(from: string, more: string): BrokerError {

@@ -24,7 +24,13 @@ import {
   type BrokerReply,
   type BrokerResponse,
 } from '../../common/broker-api.ts';
-import { type AccessGate, type Asker, isOperation, openGate } from '../access/access-gate.ts';
+import {
+  type AccessGate,
+  type Asker,
+  isOperation,
+  openGate,
+  signedBy,
+} from '../access/access-gate.ts';
 import { askerOfCall, judgedReply, type SignedCall } from '../access/grpc-asker.ts';
 import type { Lookup } from '../access/touched.ts';
 import { chargedTo } from '../quota-gate.ts';
@@ -78,7 +84,8 @@ function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer
       const { request } = asked;
       const form = BROKER_CALLS.formOf(request);
       if (!gate.isOn && !isOperation(form.needsOf(request))) return gateway.answer(asked, signal);
-      const answer = () => gateway.answer({ ...asked, request: chargedTo(asker, request) }, signal);
+      const answer = () =>
+        gateway.answer({ ...asked, request: chargedTo(asker, signedBy(asker, request)) }, signal);
       const lookup: Lookup = (about) =>
         gateway.answer({ ...asked, request: about, hops: 0 }, signal).then(responseOf);
       const act = (caller: Asker) => gate.touching(caller, request, lookup, answer);

@@ -10,14 +10,17 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf, TOOLS_GROUP } from '../../common/names.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';
 import type { Proposer } from '../leader/proposer.ts';
+import { accountTime } from '../leader/reasons.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import type { Metadata } from '../metadata/metadata.ts';
 
 export interface SubscribersOptions {
   readonly state: DerivedState;
   readonly clock: Clock;
+  readonly time: LeaderTime;
   readonly proposer: Proposer;
   readonly metadata: Metadata;
   readonly locks: MessageLocks;
@@ -123,7 +126,13 @@ export class Subscribers {
     // Members that start together share one command.
     await locks.withLock(`subscription of ${group} ${topic}`, async () => {
       if (isSo()) return;
-      const command = { kind: 'subscriptionPut', group, topic, isBroadcasting } as const;
+      const command = {
+        kind: 'subscriptionPut',
+        group,
+        topic,
+        isBroadcasting,
+        ...accountTime(this.#options),
+      } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
       this.#onNew(group, topic);
     });

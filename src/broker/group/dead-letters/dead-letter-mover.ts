@@ -21,6 +21,7 @@ import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { accountTime } from '../leader/reasons.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { type DeliveryName, deliveryOf, hasSuccessor } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';
@@ -105,6 +106,7 @@ export class DeadLetterMover {
     const target = (await metadata.deadLetterTopic(deadLetterTopicOf(config))).topic;
     const { attempt: attempts, clientId } = inFlight;
     const death = { group, topic, queueId, queueOffset, attempts, reason, clientId };
+    const when = accountTime(this.#context);
     const { others } = await appender.append(target, 0, {
       term,
       messages: [(place) => deadLetterOf(message, death, target, place, storeHost)],
@@ -114,6 +116,7 @@ export class DeadLetterMover {
           group,
           topic,
           deliveries: [{ queueId, queueOffset, deliveryId }],
+          ...(when.atMs !== undefined && { ...when, isDead: true }),
         }),
       ],
       sizeBytes: roughSizeOf(message),

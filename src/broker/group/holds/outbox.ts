@@ -17,6 +17,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { HOLDS, MOVED_SENDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
+import { accountTime } from '../leader/reasons.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { firstEntryOf } from './hold-batch.ts';
 
@@ -110,6 +111,7 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
     holds: batch.map(({ holdId }) => ({ holdId })),
     outcome: PASSED_ON,
     knownUntilMs: time.nowMs() + HOLDS.outcomeKnownMs,
+    ...accountTime(context),
   });
   return true;
 }

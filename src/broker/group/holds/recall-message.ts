@@ -4,6 +4,7 @@
  */
 
 import { assert } from '../../../base/assert.ts';
+import { RECALLED } from '../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits.ts';
@@ -11,9 +12,8 @@ import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { holdKey } from '../leader/message-locks.ts';
+import { accountTime } from '../leader/reasons.ts';
 import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
-
-const RECALLED = 'recalled';
 
 /** @returns the id of the recalled message */
 export async function recallMessage(
@@ -53,6 +53,7 @@ async function recall(
       holds: [{ holdId }],
       outcome: RECALLED,
       knownUntilMs: time.nowMs() + HOLDS.outcomeKnownMs,
+      ...accountTime({ state: replica.state, time }),
     });
     assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');
     if (result.before[0] === null) {

@@ -9,6 +9,7 @@ import { QueueOffset } from '../../../base/units.ts';
 import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { accountTime } from '../leader/reasons.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import type { GroupOffsets } from '../pull/group-offsets.ts';
 import { progressOf } from './import-messages.ts';
@@ -16,7 +17,7 @@ import { progressOf } from './import-messages.ts';
 type MovedQueue = AnswerTo<ImportOffsetsRequest>['queues'][number];
 
 export async function importOffsets(
-  { state, proposer }: GroupContext,
+  { state, proposer, time }: GroupContext,
   offsets: GroupOffsets,
   { group, topic, queues }: ImportOffsetsRequest,
 ): Promise<readonly MovedQueue[]> {
@@ -36,10 +37,18 @@ export async function importOffsets(
     const isAhead = before > place.queueOffset;
     if (isNew && place.queueOffset === before) {
       // Without an offset, its members would treat it as a new consumer group, which may start at the end.
-      const command = { kind: 'offsetSave', ...queue, queueOffset: before } as const;
+      const command = {
+        kind: 'offsetSave',
+        ...queue,
+        queueOffset: before,
+        ...accountTime({ state, time }),
+      } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
     } else if (!isAhead && before !== place.queueOffset) {
-      await offsets.put({ kind: 'offsetPut', ...queue, queueOffset: place.queueOffset });
+      await offsets.put(
+        { kind: 'offsetPut', ...queue, queueOffset: place.queueOffset },
+        { cause: 'import' },
+      );
     }
     moved.push({ source, sourceQueueId, queueId, ...place, isAhead });
   }

@@ -4,6 +4,7 @@
  *
  * A lite topic with a message in flight does not expire.
  */
+
 import type { QueueOffset } from '../../../base/units.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
@@ -16,6 +17,7 @@ import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { reasonFields } from '../leader/reasons.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
 
 export class LiteExpiry {
@@ -58,6 +60,7 @@ export class LiteExpiry {
     const { state } = this.#context;
     const { queueOffset, isChosen } = this.#quietFrom(home);
     const topicNumber = state.topicNumber(home);
+    const why = reasonFields(this.#context, { cause: 'topicAge' });
     const moves: Command[] = [];
     let lookedAtCount = 0;
     const rows = state.rows(liteTopics).rows({ topicNumber }, { topicNumber, liteTopic: fromName });
@@ -67,7 +70,7 @@ export class LiteExpiry {
       if (state.nextInOrder(home, LITE_QUEUE_ID, orderKey, queueOffset) !== null) continue;
       for (const group of groups) {
         if (!this.#isWaiting(group, home, orderKey)) continue;
-        moves.push({ kind: 'liteMove', topic: home, group, liteTopic, queueOffset });
+        moves.push({ kind: 'liteMove', topic: home, group, liteTopic, queueOffset, ...why });
       }
     }
     return moves;

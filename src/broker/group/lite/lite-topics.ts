@@ -39,6 +39,7 @@ import { checkSend } from '../../common/send-validation.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { changed, type Handlers } from '../leader/handlers.ts';
+import { reasonFields } from '../leader/reasons.ts';
 import { checkType } from '../produce/message-type.ts';
 import { checkWritable } from '../produce/send-message.ts';
 import { liteChangeOf } from './lite-change.ts';
@@ -197,13 +198,25 @@ export class LiteTopics implements LeaderTask {
     return hasChanged || from !== null;
   }
 
-  async #move(home: string, { group, liteTopics: names }: LiteSyncRequest, from: LitePlace) {
+  async #move(
+    home: string,
+    { clientId, group, liteTopics: names }: LiteSyncRequest,
+    from: LitePlace,
+  ) {
     const { passAll, proposer, state } = this.#context;
     // A consumer group can be positioned in a lite topic only within the messages that it has scanned.
     await passAll(group, home);
     for (const liteTopic of names) {
       const queueOffset: QueueOffset = placeInHome(state, home, liteTopic, from);
-      const command = { kind: 'liteMove', topic: home, group, liteTopic, queueOffset } as const;
+      const why = reasonFields(this.#context, { cause: 'reset', actor: clientId });
+      const command = {
+        kind: 'liteMove',
+        topic: home,
+        group,
+        liteTopic,
+        queueOffset,
+        ...why,
+      } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
     }
   }

@@ -1,4 +1,5 @@
 /** Operator requests on consumer groups: put, change, delete, describe and list. */
+
 import { assert } from '../../../base/assert.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
@@ -15,6 +16,7 @@ import { checkGroupName, checkTopicName, deadLetterTopicOf } from '../../common/
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { timeAndActor } from '../leader/reasons.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
 import { ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
@@ -67,18 +69,24 @@ export class Groups {
    * @returns whether it existed
    */
   async delete(
-    { group, withOffsets, withTopics }: GroupDeleteRequest,
+    { group, withOffsets, withTopics, actor }: GroupDeleteRequest,
     topics: Pick<Topics, 'delete'>,
   ): Promise<boolean> {
     checkGroupName(group);
     return this.#context.locks.withLock(group, async () => {
       this.#requireNoConsumer(group);
       if (withTopics)
-        for (const topic of ownTopicsOf(this.#context.state, group)) await topics.delete(topic);
+        for (const topic of ownTopicsOf(this.#context.state, group))
+          await topics.delete(topic, actor);
       const { proposer, state, uses } = this.#context;
       const isNothingLeft = !withOffsets || state.topicsOf(group).length === 0;
       if (state.group(group) === null && isNothingLeft) return false;
-      const command = { kind: 'groupDelete', group, withOffsets } as const;
+      const command = {
+        kind: 'groupDelete',
+        group,
+        withOffsets,
+        ...timeAndActor(this.#context, actor),
+      } as const;
       const result = await uses.deleting(group, () =>
         proposer.proposeCommand(proposer.requireTerm(), command),
       );

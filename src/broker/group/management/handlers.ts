@@ -46,7 +46,10 @@ export function metadataHandlers(
       topic: await topics.setMinRetention(topic, minRetentionMs),
     })),
     topicDelete: changed(
-      async ({ topic }) => ({ kind: 'topicDeleted', existed: await topics.delete(topic) }),
+      async ({ topic, actor }) => ({
+        kind: 'topicDeleted',
+        existed: await topics.delete(topic, actor),
+      }),
       ({ existed }) => existed,
     ),
     topicDescribe: read(({ topic }) => ({ kind: 'topic', topic: topics.describe(topic) })),

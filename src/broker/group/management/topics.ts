@@ -19,6 +19,7 @@ import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { timeAndActor } from '../leader/reasons.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { shownQueues } from '../metadata/shown-queues.ts';
 import { topicRoleOf } from '../metadata/topic-role.ts';
@@ -188,13 +189,18 @@ export class Topics {
    * Deletes its lite topics too.
    * @returns whether it existed
    */
-  async delete(topic: string): Promise<boolean> {
+  async delete(topic: string, actor?: string): Promise<boolean> {
     const { state, proposer, appender, wakePulls } = this.#context;
-    if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic));
+    if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic), actor);
     if (state.topic(topic) === null) return false;
     return appender.exclusively(topic, async () => {
       const keeps = state.featureLevel >= FORMER_QUEUES_LEVEL && { keepsFormerQueues: true };
-      const command = { kind: 'topicDelete', topic, ...keeps } as const;
+      const command = {
+        kind: 'topicDelete',
+        topic,
+        ...keeps,
+        ...timeAndActor(this.#context, actor),
+      } as const;
       const result = await proposer.proposeCommand(proposer.requireTerm(), command);
       assert(result.kind === 'topicDeleted', 'a deletion has its own result');
       wakePulls(topic);

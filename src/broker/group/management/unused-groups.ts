@@ -3,6 +3,7 @@
  *
  * Invariant: a group is judged and its deletion is proposed in the same turn, while its uses and changes wait.
  */
+
 import { QUOTA_MEASURES } from '../../../protocol/quota.ts';
 import {
   type GroupPruneRequest,
@@ -24,6 +25,7 @@ import { forEachInSlices } from '../../common/slices.ts';
 import { askAllNodes } from '../activity/node-consumers.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
+import { timeAndActor } from '../leader/reasons.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
 import { groupsReading, ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';
 
@@ -61,7 +63,7 @@ export class UnusedGroups {
    * @returns whether it existed
    * @throws BrokerError forbidden, with the reason to keep it
    */
-  async prune({ group, unusedForMs }: GroupPruneRequest): Promise<boolean> {
+  async prune({ group, unusedForMs, actor }: GroupPruneRequest): Promise<boolean> {
     const { locks, proposer, state, uses } = this.#context;
     checkGroupName(group);
     this.#checkRequest(unusedForMs);
@@ -77,9 +79,11 @@ export class UnusedGroups {
       const unread = topics.filter((topic) =>
         groupsReading(state, topic).every((each) => each === group),
       );
+      const by = timeAndActor(this.#context, actor);
+      // The topics first: without the group, all their messages would count as unconsumed.
       const commands: Command[] = [
-        { kind: 'groupDelete', group, withOffsets: true },
-        ...unread.map((topic) => ({ kind: 'topicDelete', topic }) as const),
+        ...unread.map((topic) => ({ kind: 'topicDelete', topic, ...by }) as const),
+        { kind: 'groupDelete', group, withOffsets: true, ...by },
       ];
       await proposer.propose(term, commands.map(commandRecord));
       return true;

@@ -2,6 +2,7 @@
  * Consumer offsets of pull consumers, which track their own position. Pop consumers share the same offset: messages
  * that they left in flight count as consumed once a pull consumer has passed them.
  */
+
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
@@ -10,6 +11,7 @@ import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { traceTime } from '../leader/leader-time.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { type Reason, reasonFields } from '../leader/reasons.ts';
 import { type GroupQueue, queueOf } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import { firstLeftOf, hasOffset, resetOf } from './pull-scan.ts';
@@ -30,15 +32,18 @@ export class GroupOffsets {
     return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
   }
 
-  /** Writes nothing if nothing changes. */
-  async put(request: OffsetPutRequest): Promise<void> {
+  /**
+   * Writes nothing if nothing changes.
+   * @param reason given if no member has consumed the messages that the offset passes
+   */
+  async put(request: OffsetPutRequest, reason?: Reason): Promise<void> {
     const { proposer, state } = this.#context;
     checkGroupName(request.group);
     queueOf(state, request);
     if (state.group(request.group) === null) throw groupNotFound(request.group);
     // Saved by a member that has not seen the reset yet, or that the topic was deleted and created again.
     if ((resetOf(state, request) ?? request.queueOffset) !== request.queueOffset) return;
-    const commands = commandsOf(state, request);
+    const commands = commandsOf(state, request, reason && reasonFields(this.#context, reason));
     if (commands.length === 0) return;
     const when = traceTime(state, this.#context.time);
     const records = commands.map((command) => commandRecord({ ...command, ...when }));
@@ -46,12 +51,16 @@ export class GroupOffsets {
   }
 }
 
-function commandsOf(state: DerivedState, request: OffsetPutRequest): readonly Command[] {
+function commandsOf(
+  state: DerivedState,
+  request: OffsetPutRequest,
+  why?: ReturnType<typeof reasonFields>,
+): readonly Command[] {
   const { group, topic, queueId } = request;
   const { min, next } = state.queueRange(topic, queueId);
   const queueOffset = QueueOffset(Math.max(min, Math.min(request.queueOffset, next)));
   const progress = state.inFlightOf(group, topic, queueId);
-  const save: Command = { kind: 'offsetSave', group, topic, queueId, queueOffset };
+  const save: Command = { kind: 'offsetSave', group, topic, queueId, queueOffset, ...why };
   const firstLeft = firstLeftOf(state, request, progress);
   if (firstLeft === Number.POSITIVE_INFINITY)
     return progress.nextOffset === queueOffset ? [] : [save];

@@ -17,6 +17,7 @@ import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { reasonFields } from '../leader/reasons.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { firstLeftOf, hasOffset } from './pull-scan.ts';
 
@@ -75,7 +76,10 @@ export class PullTurns {
     const commands: Command[] = [
       { kind: 'pullSwitch', group, topic, queueIds, isPulled: true, atMs },
     ];
-    if (!isKnown) commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset: from });
+    if (!isKnown) {
+      const why = reasonFields(this.#context, { cause: 'start' });
+      commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset: from, ...why });
+    }
     await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
     if (pulled.size === 0) this.#context.subscribers.began(queue);
     return null;

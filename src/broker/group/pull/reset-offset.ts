@@ -6,6 +6,7 @@
 
 import { unreachable } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
+import { ACCOUNT_LEVEL } from '../../../protocol/requests/account.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import {
@@ -19,6 +20,7 @@ import { checkGroupName, checkTopicName, retryTopicOf } from '../../common/names
 import type { GroupContext } from '../context.ts';
 import { traceTime } from '../leader/leader-time.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { reasonFields } from '../leader/reasons.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import type { PullTurns } from './pull-turns.ts';
@@ -99,21 +101,27 @@ function planOf({ state, time }: GroupContext, request: ResetOffsetRequest): Pla
   });
   const ends = new Map(skipping.map((each) => [each.queueId, each.to]));
   const allUntilMs = isNow(to, nowMs) && ends.size === state.topic(name)?.queueCount ? nowMs : null;
-  return { group, topic: name, resets, ends, allUntilMs, also: [] };
+  return { group, topic: name, resets, ends, allUntilMs, also: [], actor: request.actor };
 }
 
 async function move(
   { state, proposer, time, wake, wakePulls }: GroupContext,
   sendingBack: SendBack,
-  { group, topic: name, resets, ends, also }: Plan,
+  { group, topic: name, resets, ends, also, actor }: Plan,
 ): Promise<void> {
   sendingBack.noteReset(group);
-  const when = traceTime(state, time);
+  const when = {
+    ...traceTime(state, time),
+    ...reasonFields({ state, time }, { cause: 'reset', actor }),
+  };
   const commands = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
     const save = { kind: 'offsetSave', group, topic: name, queueId, ...when } as const;
     const { consumerOffset } = state.progress(group, name, queueId);
     // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
     if (ends.has(queueId) && consumerOffset < to) {
+      // Two saves would count the finished messages in between as skipped.
+      if (state.featureLevel >= ACCOUNT_LEVEL)
+        return [{ ...save, queueOffset: to, isSkipping: true }];
       return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
     }
     // With `also` it is saved even if it stays: a delivery on its way into the log must not pass the reset.

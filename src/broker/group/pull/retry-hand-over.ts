@@ -6,6 +6,7 @@
  * - A copy is handed over once: its mark is applied together with the outcome.
  * - No member starts to pull meanwhile (PullTurns.whileReceiving).
  */
+
 import { assert } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
@@ -16,6 +17,7 @@ import { deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { accountTime } from '../leader/reasons.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { readMessage } from '../messages/message-reader.ts';
 import type { GroupQueue } from '../messages/queues.ts';
@@ -107,7 +109,12 @@ export class RetryHandOver {
     await Promise.all(copies.filter(namesOriginal).map((copy) => this.#settle(copy)));
     // One after the other, or copies of equal messages would all choose the same original.
     for (const copy of copies) if (!namesOriginal(copy)) await this.#settle(copy);
-    await proposer.proposeCommand(term, { kind: 'offsetSave', ...queue, queueOffset: at });
+    await proposer.proposeCommand(term, {
+      kind: 'offsetSave',
+      ...queue,
+      queueOffset: at,
+      ...accountTime(this.#context),
+    });
     return true;
   }
 

@@ -10,6 +10,7 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
+import { ACCOUNT_LEVEL } from '../../../protocol/requests/account.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -26,6 +27,7 @@ import {
 } from '../../common/names.ts';
 import { checkMessage } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { holdRecordsOf, isHeld, unqueuedAt } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
@@ -72,7 +74,7 @@ export class SendBack {
       // A copy made by the member has no id to detect a repeated request by: it may be stored twice, but is never lost.
       if (request.copy === null && (await this.#isRepeated(topic, message, group.group))) return;
       if (isDead) await this.#bury(topic, message, request);
-      else await this.#hold(topic, copyOf(message, request), delayMsOf(group, message, request));
+      else await this.#hold(topic, message, request, delayMsOf(group, message, request));
       this.#count(group.group, message);
     });
     return isDead;
@@ -93,6 +95,15 @@ export class SendBack {
     const { clock, counters } = this.#context;
     const flow = { kind: 'sentBack', group, topic: consumedTopicOf(group, message) } as const;
     counters.traffic.recent.add(flow, 1, message.body.length, clock.monotonicMs());
+  }
+
+  /** For the account: the member's offset tells only that it has passed the message. */
+  #noteOf(group: string, message: StoredMessage, isDead: boolean) {
+    const { state, time } = this.#context;
+    if (state.featureLevel < ACCOUNT_LEVEL) return [];
+    const topic = consumedTopicOf(group, message);
+    if (state.topic(topic) === null) return [];
+    return [commandRecord({ kind: 'sentBack', group, topic, isDead, atMs: time.nowMs() })];
   }
 
   async #messageOf({ copy, group, physicalOffset, reconsumeTimes }: SendBackRequest) {
@@ -165,7 +176,13 @@ export class SendBack {
     );
   }
 
-  async #hold(topic: string, copy: StoredMessage, delayMs: number): Promise<void> {
+  async #hold(
+    topic: string,
+    message: StoredMessage,
+    request: SendBackRequest,
+    delayMs: number,
+  ): Promise<void> {
+    const copy = copyOf(message, request);
     const { appender, proposer, storeHost, time } = this.#context;
     const nowMs = time.nowMs();
     const held = { ...copy, ...unqueuedAt(nowMs), topic, storeHost };
@@ -173,7 +190,10 @@ export class SendBack {
     await appender.append(topic, 0, {
       term: proposer.requireTerm(),
       messages: [],
-      commands: holdRecordsOf(held, HOLD_KIND.delivery, nowMs + delayMs),
+      commands: [
+        ...holdRecordsOf(held, HOLD_KIND.delivery, nowMs + delayMs),
+        ...this.#noteOf(request.group, message, false),
+      ],
       sizeBytes: copy.body.length,
     });
   }
@@ -196,7 +216,7 @@ export class SendBack {
     await appender.append(topic, 0, {
       term: proposer.requireTerm(),
       messages: [(place) => deadLetterOf(copy, death, topic, place, storeHost)],
-      commands: [],
+      commands: this.#noteOf(group, message, true),
       sizeBytes: roughSizeOf(message),
     });
     counters.deadLettered++;

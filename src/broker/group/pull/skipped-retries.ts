@@ -17,6 +17,7 @@ import type { GroupContext } from '../context.ts';
 import type { ReleaseLock } from '../leader/message-locks.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { reasonFields } from '../leader/reasons.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { consumedTopicOf, originalsOf } from './retry-copy.ts';
 
@@ -27,6 +28,7 @@ export interface Skip {
   readonly ends: ReadonlyMap<number, QueueOffset>;
   /** Copies stored until then are skipped even if their original is not in this log; null: such copies stay. */
   readonly allUntilMs: number | null;
+  readonly actor: string | undefined;
 }
 
 type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
@@ -80,16 +82,18 @@ async function skipHeld(context: GroupContext, skip: Skip, topic: string): Promi
       const copy = hold === null ? null : await readMessageAt(log, hold.physicalOffset);
       if (copy !== null && (await isSkipped(context, skip, copy))) skipped.push(holdId);
     }
-    await endHolds(context, topic, skipped);
+    await endHolds(context, topic, skipped, skip);
   }
 }
 
 /** Locks in the order of due times, as a purge does, so the two cannot deadlock. */
 async function endHolds(
-  { locks, proposer, replica }: GroupContext,
+  context: GroupContext,
   topic: string,
   holdIds: readonly PhysicalOffset[],
+  { actor }: Skip,
 ): Promise<void> {
+  const { locks, proposer, replica } = context;
   const releases: ReleaseLock[] = [];
   try {
     for (const holdId of holdIds) releases.push(await locks.lock(holdKey({ topic, holdId })));
@@ -97,7 +101,13 @@ async function endHolds(
       .filter((holdId) => replica.state.holds.get(topic, holdId) !== null)
       .map((holdId) => ({ holdId }));
     if (holds.length === 0) return;
-    const end = { topic, holds, outcome: SKIPPED_BY_RESET, knownUntilMs: 0 };
+    const end = {
+      topic,
+      holds,
+      outcome: SKIPPED_BY_RESET,
+      knownUntilMs: 0,
+      ...reasonFields(context, { cause: 'reset', actor }),
+    };
     await proposer.proposeCommand(proposer.requireTerm(), { kind: 'holdEnd', ...end });
   } finally {
     for (const release of releases) release();
@@ -133,7 +143,8 @@ async function skipQueued(
     queueOffset = advance(queueOffset, 1);
   }
   if (queueOffset > nextOffset) {
-    commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset });
+    const why = reasonFields(context, { cause: 'reset', actor: skip.actor });
+    commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset, ...why });
   }
   if (commands.length > 0) await proposer.propose(term, commands.map(commandRecord));
 }

@@ -3,6 +3,9 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { PARTIAL_PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
 
+/** The account visits each consumer group in each queue that loses messages. So many visits cost as much as the queue. */
+const GROUPS_PER_QUEUE_COST = 8;
+
 /** The fields of a `topicPurge` command. */
 export interface Cut {
   readonly topic: string;
@@ -35,11 +38,13 @@ export class CutBatches {
     const state = this.#state;
     const queueCount = state.topic(topic)?.queueCount ?? 0;
     const full: (readonly Cut[])[] = [];
+    const groupCount = state.tables.topicBooks.get(state.topicNumber(topic))?.groupCount ?? 0;
+    const weight = 1 + groupCount / GROUPS_PER_QUEUE_COST;
     let fromQueueId = 0;
     let countBefore = this.#queueCount;
     for (let toQueueId = 1; toQueueId <= queueCount; toQueueId++) {
       const { min, next } = state.queueRange(topic, toQueueId - 1);
-      if (min < next) this.#queueCount++;
+      if (min < next) this.#queueCount += weight;
       const isFull = this.#queueCount >= this.#queueCountMax;
       const isLast = toQueueId === queueCount;
       const isEnd = isLast || (isFull && state.featureLevel >= PARTIAL_PURGE_LEVEL);

@@ -143,7 +143,7 @@ export class Retention implements LeaderTask {
       !state.admin.paused.includes('deletion');
     for await (const cuts of this.#cutsBefore(decision.start.physicalOffset, pace)) {
       if (!(await isAllowed())) return;
-      await purger.removeExpired(term, cuts);
+      await purger.removeExpired(term, cuts, decision.reason);
       await pace.rest();
     }
     if (await isAllowed()) await this.#advance(term, decision, nowMs);

@@ -2,6 +2,7 @@
  * Removes the oldest messages of one topic, on request or by its maximum retention. Queue offsets keep counting, and
  * the topic's lite topics are purged with it. Open transactions stay: their producers still decide them.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { firstWhere } from '../../../base/first-where.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
@@ -22,6 +23,7 @@ import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { type Reason, reasonFields } from '../leader/reasons.ts';
 import { groupsConsuming, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { type Cut, CutBatches } from './cuts.ts';
@@ -67,15 +69,15 @@ export class TopicPurger {
     const term = proposer.requireTerm();
     for await (const cuts of expiredCuts(state, nowMs, pace)) {
       if (state.admin.paused.includes('deletion')) return;
-      await this.removeExpired(term, cuts);
+      await this.removeExpired(term, cuts, 'topicAge');
       await pace.rest();
     }
   }
 
   /** Proposes the cuts as one entry, and counts the messages as expired. */
-  async removeExpired(term: Term, cuts: readonly Cut[]): Promise<void> {
+  async removeExpired(term: Term, cuts: readonly Cut[], cause: Reason['cause']): Promise<void> {
     const { counters } = this.#context;
-    for (const result of await this.#cut(term, cuts)) {
+    for (const result of await this.#cut(term, cuts, { cause })) {
       counters.expired += result.messageCount;
       counters.expiredInFlight += result.deliveryCount;
     }
@@ -109,21 +111,26 @@ export class TopicPurger {
     const { proposer, state } = this.#context;
     requireTopic(state, request.topic);
     const cuts = cutsOf(state, request);
-    if (cuts.length > 0) await this.#cut(proposer.requireTerm(), cuts);
-    if (request.withDelayed) await this.#purgeDelayed(request, signal);
+    const reason = { cause: 'purge', actor: request.actor } as const;
+    if (cuts.length > 0) await this.#cut(proposer.requireTerm(), cuts, reason);
+    if (request.withDelayed) await this.#purgeDelayed(request, reason, signal);
   }
 
-  async #cut(term: Term, cuts: readonly Cut[]) {
+  async #cut(term: Term, cuts: readonly Cut[], reason: Reason) {
     const { proposer, time, wakeTopic } = this.#context;
-    const atMs = time.nowMs();
-    const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, atMs }));
+    const why = { atMs: time.nowMs(), ...reasonFields(this.#context, reason) };
+    const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, ...why }));
     const results = await proposer.propose(term, records);
     for (const { topic } of cuts) wakeTopic(topic);
     return results.filter((result) => result.kind === 'topicPurged');
   }
 
   /** In batches, the earliest due first. A repeated request continues with what is left. */
-  async #purgeDelayed({ topic, beforeOffset }: Cut, signal: AbortSignal): Promise<void> {
+  async #purgeDelayed(
+    { topic, beforeOffset }: Cut,
+    reason: Reason,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { state } = this.#context;
     const delayed = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
     let from = { ...delayed, dueMs: 0, holdId: PhysicalOffset(0) };
@@ -134,13 +141,17 @@ export class TopicPurger {
         if (holdId < beforeOffset && holdIds.push(holdId) === HOLDS.batchCountMax) break;
       }
       if (holdIds.length === 0) return;
-      await this.#endHolds(topic, holdIds);
+      await this.#endHolds(topic, holdIds, reason);
     }
     throw new BrokerError('timeout', `Topic "${topic}" is purged only in part. Repeat the purge.`);
   }
 
   /** Locks in the order of due times, so two purges cannot deadlock. */
-  async #endHolds(topic: string, holdIds: readonly PhysicalOffset[]): Promise<void> {
+  async #endHolds(
+    topic: string,
+    holdIds: readonly PhysicalOffset[],
+    reason: Reason,
+  ): Promise<void> {
     const { locks, proposer, state } = this.#context;
     const releases: ReleaseLock[] = [];
     try {
@@ -150,7 +161,10 @@ export class TopicPurger {
         .map((holdId) => ({ holdId }));
       if (holds.length === 0) return;
       const end = { kind: 'holdEnd', topic, holds, outcome: 'purged', knownUntilMs: 0 } as const;
-      await proposer.proposeCommand(proposer.requireTerm(), end);
+      await proposer.proposeCommand(proposer.requireTerm(), {
+        ...end,
+        ...reasonFields(this.#context, reason),
+      });
     } finally {
       for (const release of releases) release();
     }

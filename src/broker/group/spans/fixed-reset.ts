@@ -51,7 +51,12 @@ export async function resetFixed(
       const asked = [...brokerGroups].map((brokerGroup) => {
         const there = plans.filter(({ waves }) => waves[wave].includes(brokerGroup));
         const queues = there.map(({ part }) => part);
-        return ask(context, brokerGroup, { kind: 'spanReset', ...lane, queues });
+        return ask(context, brokerGroup, {
+          kind: 'spanReset',
+          ...lane,
+          queues,
+          actor: request.actor,
+        });
       });
       await Promise.all(asked);
     }
@@ -178,7 +183,7 @@ export async function resetSpans(
       });
       const skipping = resets.filter(({ from, to }, at) => queues[at]?.isSkipping || to > from);
       const ends = new Map(skipping.map(({ queueId, to }) => [queueId, to]));
-      return { group, topic, resets, ends, allUntilMs: null, also };
+      return { group, topic, resets, ends, allUntilMs: null, also, actor: request.actor };
     });
   };
   await locks.withLock(spanResetKey(group, topic), apply).finally(() => wake(group, topic));

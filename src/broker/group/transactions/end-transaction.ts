@@ -12,12 +12,14 @@ import {
 } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import { ROLLED_BACK } from '../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type Decision, type TransactionEndRequest } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { accountTime } from '../leader/reasons.ts';
 import { decodeHoldHandle } from '../messages/hold-handle.ts';
 import { deliveredAt, queueOfHeld } from '../messages/hold-records.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
@@ -27,7 +29,7 @@ import { topicNotFound } from '../metadata/metadata.ts';
 /** Stored in the log, so these must never change. */
 export const OUTCOMES: Readonly<Record<Decision, string>> = {
   commit: 'committed',
-  rollback: 'rolled back',
+  rollback: ROLLED_BACK,
 };
 
 const NO_TRANSACTIONS: readonly number[] = [HOLD_KIND.delivery, HOLD_KIND.outbound];
@@ -107,7 +109,9 @@ export class EndTransaction {
   #endOf(topic: string, holdId: PhysicalOffset, decision: Decision) {
     const knownUntilMs = this.#context.time.nowMs() + HOLDS.outcomeKnownMs;
     const outcome = OUTCOMES[decision];
-    return { kind: 'holdEnd', topic, holds: [{ holdId }], outcome, knownUntilMs } as const;
+    // A commit has the time of its message.
+    const when = decision === 'rollback' && accountTime(this.#context);
+    return { kind: 'holdEnd', topic, holds: [{ holdId }], outcome, knownUntilMs, ...when } as const;
   }
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { aDeletion, aFlag, aReason, aSentBack } from '../../../../test/store/account-commands.ts';
 import { PLACEMENT_COMMANDS } from '../../../../test/store/placement-commands.ts';
 import { aReconcileCommand } from '../../../../test/store/reconcile-commands.ts';
 import { crc32 } from '../../../base/crc32.ts';
@@ -55,6 +56,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('topicDelete' as const),
+      ...aDeletion,
       topic: aName,
       keepsFormerQueues: fc.constantFrom(true, undefined),
     },
@@ -107,6 +109,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('acknowledge' as const),
+      isDead: aFlag,
       atMs: fc.option(aTimeMs, { nil: undefined }),
       group: aName,
       topic: aName,
@@ -137,6 +140,8 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('offsetSave' as const),
+      ...aReason,
+      isSkipping: aFlag,
       atMs: fc.option(aTimeMs, { nil: undefined }),
       group: aName,
       topic: aName,
@@ -187,6 +192,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('topicPurge' as const),
+      ...aReason,
       atMs: fc.option(aTimeMs, { nil: undefined }),
       topic: aName,
       beforeOffset: aTimeMs.map(PhysicalOffset),
@@ -216,6 +222,8 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('liteMove' as const),
+      ...aDeletion,
+      ...aReason,
       topic: aName,
       group: aName,
       liteTopic: aName,
@@ -253,12 +261,18 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record(
-    { kind: fc.constant('groupDelete' as const), group: aName, withOffsets: fc.boolean() },
+    {
+      kind: fc.constant('groupDelete' as const),
+      ...aDeletion,
+      group: aName,
+      withOffsets: fc.boolean(),
+    },
     PLAIN,
   ),
   fc.record(
     {
       kind: fc.constant('subscriptionPut' as const),
+      atMs: aDeletion.atMs,
       group: aName,
       topic: aName,
       isBroadcasting: fc.boolean(),
@@ -426,6 +440,8 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('holdEnd' as const),
+      ...aDeletion,
+      ...aReason,
       topic: aName,
       outcome: aName,
       holds: fc.array(fc.record({ holdId: aHoldId() }, PLAIN), { maxLength: 3 }),
@@ -461,6 +477,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('groupUse' as const), group: aName, atMs: aTimeMs }, PLAIN),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   aReconcileCommand,
+  aSentBack,
   fc.record(
     { kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName },
     PLAIN,

@@ -8,6 +8,7 @@ import {
   userSecretPut,
   userSecretRotate,
 } from './access/commands.ts';
+import { sentBack } from './account/commands.ts';
 import { admin } from './admin/commands.ts';
 import {
   catalogueAdvance,
@@ -121,6 +122,7 @@ const DECLARATIONS = [
   catalogueClose,
   catalogueAdvance,
   historyPut,
+  sentBack,
 ] as const;
 
 type Declaration = (typeof DECLARATIONS)[number];

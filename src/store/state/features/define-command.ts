@@ -19,6 +19,8 @@ export interface CommandPlace {
   readonly digestBefore: { toString(): string };
   /** The highest feature level that this program supports. */
   readonly levelMax: number;
+  /** The offsets of a queue as clients see them. */
+  shownQueue(topic: string, queueId: number): { shown(local: number): number };
 }
 
 /** Takes the numbers that two replicas must agree on (apply-digest.ts). */

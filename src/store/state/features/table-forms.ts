@@ -5,6 +5,7 @@
 
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
+import { groupBooks, losses, lossNumbers, periods, topicBooks } from '../tables/account/forms.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
 import type { TableForm } from '../tables/define-table.ts';
@@ -303,6 +304,11 @@ export const TABLE_FORMS: readonly TableForm[] = [
   histories,
   incarnationEnds,
   queueEnds,
+  periods,
+  topicBooks,
+  groupBooks,
+  losses,
+  lossNumbers,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

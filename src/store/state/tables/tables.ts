@@ -5,6 +5,10 @@ import type { Overlay } from '../kv/overlay.ts';
 import type { RowWriter } from '../kv/row-codec.ts';
 import type { LogStart, Meta } from '../meta-row.ts';
 import { AccessTable } from './access/access-table.ts';
+import { Calendar } from './account/calendar.ts';
+import { GroupBooks } from './account/group-books.ts';
+import { LossTable } from './account/loss-table.ts';
+import { TopicBooks } from './account/topic-books.ts';
 import { AdminTable } from './admin/admin-table.ts';
 import { CheckpointTable } from './checkpoints/checkpoint-table.ts';
 import { ConsumerOffsetTable } from './consumers/consumer-offset-table.ts';
@@ -47,6 +51,10 @@ export interface Tables {
   readonly access: AccessTable;
   readonly quotas: QuotaTable;
   readonly checkpoints: CheckpointTable;
+  readonly calendar: Calendar;
+  readonly topicBooks: TopicBooks;
+  readonly groupBooks: GroupBooks;
+  readonly losses: LossTable;
   /** What the current entry has changed. The state machine empties it. */
   readonly changes: Change[];
   logStart: LogStart;
@@ -70,13 +78,16 @@ export function openTables(
   const changes: Change[] = [];
   const topics = new TopicTable(overlay, rows, meta.nextTopicNumber, changes);
   const admin = new AdminTable(overlay, rows);
-  const consumerOffsets = new ConsumerOffsetTable(overlay, rows, order, {
+  const consumerOffsets: ConsumerOffsetTable = new ConsumerOffsetTable(overlay, rows, order, {
     featureLevel: () => admin.featureLevel,
+    onBegin: (key) => books.groupBooks.open(key),
     onRewind: ({ group, topicNumber }) => {
       const topic = topics.byNumber(topicNumber)?.config.topic;
       if (topic !== undefined) changes.push({ kind: 'rewind', group, topic });
     },
   });
+  const holds = new HoldTable(overlay, rows, topics);
+  const books = openBooks(overlay, rows, { topics, queues, holds, consumerOffsets });
   const rowTables = new Map<object, unknown>();
   return {
     changes,
@@ -93,7 +104,8 @@ export function openTables(
     trim: new RowTrim(overlay, rows, { catalog, window, keys, queues }),
     consumerOffsets,
     subscribers: new SubscriberTable(overlay, rows),
-    holds: new HoldTable(overlay, rows, topics),
+    holds,
+    ...books,
     lite: new LiteTopicTable(overlay, rows),
     purge: new Purge(overlay, consumerOffsets, forms),
     admin,
@@ -108,4 +120,18 @@ export function openTables(
       return rowTables.get(form) as RowTable<Key, Value>; // made from this form
     },
   };
+}
+
+function openBooks(
+  overlay: Overlay,
+  rows: RowWriter,
+  {
+    consumerOffsets: offsets,
+    ...others
+  }: Pick<Tables, 'topics' | 'queues' | 'holds' | 'consumerOffsets'>,
+) {
+  const calendar = new Calendar(overlay, rows);
+  const topicBooks = new TopicBooks(overlay, rows, { ...others, calendar });
+  const groupBooks = new GroupBooks(overlay, rows, { ...others, calendar, topicBooks, offsets });
+  return { calendar, topicBooks, groupBooks, losses: new LossTable(overlay, rows, calendar) };
 }

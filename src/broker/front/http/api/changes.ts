@@ -94,12 +94,12 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
       if (away === undefined) return { queues: answer.queues };
       throw new BrokerError('timeout', `Broker group ${away.group} does not answer: ${away.why}`);
     }),
-    reset: change<'reset', typeof resetOrder>(resetOrder, async ({ queues, ...order }) => {
+    reset: change<'reset', typeof resetOrder>(resetOrder, async ({ queues, ...order }, actor) => {
       const [only = ''] = cluster.groups;
       const done = [];
       for (const { brokerGroup = only, queueId, to } of queues) {
         const place = { queueId, to: { kind: 'offset', offset: to }, dryRun: false } as const;
-        const request = { kind: 'resetOffset', ...order, ...place } as const;
+        const request = { kind: 'resetOffset', ...order, ...place, actor } as const;
         const answer = await cluster.ask(brokerGroup, request, timeoutMs);
         done.push(...answer.queues.map((queue) => ({ ...queue, brokerGroup })));
       }

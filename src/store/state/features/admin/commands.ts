@@ -3,10 +3,12 @@
  * is missing from the trail.
  */
 
+import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
 import { NewerRecord } from '../../../../protocol/wire/newer-record.ts';
 import type { AdminOutcome } from '../../tables/admin/admin-view.ts';
 import { adminFormat } from '../../tables/admin/formats.ts';
 import { GROUP_USE_LEVEL } from '../../tables/groups/group-table.ts';
+import { beginCounting } from '../account/commands.ts';
 import { defineCommand } from '../define-command.ts';
 
 const OUTCOME_CODE: Readonly<Record<AdminOutcome, number>> = {
@@ -38,9 +40,13 @@ export const admin = defineCommand(adminFormat, {
     }
     tables.changes.push({ kind: 'admin' });
     const wasTracking = tables.admin.featureLevel >= GROUP_USE_LEVEL;
+    const wasCounting = tables.admin.featureLevel >= ACCOUNT_LEVEL;
     const applied = tables.admin.apply(command, index);
     if (!wasTracking && tables.admin.featureLevel >= GROUP_USE_LEVEL) {
       tables.groups.beginTracking(command.line.atMs);
+    }
+    if (!wasCounting && tables.admin.featureLevel >= ACCOUNT_LEVEL) {
+      beginCounting(tables, command.line.atMs);
     }
     return { kind: 'adminApplied', ...applied };
   },

@@ -1,6 +1,9 @@
 /** Commands that deliver, acknowledge and postpone messages, and that move consumer offsets. */
 
-import { field, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
+import type { QueueOffset } from '../../../../base/units.ts';
+import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
+import { optional } from '../../../../protocol/requests/call-fields.ts';
+import { field, flag, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import {
   acknowledgeFormat,
@@ -9,7 +12,10 @@ import {
   type HandleOutcome,
   traceTimeField,
 } from '../../tables/consumers/formats.ts';
+import type { ProgressKey } from '../../tables/consumers/progress-key.ts';
 import type { Tables } from '../../tables/tables.ts';
+import { countMoved, occasionOf } from '../account/leaving.ts';
+import { actorField, causeField } from '../account/reason.ts';
 import { type DigestWords, defineCommand } from '../define-command.ts';
 import { pulledQueues } from './pulled-queues.ts';
 
@@ -27,6 +33,7 @@ export interface DeliveredResult {
 export const deliver = defineCommand(deliverFormat, {
   summary: 'hands messages to a consumer and hides them from the rest of its group',
   apply: (tables, command): DeliveredResult => {
+    tables.calendar.set(command.atMs);
     const accepted = command.queues.flatMap((queue) => {
       const topic = topicWithQueue(tables, command.topic, queue.queueId);
       if (topic === null) return queue.deliveries.map(() => false);
@@ -34,7 +41,15 @@ export const deliver = defineCommand(deliverFormat, {
       // It was decided before the queue went to members that pull.
       if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
       const range = tables.queues.range(topic.number, queue.queueId);
-      return tables.consumerOffsets.deliver(key, command, queue, range);
+      const book = tables.groupBooks.turn(key);
+      const before = finishedCount(tables, key, range.min);
+      const verdicts = tables.consumerOffsets.deliver(key, command, queue, range);
+      const passedCount = finishedCount(tables, key, range.min) - before;
+      const counted = passedCount === 0 ? null : (book ?? tables.groupBooks.turn(key));
+      // Negative where a move has ended the wait of messages that this decision still lets wait.
+      if (counted !== null)
+        counted[passedCount > 0 ? 'filteredOut' : 'rewound'] += Math.abs(passedCount);
+      return verdicts;
     });
     return { kind: 'delivered', accepted };
   },
@@ -53,11 +68,20 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
   summary: 'ends deliveries: their messages are consumed',
   apply: (tables, command): AcknowledgedResult => {
     const topic = tables.topics.get(command.topic);
+    if (topic === null)
+      return { kind: 'acknowledged', outcomes: command.deliveries.map(() => 'gone') };
+    const { group, atMs } = command;
+    if (atMs !== undefined) tables.calendar.set(atMs);
+    const book = tables.groupBooks.turn({ topicNumber: topic.number, group });
+    let endedCount = 0;
     const outcomes = command.deliveries.map((delivery): HandleOutcome => {
-      if (topic === null) return 'gone';
-      const key = { group: command.group, topicNumber: topic.number, queueId: delivery.queueId };
-      return tables.consumerOffsets.acknowledge(key, delivery);
+      const key = { group, topicNumber: topic.number, queueId: delivery.queueId };
+      const outcome = tables.consumerOffsets.acknowledge(key, delivery);
+      if (outcome === 'ok') endedCount++;
+      return outcome;
     });
+    if (book !== null && command.isDead === true) book.dead += endedCount;
+    else if (book !== null) book.acknowledged += endedCount;
     return { kind: 'acknowledged', outcomes };
   },
   digest: (words, { outcomes }) => {
@@ -95,6 +119,11 @@ const offsetSaveFormat = commandFormat('offsetSave', 7, {
   queueId: field(3, u32),
   queueOffset: field(4, queueOffset),
   atMs: traceTimeField(5),
+  /** Absent: a pulling member has consumed the messages before the offset. */
+  cause: causeField(6),
+  actor: actorField(7),
+  /** Its deliveries and waiting messages below the offset are forgotten too. */
+  isSkipping: field(8, optional(flag), { since: ACCOUNT_LEVEL }),
 });
 
 export interface OffsetSavedResult {
@@ -103,14 +132,18 @@ export interface OffsetSavedResult {
 
 export const offsetSave = defineCommand(offsetSaveFormat, {
   summary: 'sets the offset at which a group resumes; its deliveries at or above it are forgotten',
-  apply: (tables, command): OffsetSavedResult => {
-    const { group, queueId } = command;
+  apply: (tables, command, place): OffsetSavedResult => {
+    const { atMs, cause, group, queueId } = command;
     const topic = topicWithQueue(tables, command.topic, queueId);
-    if (topic !== null) {
-      const range = tables.queues.range(topic.number, queueId);
-      const key = { group, topicNumber: topic.number, queueId };
-      tables.consumerOffsets.reset(key, command.queueOffset, range);
-    }
+    if (topic === null) return { kind: 'offsetSaved' };
+    const range = tables.queues.range(topic.number, queueId);
+    const key = { group, topicNumber: topic.number, queueId };
+    if (atMs !== undefined) tables.calendar.pass(atMs);
+    const known = tables.groupBooks.turn(key);
+    const moved = tables.consumerOffsets.reset(key, command.queueOffset, range, command.isSkipping);
+    const book = known ?? tables.groupBooks.turn(key);
+    const occasion = cause === undefined ? null : occasionOf(tables, command, cause, place);
+    if (book !== null) countMoved(tables, key, book, moved, occasion);
     return { kind: 'offsetSaved' };
   },
   digest: (words) => words.u32(11),
@@ -119,4 +152,9 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
 function topicWithQueue(tables: Tables, name: string, queueId: number) {
   const topic = tables.topics.get(name);
   return topic !== null && queueId < topic.config.queueCount ? topic : null;
+}
+
+function finishedCount({ consumerOffsets }: Tables, key: ProgressKey, min: QueueOffset): number {
+  const { nextOffset, inFlightCount, waitingCount } = consumerOffsets.position(key, min);
+  return nextOffset - inFlightCount - waitingCount;
 }

@@ -5,19 +5,28 @@
 import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { SUBSCRIBED_LEVEL } from '../../tables/consumers/subscriber-table.ts';
+import { accountTimeField } from '../account/reason.ts';
 import { defineCommand } from '../define-command.ts';
 
 const subscriptionPutFormat = commandFormat(
   'subscriptionPut',
   150,
-  { group: field(1, text), topic: field(2, text), isBroadcasting: field(3, flag) },
+  {
+    group: field(1, text),
+    topic: field(2, text),
+    isBroadcasting: field(3, flag),
+    atMs: accountTimeField(4),
+  },
   { since: SUBSCRIBED_LEVEL },
 );
 
 export const subscriptionPut = defineCommand(subscriptionPutFormat, {
   summary: 'records that a group consumes a topic, and whether its members broadcast',
-  apply: (tables, { group, topic, isBroadcasting }): { readonly kind: 'subscriptionPut' } => {
-    if (tables.groups.get(group) !== null && tables.topics.get(topic) !== null) {
+  apply: (tables, { group, topic, isBroadcasting, atMs }): { readonly kind: 'subscriptionPut' } => {
+    const topicNumber = tables.topics.get(topic)?.number;
+    if (tables.groups.get(group) !== null && topicNumber !== undefined) {
+      if (atMs !== undefined) tables.calendar.pass(atMs);
+      if (!isBroadcasting) tables.groupBooks.open({ topicNumber, group });
       tables.subscribers.put(group, topic, isBroadcasting);
       tables.changes.push({ kind: 'rewind', group, topic });
     }

@@ -58,7 +58,11 @@ export const redeliver = defineCommand(redeliverFormat, {
       return { kind: 'redelivered', outcome: 'gone' };
     }
     const { min } = tables.queues.range(topicNumber, queueId);
-    const isGiven = tables.consumerOffsets.giveAgain({ group, topicNumber, queueId }, command, min);
+    const key = { group, topicNumber, queueId };
+    tables.calendar.pass(command.atMs);
+    const book = tables.groupBooks.turn(key);
+    const isGiven = tables.consumerOffsets.giveAgain(key, command, min);
+    if (isGiven && book !== null) book.replayed++;
     // This settles a message that was sent back. A dead letter that was not redelivered may be replayed again.
     if (isGiven || command.attempts > 0) noteReplay(tables, letterOf(command));
     return { kind: 'redelivered', outcome: isGiven ? 'ok' : 'held' };

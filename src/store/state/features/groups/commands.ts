@@ -7,6 +7,8 @@ import {
   groupPolicyPutFormat,
   groupPutFormat,
 } from '../../tables/groups/group-table.ts';
+import { closeGroupBooks, occasionOf } from '../account/leaving.ts';
+import { accountTimeField, actorField } from '../account/reason.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
@@ -65,6 +67,8 @@ const groupDeleteFormat = commandFormat(
     group: field(1, text),
     /** false: a later consumer group of the same name continues at these offsets. */
     withOffsets: field(2, flag),
+    atMs: accountTimeField(3),
+    actor: actorField(4),
   },
   { since: 2 },
 );
@@ -76,7 +80,9 @@ export interface GroupDeletedResult {
 
 export const groupDelete = defineCommand(groupDeleteFormat, {
   summary: 'deletes a consumer group, with or without its offsets',
-  apply: (tables, { group, withOffsets }): GroupDeletedResult => {
+  apply: (tables, command, place): GroupDeletedResult => {
+    const { group, withOffsets } = command;
+    closeGroupBooks(tables, command, occasionOf(tables, command, 'groupDeleted', place));
     const existed = tables.groups.delete(group);
     tables.of(exclusiveGroups).delete({ group });
     tables.subscribers.deleteGroup(group);

@@ -16,7 +16,10 @@ import {
 } from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat } from '../../tables/command-format.ts';
 import { HOLD_KIND } from '../../tables/holds/hold-table.ts';
-import { defineCommand } from '../define-command.ts';
+import type { Tables } from '../../tables/tables.ts';
+import { occasionOf, recordHeld } from '../account/leaving.ts';
+import { accountTimeField, actorField, causeField } from '../account/reason.ts';
+import { type CommandPlace, defineCommand } from '../define-command.ts';
 
 const holdFormat = commandFormat(
   'hold',
@@ -136,6 +139,10 @@ export const holdPark = defineCommand(holdParkFormat, {
   digest: (words, { isParked }) => words.u32(isParked ? 28 : 27),
 });
 
+/** Outcomes that the account counts. They are stored in the log, and never change. */
+export const ROLLED_BACK = 'rolled back';
+export const RECALLED = 'recalled';
+
 const holdEndFormat = commandFormat(
   'holdEnd',
   24,
@@ -146,6 +153,10 @@ const holdEndFormat = commandFormat(
     outcome: field(3, text),
     /** Until when the outcome is kept; 0: not at all. */
     knownUntilMs: field(4, u64),
+    atMs: accountTimeField(5),
+    /** Set where the messages are discarded. */
+    cause: causeField(6),
+    actor: actorField(7),
   },
   { since: 2 },
 );
@@ -158,7 +169,8 @@ export interface HoldsEndedResult {
 
 export const holdEnd = defineCommand(holdEndFormat, {
   summary: 'ends holds; any messages to deliver are in the same entry',
-  apply: (tables, { topic, holds, outcome, knownUntilMs }): HoldsEndedResult => {
+  apply: (tables, command, place): HoldsEndedResult => {
+    const { topic, holds, outcome, knownUntilMs } = command;
     const number = tables.topics.get(topic)?.number ?? null;
     const before = holds.map(({ holdId }) => {
       const found = number === null ? null : tables.holds.get(number, holdId);
@@ -171,6 +183,7 @@ export const holdEnd = defineCommand(holdEndFormat, {
       }
       return isEnded ? found.outcome : null;
     });
+    countEnded(tables, command, before.filter((each) => each === null).length, place);
     return { kind: 'holdsEnded', before };
   },
   digest: (words, { before }) => {
@@ -178,3 +191,21 @@ export const holdEnd = defineCommand(holdEndFormat, {
     for (const outcome of before) words.u32(outcome === null ? 1 : outcome === '' ? 2 : 3);
   },
 });
+
+function countEnded(
+  tables: Tables,
+  command: CommandOf<typeof holdEndFormat>,
+  count: number,
+  place: CommandPlace,
+): void {
+  const { atMs, cause, outcome } = command;
+  const topic = tables.topics.get(command.topic);
+  if (topic === null || count === 0) return;
+  if (atMs !== undefined) tables.calendar.pass(atMs);
+  tables.topicBooks.turn(topic.number);
+  if (outcome === ROLLED_BACK) tables.topicBooks.add(topic.number, 'rolledBack', count);
+  if (outcome === RECALLED) tables.topicBooks.add(topic.number, 'recalled', count);
+  if (cause === undefined) return;
+  tables.topicBooks.add(topic.number, 'discarded', count);
+  recordHeld(tables, topic, count, occasionOf(tables, command, cause, place));
+}

@@ -2,6 +2,8 @@
 import { field, flag, list, queueOffset, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { LITE_QUEUE_ID } from '../../tables/lite/lite-topics.ts';
+import { countMoved, occasionOf } from '../account/leaving.ts';
+import { accountTimeField, actorField, causeField } from '../account/reason.ts';
 import { defineCommand } from '../define-command.ts';
 
 const names = list({ liteTopic: field(1, text) });
@@ -89,6 +91,9 @@ const liteMoveFormat = commandFormat(
     liteTopic: field(3, text),
     /** The lite topic continues with its first message at or after this offset. */
     queueOffset: field(4, queueOffset),
+    atMs: accountTimeField(5),
+    cause: causeField(6),
+    actor: actorField(7),
   },
   { since: 2 },
 );
@@ -101,14 +106,18 @@ export interface LiteMovedResult {
 
 export const liteMove = defineCommand(liteMoveFormat, {
   summary: 'moves the position of a group in a lite topic and discards its deliveries there',
-  apply: (tables, { topic: name, group, liteTopic, queueOffset: from }): LiteMovedResult => {
+  apply: (tables, command, place): LiteMovedResult => {
+    const { topic: name, group, liteTopic, queueOffset: from } = command;
     const topicNumber = tables.topics.get(name)?.number ?? 0;
     const orderKey = tables.lite.find(topicNumber, liteTopic);
     if (orderKey === null) return { kind: 'liteMoved', waitingCount: 0 };
     const key = { topicNumber, group, queueId: LITE_QUEUE_ID };
     const { min } = tables.queues.range(topicNumber, LITE_QUEUE_ID);
-    const waitingCount = tables.consumerOffsets.moveOrder(key, { orderKey, from }, min);
-    return { kind: 'liteMoved', waitingCount };
+    const occasion = occasionOf(tables, command, command.cause ?? 'reset', place);
+    const book = tables.groupBooks.turn(key);
+    const moved = tables.consumerOffsets.moveOrder(key, { orderKey, from }, min);
+    if (book !== null) countMoved(tables, key, book, moved, occasion);
+    return { kind: 'liteMoved', waitingCount: moved.waitingCount };
   },
   digest: (words, { waitingCount }) => {
     words.u32(75);

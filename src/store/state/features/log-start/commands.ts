@@ -1,5 +1,6 @@
 /** Retention is a decision of the group: the log begins later on all replicas alike. */
 import type { PhysicalOffset } from '../../../../base/units.ts';
+import type { LossCause } from '../../../../protocol/requests/account.ts';
 import {
   field,
   logIndex,
@@ -9,13 +10,14 @@ import {
 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
+import { occasionOf, removeOldest } from '../account/leaving.ts';
 import { defineCommand } from '../define-command.ts';
 
 const advanceLogStartFormat = commandFormat('advanceLogStart', 8, {
   /** Offset of the header of the first retained entry: the start of a segment's entries. */
   physicalOffset: field(1, physicalOffset),
   firstIndex: field(2, logIndex),
-  /** For people: `age` or `size`. */
+  /** `age`, `size`, or `loss` in a disaster recovery. */
   reason: field(3, text),
   /** Store time of the first retained message; 0 if none. */
   storeTimestampMs: field(4, u64),
@@ -51,11 +53,11 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
     tables.logStart = { index, offset };
     let messageCount = 0;
     let deliveryCount = 0;
-    for (const { number } of tables.topics.all()) {
-      const queues = tables.queues.advanceMin(number, offset);
-      if (queues.length === 0) continue;
-      for (const queue of queues) messageCount += queue.messageCount;
-      deliveryCount += tables.consumerOffsets.advanceMin(number, queues);
+    const occasion = occasionOf(tables, command, causeOf(command.reason), place);
+    for (const topic of tables.topics.all()) {
+      const removed = removeOldest(tables, topic, { beforeOffset: offset }, occasion);
+      messageCount += removed.messageCount;
+      deliveryCount += removed.deliveryCount;
     }
     tables.catalog.advanceFirst(offset);
     tables.keys.forgetRepeats(offset);
@@ -68,6 +70,11 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
     words.u64(deliveryCount);
   },
 });
+
+function causeOf(reason: string): LossCause {
+  if (reason === 'loss') return 'disaster';
+  return reason === 'size' ? 'size' : 'age';
+}
 
 function holdsBefore({ holds, topics }: Tables, offset: PhysicalOffset): boolean {
   return holds

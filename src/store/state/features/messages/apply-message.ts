@@ -54,6 +54,8 @@ export function applyMessage(
     fail('a message says where it lies', { physicalOffset, placedAt });
   }
 
+  tables.calendar.pass(storeTimestampMs);
+  tables.topicBooks.turn(topic.number);
   if (!message.isHeld) tables.queues.append(topic.number, queueId, queueOffset, message);
   if (tables.admin.featureLevel >= hashRuns.since) tables.hashes.begin();
   tables.catalog.append(topic.number, message, terms.read(bytes, view, message));

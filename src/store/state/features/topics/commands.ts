@@ -8,6 +8,8 @@ import {
   topicRetentionPutFormat,
   topicTypesPutFormat,
 } from '../../tables/topics/formats.ts';
+import { closeTopicBooks, occasionOf } from '../account/leaving.ts';
+import { accountTimeField, actorField } from '../account/reason.ts';
 import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
 import { defineCommand } from '../define-command.ts';
 
@@ -47,7 +49,13 @@ export interface TopicPutResult {
 export const topicPut = defineCommand(topicPutFormat, {
   summary: 'creates a topic or replaces its settings; the queue count never decreases',
   apply: (tables, command, { offset }): TopicPutResult => {
-    return { kind: 'topicPut', created: tables.topics.put(command, offset).created };
+    const topicNumber = tables.topics.nextNumber;
+    const { created } = tables.topics.put(command, offset);
+    if (created) {
+      tables.calendar.pass(command.atMs);
+      tables.topicBooks.open(topicNumber);
+    }
+    return { kind: 'topicPut', created };
   },
   digest: (words, { created }) => words.u32(created ? 3 : 2),
 });
@@ -56,6 +64,8 @@ const topicDeleteFormat = commandFormat('topicDelete', 2, {
   topic: field(1, text),
   /** Stops pulling members from using their old offsets in a later topic of the same name. */
   keepsFormerQueues: field(2, optional(flag), { since: FORMER_QUEUES_LEVEL }),
+  atMs: accountTimeField(3),
+  actor: actorField(4),
 });
 
 export interface TopicDeletedResult {
@@ -69,12 +79,13 @@ export interface TopicDeletedResult {
  */
 export const topicDelete = defineCommand(topicDeleteFormat, {
   summary: 'deletes a topic; a new one with the same name starts empty',
-  apply: (tables, command, { offset }): TopicDeletedResult => {
+  apply: (tables, command, place): TopicDeletedResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicDeleted', existed: false };
     if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
+    closeTopicBooks(tables, topic, occasionOf(tables, command, 'topicDeleted', place));
     tables.subscribers.deleteTopic(command.topic);
-    tables.topics.delete(topic, offset);
+    tables.topics.delete(topic, place.offset);
     tables.queues.drop(topic.number);
     tables.holds.drop(topic.number);
     tables.purge.add(topic.number);

@@ -4,6 +4,8 @@ import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire
 import { commandFormat } from '../../tables/command-format.ts';
 import { traceTimeField } from '../../tables/consumers/formats.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
+import { occasionOf, removeOldest } from '../account/leaving.ts';
+import { actorField, causeField } from '../account/reason.ts';
 import { defineCommand } from '../define-command.ts';
 
 export const PURGE_LEVEL = 2;
@@ -21,6 +23,9 @@ const topicPurgeFormat = commandFormat(
     fromQueueId: field(4, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
     /** This queue and those with a higher id keep their messages. */
     toQueueId: field(5, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
+    /** Absent: `purge`. */
+    cause: causeField(6),
+    actor: actorField(7),
   },
   { since: PURGE_LEVEL },
 );
@@ -35,7 +40,7 @@ export interface TopicPurgedResult {
 /** Does for one topic what `advanceLogStart` does for all. The records stay in the log and in the key index. */
 export const topicPurge = defineCommand(topicPurgeFormat, {
   summary: 'removes the messages before a physical offset from the queues of a topic',
-  apply: (tables, command): TopicPurgedResult => {
+  apply: (tables, command, place): TopicPurgedResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicPurged', messageCount: 0, deliveryCount: 0 };
     const {
@@ -43,12 +48,9 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
       fromQueueId: from = 0,
       toQueueId: to = topic.config.queueCount,
     } = command;
-    const queues = tables.queues.advanceMin(topic.number, beforeOffset, { from, to });
-    return {
-      kind: 'topicPurged',
-      messageCount: queues.reduce((sum, queue) => sum + queue.messageCount, 0),
-      deliveryCount: tables.consumerOffsets.advanceMin(topic.number, queues),
-    };
+    const occasion = occasionOf(tables, command, command.cause ?? 'purge', place);
+    const removed = removeOldest(tables, topic, { beforeOffset, ids: { from, to } }, occasion);
+    return { kind: 'topicPurged', ...removed };
   },
   digest: (words, { messageCount, deliveryCount }) => {
     words.u32(130);

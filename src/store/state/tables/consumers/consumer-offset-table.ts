@@ -10,24 +10,16 @@
 import { assert } from '../../../../base/assert.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, QueueOffset } from '../../../../base/units.ts';
-import {
-  prefixEnd,
-  readU32Key,
-  readU64Key,
-  TABLE,
-  textKey,
-  u32Key,
-  u64Key,
-} from '../../kv/key-codec.ts';
+import { prefixEnd, readU32Key, TABLE, textKey, u32Key, u64Key } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
-import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+import type { RowWriter } from '../../kv/row-codec.ts';
 import { PROGRESS_CACHE_MAX } from '../../limits.ts';
 import { DueOrder } from '../due-order.ts';
 import type { AdvancedQueue, QueueRange } from '../messages/consume-queues.ts';
 import type { MessageOrder } from '../messages/message-order.ts';
 import { RowTable } from '../row-table.ts';
 import type { InFlight, QueueProgress } from '../values.ts';
-import { Deliveries, nextAttemptOf } from './deliveries.ts';
+import { nextAttemptOf } from './deliveries.ts';
 import type {
   AcknowledgedDelivery,
   ChangeInvisibleCommand,
@@ -35,27 +27,30 @@ import type {
   HandleOutcome,
   QueueDeliveries,
 } from './formats.ts';
-import { decodeInFlight, encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
+import { encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
 import { OpenQueues } from './open-queues.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
+import {
+  firstUnfinished,
+  type LocalRange,
+  loadState,
+  type Moved,
+  movedOrder,
+  nextIn,
+  openCountBefore,
+  type Position,
+  published,
+  type State,
+  storedNextOffset,
+  waitingIn,
+} from './progress-state.ts';
 import type { InFlightMessages } from './queue-order.ts';
-import { QueueOrder } from './queue-order.ts';
 import { type WaitingMessages, waitingMessages } from './waiting-messages.ts';
-
-interface State {
-  /** Key without the table letter: topic number, group, queue id. */
-  readonly suffix: string;
-  /** False before the group's first command for the queue. */
-  stored: boolean;
-  nextOffset: QueueOffset;
-  readonly inFlight: Deliveries;
-  readonly order: QueueOrder;
-  /** The copy that readers get; rebuilt after a change. */
-  published: QueueProgress | null;
-}
 
 export interface OffsetsContext {
   readonly featureLevel: () => number;
+  /** Runs before a group gets its first offset in a queue. */
+  readonly onBegin: (key: ProgressKey) => void;
   /** Runs when a group begins in a queue, or returns to messages that it has consumed. */
   readonly onRewind: (key: ProgressKey) => void;
 }
@@ -103,18 +98,7 @@ export class ConsumerOffsetTable {
 
   /** @param queueMin the queue's first offset */
   progress(key: ProgressKey, queueMin: QueueOffset): QueueProgress {
-    const state = this.#stateOf(key);
-    const nextOffset = nextIn(state, queueMin);
-    if (state.published?.nextOffset !== nextOffset) state.published = null;
-    state.published ??= {
-      nextOffset,
-      inFlight: [...state.inFlight],
-      waitingCount: state.order.waitingCount,
-      consumerOffset: QueueOffset(
-        Math.min(nextOffset, state.inFlight.first ?? nextOffset, state.order.first ?? nextOffset),
-      ),
-    };
-    return state.published;
+    return published(this.#stateOf(key), queueMin);
   }
 
   /** The same without a copy. */
@@ -125,6 +109,29 @@ export class ConsumerOffsetTable {
       deliveries: state.inFlight,
       order: state.order,
     };
+  }
+
+  /** Keeps nothing in memory for a queue without open messages, so it suits a pass over all consumer groups. */
+  position(key: ProgressKey, queueMin: QueueOffset): Position {
+    const suffix = suffixOf(key);
+    const state =
+      this.#cache.get(suffix) ?? (this.#open.has(suffix) ? this.#stateAt(suffix) : null);
+    const stored = state?.nextOffset ?? storedNextOffset(this.#overlay, suffix) ?? queueMin;
+    return {
+      nextOffset: stored < queueMin ? queueMin : stored,
+      inFlightCount: state?.inFlight.length ?? 0,
+      waitingCount: state?.order.waitingCount ?? 0,
+    };
+  }
+
+  /** The messages from `queueMin` to `end` that the group has not finished. */
+  unfinished(key: ProgressKey, queueMin: QueueOffset, end: QueueOffset): LocalRange {
+    const { nextOffset, inFlightCount, waitingCount } = this.position(key, queueMin);
+    const newCount = Math.max(0, end - nextOffset);
+    if (inFlightCount + waitingCount === 0) return { from: nextOffset, end, count: newCount };
+    const state = this.#stateOf(key);
+    const count = newCount + openCountBefore(this.#messages, state, end);
+    return { from: firstUnfinished(state, queueMin), end, count };
   }
 
   /** Queues of groups in which a delivery ends at this moment or before, also of deleted topics. */
@@ -170,6 +177,7 @@ export class ConsumerOffsetTable {
     if (isOutdated && (passedCount > 0 || waiting.length > 0)) {
       return queue.deliveries.map(() => false);
     }
+    if (!state.stored) this.#context.onBegin(key);
     let nextOffset = QueueOffset(Math.max(firstNew, Math.min(queue.nextOffset, queueNext)));
     const accepted: boolean[] = [];
     for (const { queueOffset, attempt, deliveryId } of queue.deliveries) {
@@ -200,7 +208,11 @@ export class ConsumerOffsetTable {
     this.#setNextOffset(key, state, nextOffset);
     for (const each of waiting) {
       const isGone = each.firstOffset < min;
-      this.#setWaiting(key, state, isGone ? this.#waitingIn(key, each, min, nextOffset) : each);
+      this.#setWaiting(
+        key,
+        state,
+        isGone ? waitingIn(this.#messages, key, each, [min, nextOffset]) : each,
+      );
     }
     return accepted;
   }
@@ -273,41 +285,67 @@ export class ConsumerOffsetTable {
    * A reset: everything from the offset on is as if never delivered. Deliveries below it stay in flight.
    * An offset beyond the queue means its end: messages to come must not count as consumed; one before
    * the queue means its first. Messages that wait are skipped with the others when the group goes forward.
+   *
+   * @param isSkipping deliveries and waiting messages below the offset end too
    */
-  reset(key: ProgressKey, offset: QueueOffset, { min, next }: QueueRange): void {
+  reset(
+    key: ProgressKey,
+    offset: QueueOffset,
+    { min, next }: QueueRange,
+    isSkipping = false,
+  ): Moved {
     const state = this.#stateOf(key);
-    for (const delivery of state.inFlight.between(offset, Number.POSITIVE_INFINITY)) {
-      this.#end(state, delivery);
-    }
+    if (!state.stored) this.#context.onBegin(key);
+    const [from, before] = [firstUnfinished(state, min), nextIn(state, min)];
     const nextOffset = QueueOffset(Math.max(min, Math.min(offset, next)));
-    const end = nextOffset < nextIn(state, min) ? nextOffset : min;
+    let passedCount = Math.max(0, nextOffset - before);
+    let rewoundCount = Math.max(0, before - nextOffset);
+    for (const delivery of state.inFlight.between(
+      isSkipping ? min : offset,
+      Number.POSITIVE_INFINITY,
+    )) {
+      this.#end(state, delivery);
+      if (delivery.queueOffset < nextOffset) passedCount++;
+      else rewoundCount--;
+    }
     for (const waiting of state.order.all(this.#context.featureLevel())) {
-      this.#setWaiting(key, state, this.#waitingIn(key, waiting, min, end));
+      const isBack = nextOffset < before;
+      const below = isBack ? waitingIn(this.#messages, key, waiting, [min, nextOffset]) : waiting;
+      rewoundCount -= waiting.messageCount - below.messageCount;
+      const isKept = isBack && !isSkipping;
+      if (!isKept) passedCount += below.messageCount;
+      this.#setWaiting(key, state, isKept ? below : { ...waiting, messageCount: 0 });
     }
     this.#setNextOffset(key, state, nextOffset);
+    return { passed: { from, end: nextOffset, count: passedCount }, rewoundCount };
   }
 
   /**
    * The group goes on with one message group at its first message from the offset on, of those that it has passed.
    *
-   * @returns how many it is to get now
+   * @returns also how many it is to get now
    */
   moveOrder(
     key: ProgressKey,
     { orderKey, from }: { readonly orderKey: number; readonly from: QueueOffset },
     queueMin: QueueOffset,
-  ): number {
+  ): Moved & { readonly waitingCount: number } {
     const state = this.#stateOf(key);
-    for (const queueOffset of state.order.inFlight(orderKey)) {
+    const [offsets, before] = [state.order.inFlight(orderKey), state.order.waiting(orderKey)];
+    for (const queueOffset of offsets) {
       const delivery = state.inFlight.at(queueOffset);
       assert(delivery !== null, 'what order knows in flight is in flight');
       this.#end(state, delivery);
     }
+    const nextOffset = nextIn(state, queueMin);
     const waiting = { orderKey, firstOffset: from, messageCount: 0 };
-    const left = this.#waitingIn(key, waiting, queueMin, nextIn(state, queueMin));
+    const left = waitingIn(this.#messages, key, waiting, [queueMin, nextOffset]);
     this.#setWaiting(key, state, left);
     this.#context.onRewind(key);
-    return left.messageCount;
+    return {
+      ...movedOrder(offsets, before, left, Math.min(from, nextOffset)),
+      waitingCount: left.messageCount,
+    };
   }
 
   /**
@@ -328,7 +366,7 @@ export class ConsumerOffsetTable {
       goneCount += gone.length;
       for (const waiting of state.order.all(this.#context.featureLevel())) {
         if (waiting.firstOffset >= min) continue;
-        const left = this.#waitingIn(progressKey, waiting, min, state.nextOffset);
+        const left = waitingIn(this.#messages, progressKey, waiting, [min, state.nextOffset]);
         this.#setWaiting(progressKey, state, left);
       }
     }
@@ -391,18 +429,6 @@ export class ConsumerOffsetTable {
     else this.#open.add(state.suffix);
   }
 
-  /** The waiting messages between two offsets. It reads each one, so use it only on rare paths. */
-  #waitingIn(
-    key: ProgressKey,
-    { orderKey, firstOffset }: WaitingMessages,
-    from: QueueOffset,
-    to: QueueOffset,
-  ): WaitingMessages {
-    const start = firstOffset < from ? from : firstOffset;
-    const left = [...this.#messages.offsets(key, orderKey, start, to)];
-    return { orderKey, firstOffset: left[0] ?? start, messageCount: left.length };
-  }
-
   #end(state: State, delivery: InFlight): void {
     state.inFlight.remove(delivery);
     state.order.end(delivery.queueOffset);
@@ -433,42 +459,11 @@ export class ConsumerOffsetTable {
   #stateAt(suffix: string): State {
     const cached = this.#cache.get(suffix);
     if (cached !== undefined) return cached;
-    const state = this.#load(suffix);
+    const [overlay, messages, waiting] = [this.#overlay, this.#messages, this.#waiting];
+    const state = loadState({ overlay, messages, waiting }, suffix, this.#open.has(suffix));
     this.#cache.set(suffix, state);
     return state;
   }
-
-  #load(suffix: string): State {
-    const progressRow = this.#overlay.get(TABLE.progress + suffix);
-    const order = new QueueOrder();
-    if (progressRow === null) {
-      const nothing = { inFlight: new Deliveries(), order, published: null };
-      return { suffix, stored: false, nextOffset: QueueOffset(0), ...nothing };
-    }
-    const reader = new RowReader(progressRow);
-    const nextOffset = QueueOffset(reader.u64());
-    reader.end();
-    const inFlight = new Deliveries();
-    const state = { suffix, stored: true, nextOffset, inFlight, order, published: null };
-    // The two ranges cost several times as much as the row, and a scan of lag loads every queue.
-    if (!this.#open.has(suffix)) return state;
-    const prefix = TABLE.inFlight + suffix;
-    const key = keyOf(suffix);
-    for (const row of this.#overlay.range(prefix, prefixEnd(prefix))) {
-      const queueOffset = QueueOffset(readU64Key(row.key, prefix.length));
-      assert(queueOffset < nextOffset, 'in flight is below next');
-      inFlight.put(decodeInFlight(row.value, queueOffset));
-      order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
-    }
-    for (const { orderKey, firstOffset, messageCount } of this.#waiting.rows(key)) {
-      order.setWaiting({ orderKey, firstOffset: QueueOffset(firstOffset), messageCount });
-    }
-    return state;
-  }
-}
-
-function nextIn(state: State, queueMin: QueueOffset): QueueOffset {
-  return state.nextOffset < queueMin ? queueMin : state.nextOffset;
 }
 
 function inFlightKey(state: State, queueOffset: QueueOffset): string {

@@ -1,5 +1,6 @@
 /** Formats of the commands that the consumer offset table takes as they are. */
 
+import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import {
   field,
@@ -87,6 +88,8 @@ export const acknowledgeFormat = commandFormat('acknowledge', 5, {
   topic: field(2, text),
   deliveries: field(3, handles),
   atMs: traceTimeField(4),
+  /** The messages are dead letters: their copies are in the same entry. */
+  isDead: field(5, optional(flag), { since: ACCOUNT_LEVEL }),
 });
 
 export type AcknowledgeCommand = CommandOf<typeof acknowledgeFormat>;

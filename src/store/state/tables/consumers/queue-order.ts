@@ -61,6 +61,11 @@ export class QueueOrder implements QueueOrderView {
     return featureLevel < SORTED_LEVEL ? all : all.sort((a, b) => a.orderKey - b.orderKey);
   }
 
+  /** Those whose first message is before the offset, in no particular order. */
+  before(end: QueueOffset): readonly WaitingMessages[] {
+    return [...this.#waiting.values()].filter(({ firstOffset }) => firstOffset < end);
+  }
+
   /** Records a new delivery in flight. */
   begin(queueOffset: QueueOffset, orderKey: number): void {
     if (orderKey === NO_ORDER) return;

@@ -1,0 +1,203 @@
+/** The account of a topic and its lite topics. It is read in one turn, so all counts are of one position of the log. */
+import {
+  ACCOUNT_LIMITS,
+  dayOf,
+  type GroupAccount,
+  type GroupCounts,
+  type GroupNote,
+  isBalanced,
+  type TopicAccount,
+  type TopicAccountRequest,
+  type TopicCounts,
+  type TopicNote,
+} from '../../../protocol/requests/account.ts';
+import { incarnationOf } from '../../../raft/incarnation.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import type { GroupBook, TopicBook } from '../../../store/state/tables/account/forms.ts';
+import { EMPTY_BOOK } from '../../../store/state/tables/account/group-books.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { checkGroupName, checkTopicName, liteHomeOf } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+
+/** Queues whose progress one answer reads, at about 2 µs each. */
+const READ_QUEUES_MAX = 16_384;
+const NOW = Number.POSITIVE_INFINITY;
+
+/** One topic of the store when a period began. */
+interface Part {
+  readonly topic: string;
+  readonly topicNumber: number;
+  readonly period: number;
+  readonly book: TopicBook;
+}
+
+interface Cut {
+  readonly closing: readonly Part[];
+  readonly opening: readonly Part[] | null;
+}
+
+/** @throws BrokerError topicNotFound, illegalTopic, badRequest */
+export function topicAccountOf(
+  {
+    groupId,
+    state,
+    time,
+  }: Pick<GroupContext, 'groupId' | 'state'> & { readonly time: { nowMs(): number } },
+  request: TopicAccountRequest,
+): TopicAccount {
+  const { topic, day } = request;
+  checkTopicName(topic);
+  if (request.group !== null) checkGroupName(request.group);
+  if (state.topic(topic) === null) throw topicNotFound(topic);
+  const atMs = time.nowMs();
+  const today = Math.max(dayOf(atMs), state.tables.calendar.present.day);
+  const periods = day === null ? null : periodsOf(state, day, today);
+  const cut = {
+    closing: partsOf(state, topic, periods?.closing ?? NOW),
+    opening: periods && partsOf(state, topic, periods.opening),
+  };
+  const [counts, opening] = [topicCountsOf(cut.closing), cut.opening && topicCountsOf(cut.opening)];
+  const notes: TopicNote[] = [];
+  if (cut.closing.some(({ book }) => book.isUpgraded)) notes.push('upgrade');
+  if (incarnationOf(state.appliedTerm) > 0) notes.push('failOver');
+  if (day === today) notes.push('dayOpen');
+  const names = namesOf(state, cut.closing, request);
+  const queueCount = state.topic(topic)?.queueCount ?? 1;
+  const pageCount = Math.min(ACCOUNT_LIMITS.pageCountMax, Math.ceil(READ_QUEUES_MAX / queueCount));
+  return {
+    kind: 'topicAccount',
+    brokerGroup: groupId,
+    logIndex: state.appliedIndex,
+    atMs,
+    counts,
+    opening,
+    balanced: isTopicBalanced(counts) && (opening === null || isTopicBalanced(opening)),
+    notes,
+    groups: names.slice(0, pageCount).map((group) => groupAccountOf(state, cut, group)),
+    hasMore: names.length > pageCount,
+    retired: [...state.rows(brokerGroups).rows()]
+      .map(({ brokerGroup }) => brokerGroup)
+      .filter((brokerGroup) => state.heirsOf(brokerGroup).at(-1) === groupId),
+  };
+}
+
+function periodsOf({ tables: { calendar } }: DerivedState, day: number, today: number) {
+  if (day > today) throw new BrokerError('badRequest', 'That day has not begun. Days are in UTC.');
+  const [opening, closing] = [calendar.periodAfter(day - 1), calendar.periodAfter(day)];
+  if (day > today - ACCOUNT_LIMITS.keptDayCount && opening !== null && closing !== null) {
+    return { opening, closing };
+  }
+  throw new BrokerError(
+    'badRequest',
+    `That day is no longer kept. The account has the last ${ACCOUNT_LIMITS.keptDayCount} days.`,
+  );
+}
+
+/** The topic itself comes first. */
+function partsOf(state: DerivedState, parent: string, period: number): readonly Part[] {
+  const parts = [parent, liteHomeOf(parent)].flatMap((topic) => {
+    const topicNumber = state.topicNumber(topic);
+    const book = state.tables.topicBooks.at(topicNumber, period);
+    return book === null ? [] : [{ topic, topicNumber, period, book }];
+  });
+  if (parts[0]?.topic === parent) return parts;
+  throw new BrokerError(
+    'badRequest',
+    'This broker group does not count messages yet. It begins when all its nodes are upgraded.',
+  );
+}
+
+function namesOf(
+  state: DerivedState,
+  parts: readonly Part[],
+  { group, afterGroup = '' }: TopicAccountRequest,
+): readonly string[] {
+  const { groupBooks, subscribers } = state.tables;
+  if (group !== null) {
+    const hasBook = parts.some(
+      ({ topicNumber }) => groupBooks.get({ topicNumber, group }) !== null,
+    );
+    return group > afterGroup && (hasBook || state.group(group) !== null) ? [group] : [];
+  }
+  const all = parts.flatMap(({ topic, topicNumber }) => [
+    ...groupBooks.groupsOf(topicNumber),
+    ...subscribers.groupsOf(topic),
+  ]);
+  return [...new Set(all)].filter((each) => each > afterGroup).sort();
+}
+
+function groupAccountOf(
+  state: DerivedState,
+  { closing, opening }: Cut,
+  group: string,
+): GroupAccount {
+  const { groupBooks } = state.tables;
+  const books = closing.map(({ topicNumber }) => groupBooks.get({ topicNumber, group }));
+  const isBroadcasting = state.pulling.isBroadcasting(group, closing[0]?.topic ?? '') === true;
+  // A group that reads only lite topics, or none of them, is owed nothing of the other kind.
+  const isOwed = (at: number): boolean =>
+    books.some((book) => book !== null) ? books[at] !== null : at === 0;
+  const countsIn = (parts: readonly Part[]): GroupCounts =>
+    parts
+      .filter((_, at) => !isBroadcasting && isOwed(at))
+      .map((part) =>
+        countsOf(part, groupBooks.at({ topicNumber: part.topicNumber, group }, part.period)),
+      )
+      .reduce(sum, groupCountsOf(0, EMPTY_BOOK));
+  const [counts, first] = [countsIn(closing), opening && countsIn(opening)];
+  const notes: GroupNote[] = [];
+  if (counts.byOffset > 0) notes.push('pulls');
+  if (isBroadcasting) notes.push('broadcasts');
+  if (books.some((book) => book?.firstPeriod === 0 && book.before > 0)) notes.push('upgrade');
+  if (counts.atStart > 0) notes.push('beganLater');
+  if (state.group(group) === null) notes.push('deleted');
+  const balanced = isBalanced(counts) && (first === null || isBalanced(first));
+  return { group, counts, opening: first, balanced, notes };
+}
+
+/** A group that had not begun was owed nothing. */
+function countsOf({ book: { stored } }: Part, book: GroupBook | null): GroupCounts {
+  return book === null ? groupCountsOf(0, EMPTY_BOOK) : groupCountsOf(stored, book);
+}
+
+/** No count is negative on the wire. A book that would make one does not balance. */
+function groupCountsOf(storedCount: number, book: GroupBook): GroupCounts {
+  const { acknowledged, atStart, before, byOffset, dead, expired, filteredOut, inFlight } = book;
+  const { purged, replayed, rewound, sentBack, sentBackDead, skipped } = book;
+  const stored = Math.max(0, storedCount - before + replayed + rewound);
+  const waiting = Math.max(0, storedCount - book.notWaiting);
+  const terms = { acknowledged, waiting, inFlight, dead, filteredOut, skipped, purged, expired };
+  return { stored, ...terms, replayed, rewound, before, byOffset, atStart, sentBack, sentBackDead };
+}
+
+function topicCountsOf(parts: readonly Part[]): TopicCounts {
+  const all = parts.map(({ book }): TopicCounts => {
+    const { stored, retained, purged, expired, before } = book;
+    const { delayed, undecided, rolledBack, recalled, discarded } = book;
+    return {
+      stored,
+      retained,
+      purged,
+      expired,
+      before,
+      delayed,
+      undecided,
+      rolledBack,
+      recalled,
+      discarded,
+    };
+  });
+  return all.reduce(sum);
+}
+
+function isTopicBalanced({ stored, retained, purged, expired, before }: TopicCounts): boolean {
+  return stored === retained + purged + expired + before;
+}
+
+function sum<Counts extends Readonly<Record<string, number>>>(a: Counts, b: Counts): Counts {
+  const sums = Object.entries(a).map(([name, count]) => [name, count + (b[name] ?? 0)]);
+  // It has the names of `a`.
+  return Object.fromEntries(sums) as Counts;
+}

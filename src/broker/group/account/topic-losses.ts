@@ -1,0 +1,88 @@
+/** One page of the recorded losses of a topic, followed by those of its lite topics. */
+
+import { assert } from '../../../base/assert.ts';
+import {
+  ACCOUNT_LIMITS,
+  LOSS_CAUSES,
+  type Loss,
+  type TopicLosses,
+  type TopicLossesRequest,
+} from '../../../protocol/requests/account.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { losses as lossRows } from '../../../store/state/tables/account/forms.ts';
+import {
+  type LossRow,
+  mirrored,
+  NO_QUEUE,
+} from '../../../store/state/tables/account/loss-table.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { checkGroupName, checkTopicName, liteHomeOf } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+
+/** Rows that one answer reads, at about 3 µs each. */
+const READ_ROWS_MAX = 8_192;
+
+/** @throws BrokerError illegalTopic, badRequest */
+export function topicLossesOf(
+  { groupId, state }: Pick<GroupContext, 'groupId' | 'state'>,
+  request: TopicLossesRequest,
+): TopicLosses {
+  const { group, topic } = request;
+  checkTopicName(topic);
+  if (group !== null) checkGroupName(group);
+  const losses: Loss[] = [];
+  let next: number | null = null;
+  let readCount = 0;
+  for (const row of rowsOf(state, request)) {
+    if (losses.length === ACCOUNT_LIMITS.pageCountMax || readCount++ === READ_ROWS_MAX) {
+      next = mirrored(row.rank);
+      break;
+    }
+    if (group === null || row.group === group) losses.push(lossOf(row, row.topic !== topic));
+  }
+  const { droppedUntilMs } = state.tables.calendar.present;
+  return {
+    kind: 'topicLosses',
+    brokerGroup: groupId,
+    logIndex: state.appliedIndex,
+    losses,
+    next,
+    droppedUntilMs: droppedUntilMs === 0 ? null : droppedUntilMs,
+  };
+}
+
+function* rowsOf(
+  state: DerivedState,
+  { day, from, topic }: TopicLossesRequest,
+): Generator<LossRow> {
+  const topics = [topic, liteHomeOf(topic)];
+  const first = from === 0 ? null : state.tables.losses.keyOf(from);
+  const firstAt = first === null ? 0 : topics.indexOf(first.topic);
+  if (from !== 0 && (first === null || firstAt < 0 || first.day !== (day ?? first.day))) {
+    throw new BrokerError(
+      'badRequest',
+      'That page of losses is no longer kept. Begin with the first.',
+    );
+  }
+  for (const each of topics.slice(firstAt)) {
+    const prefix = day === null ? { topic: each } : { topic: each, day };
+    yield* state.rows(lossRows).rows(prefix, first?.topic === each ? first : undefined);
+  }
+}
+
+function lossOf(row: LossRow, isLite: boolean): Loss {
+  const { group, fromOffset, toOffset, messageCount, actor, firstAtMs, lastAtMs } = row;
+  const cause = LOSS_CAUSES.find((each) => each === row.cause);
+  assert(cause !== undefined, 'a loss has a known cause', () => ({ cause: row.cause }));
+  const range = { queueId: row.queueId === NO_QUEUE ? null : row.queueId, fromOffset, toOffset };
+  return {
+    group,
+    ...range,
+    messageCount,
+    cause,
+    actor,
+    firstAtMs,
+    lastAtMs,
+    ...(isLite && { isLite }),
+  };
+}

@@ -1,0 +1,43 @@
+/** The beginning of the counting, and the command that only counts. */
+import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
+import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import type { Tables } from '../../tables/tables.ts';
+import { defineCommand } from '../define-command.ts';
+
+/** The feature level has become active. What has happened so far is in no term. */
+export function beginCounting(tables: Tables, atMs: number): void {
+  tables.holds.settle();
+  tables.calendar.begin(atMs);
+  for (const { number: topicNumber } of tables.topics.all()) {
+    tables.topicBooks.open(topicNumber);
+    for (const group of new Set(tables.consumerOffsets.groupsOf(topicNumber))) {
+      tables.groupBooks.open({ topicNumber, group }, true);
+    }
+  }
+}
+
+const sentBackFormat = commandFormat(
+  'sentBack',
+  241,
+  {
+    group: field(1, text),
+    /** Where the group first got the message. */
+    topic: field(2, text),
+    isDead: field(3, flag),
+    atMs: field(4, u64),
+  },
+  { since: ACCOUNT_LEVEL },
+);
+
+export const sentBack = defineCommand(sentBackFormat, {
+  summary: 'counts a message that a pulling member sent back; its copy is in the same entry',
+  apply: (tables, { group, topic, isDead, atMs }): { readonly kind: 'sentBack' } => {
+    const topicNumber = tables.topics.get(topic)?.number;
+    tables.calendar.pass(atMs);
+    const book = topicNumber === undefined ? null : tables.groupBooks.turn({ topicNumber, group });
+    if (book !== null) book[isDead ? 'sentBackDead' : 'sentBack']++;
+    return { kind: 'sentBack' };
+  },
+  digest: (words) => words.u32(241),
+});

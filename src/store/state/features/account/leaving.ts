@@ -1,0 +1,189 @@
+/** Counts and records the messages that leave a topic before a consumer group has finished them. */
+import { type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
+import { DAY_MS, type LossCause } from '../../../../protocol/requests/account.ts';
+import type { BookKey, OpenBook } from '../../tables/account/group-books.ts';
+import { NO_QUEUE, type Reason } from '../../tables/account/loss-table.ts';
+import type { ProgressKey } from '../../tables/consumers/progress-key.ts';
+import type { LocalRange, Moved } from '../../tables/consumers/progress-state.ts';
+import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
+import type { AdvancedQueue, QueueIds } from '../../tables/messages/consume-queues.ts';
+import type { Tables } from '../../tables/tables.ts';
+import type { Topic } from '../../tables/topics/topic-table.ts';
+import { replays } from '../dead-letters/replay-table.ts';
+import type { CommandPlace } from '../define-command.ts';
+
+export type Occasion = Reason & Pick<CommandPlace, 'shownQueue'>;
+
+/** The group of a loss in a topic that has no consumer group. No group has an empty name. */
+const NOBODY = '';
+
+const TERM_BY_CAUSE = {
+  age: 'expired',
+  size: 'expired',
+  topicAge: 'expired',
+  disaster: 'purged',
+  purge: 'purged',
+  reset: 'skipped',
+  start: 'skipped',
+  import: 'skipped',
+  groupDeleted: 'skipped',
+  topicDeleted: 'purged',
+} as const satisfies Record<LossCause, keyof OpenBook>;
+
+/** Also moves the calendar to the time of the command. One that was decided before the counting began may have none. */
+export function occasionOf(
+  { calendar }: Tables,
+  command: { readonly atMs?: number | undefined; readonly actor?: string | undefined },
+  cause: LossCause,
+  { shownQueue }: CommandPlace,
+): Occasion {
+  const { atMs = calendar.present.day * DAY_MS, actor = '' } = command;
+  calendar.pass(atMs);
+  return { cause, actor, atMs, shownQueue };
+}
+
+/** Removes the topic's messages before the offset from its queues. */
+export function removeOldest(
+  tables: Tables,
+  topic: Topic,
+  cut: { readonly beforeOffset: PhysicalOffset; readonly ids?: QueueIds },
+  occasion: Occasion,
+): { readonly messageCount: number; readonly deliveryCount: number } {
+  const queues = tables.queues.advanceMin(topic.number, cut.beforeOffset, cut.ids);
+  if (queues.length === 0) return { messageCount: 0, deliveryCount: 0 };
+  const messageCount = queues.reduce((sum, queue) => sum + queue.messageCount, 0);
+  if (tables.topicBooks.turn(topic.number, messageCount) !== null) {
+    const isExpiry = TERM_BY_CAUSE[occasion.cause] === 'expired';
+    tables.topicBooks.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
+    countRemoved(tables, topic, queues, occasion);
+  }
+  return { messageCount, deliveryCount: tables.consumerOffsets.advanceMin(topic.number, queues) };
+}
+
+/** Call it before the topic is deleted. */
+export function closeTopicBooks(tables: Tables, topic: Topic, occasion: Occasion): void {
+  const { number: topicNumber } = topic;
+  if (tables.topicBooks.get(topicNumber) === null) return;
+  tables.holds.settle();
+  const { delayed, undecided } = tables.topicBooks.measure(topicNumber);
+  const groups = tables.groupBooks.groupsOf(topicNumber);
+  for (const group of groups.length > 0 ? groups : unread(tables, topic)) {
+    recordBacklog(tables, { topicNumber, group }, occasion);
+  }
+  recordHeld(tables, topic, delayed + undecided, occasion);
+  tables.groupBooks.drop(topicNumber);
+  tables.topicBooks.drop(topicNumber);
+}
+
+/** Call it before the group is deleted. Its book stays where its offsets do. */
+export function closeGroupBooks(
+  tables: Tables,
+  { group, withOffsets }: { readonly group: string; readonly withOffsets: boolean },
+  occasion: Occasion,
+): void {
+  if (tables.calendar.present.period === 0) return;
+  const withOffset = new Set(tables.consumerOffsets.topicNumbersOf(group));
+  const subscribed = [...tables.of(subscribedTopics).rows({ group })].flatMap(
+    ({ topic }) => tables.topics.get(topic)?.number ?? [],
+  );
+  for (const topicNumber of new Set([...withOffset, ...subscribed])) {
+    const key = { topicNumber, group };
+    const isKept = withOffset.has(topicNumber) && !withOffsets;
+    // Rows of a deleted topic may or may not be purged by now.
+    if (isKept || tables.topics.byNumber(topicNumber) === null) continue;
+    if (tables.groupBooks.get(key) === null) continue;
+    recordBacklog(tables, key, occasion);
+    tables.groupBooks.close(key);
+  }
+}
+
+/** @param occasion null: a pulling member has consumed what the group passed */
+export function countMoved(
+  tables: Tables,
+  key: ProgressKey,
+  book: OpenBook,
+  { passed, rewoundCount }: Moved,
+  occasion: Occasion | null,
+): void {
+  // A delivery that races with a move can leave a wrong count in a waiting row. The next move corrects it.
+  const count = Math.max(0, passed.count) + Math.max(0, -rewoundCount);
+  book.rewound += Math.max(0, rewoundCount) + Math.max(0, -passed.count);
+  if (occasion === null) {
+    book.acknowledged += count;
+    book.byOffset += count;
+    return;
+  }
+  book[TERM_BY_CAUSE[occasion.cause]] += count;
+  if (occasion.cause === 'start') book.atStart += count;
+  record(tables, key, passed, occasion);
+}
+
+export function recordHeld(
+  tables: Tables,
+  { config: { topic } }: Topic,
+  messageCount: number,
+  occasion: Occasion,
+): void {
+  if (messageCount === 0 || tables.calendar.present.period === 0) return;
+  const place = { topic, group: NOBODY, queueId: NO_QUEUE, fromOffset: 0, toOffset: 0 };
+  tables.losses.add({ ...place, messageCount }, occasion);
+}
+
+/** The queues have lost the messages, and the groups still have their deliveries. */
+function countRemoved(
+  tables: Tables,
+  topic: Topic,
+  queues: readonly AdvancedQueue[],
+  occasion: Occasion,
+): void {
+  const { number: topicNumber } = topic;
+  const gone = new Map(queues.map(({ queueId, messageCount }) => [queueId, messageCount]));
+  const groups = tables.groupBooks.groupsOf(topicNumber);
+  for (const group of groups.length > 0 ? groups : unread(tables, topic)) {
+    for (const { queueId, min, messageCount } of queues) {
+      const key = { topicNumber, group, queueId };
+      const range = unfinished(tables, key, QueueOffset(min - messageCount), min);
+      if (range.count === 0) continue;
+      const book = group === NOBODY ? null : tables.groupBooks.turn(key, gone);
+      if (book === null) record(tables, key, range, occasion);
+      else countMoved(tables, key, book, { passed: range, rewoundCount: 0 }, occasion);
+    }
+  }
+}
+
+/** For a topic without books. Members that broadcast keep their own offsets, so what they miss is not known. */
+function unread(tables: Tables, { config }: Topic): readonly string[] {
+  return tables.subscribers.groupsOf(config.topic).length === 0 ? [NOBODY] : [];
+}
+
+function recordBacklog(tables: Tables, { topicNumber, group }: BookKey, occasion: Occasion): void {
+  const queueCount = tables.topics.byNumber(topicNumber)?.config.queueCount ?? 0;
+  for (let queueId = 0; queueId < queueCount; queueId++) {
+    const key = { topicNumber, group, queueId };
+    const { min, next } = tables.queues.range(topicNumber, queueId);
+    if (min < next) record(tables, key, unfinished(tables, key, min, next), occasion);
+  }
+}
+
+/** Without a consumer group, only dead letters that were replayed count as finished. */
+function unfinished(tables: Tables, key: ProgressKey, min: QueueOffset, end: QueueOffset) {
+  if (key.group !== NOBODY) return tables.consumerOffsets.unfinished(key, min, end);
+  const queue = { topicNumber: key.topicNumber, queueId: key.queueId };
+  let count = end - min;
+  for (const { queueOffset } of tables.of(replays).rows(queue, { ...queue, queueOffset: min })) {
+    if (queueOffset >= end) break;
+    count--;
+  }
+  return { from: min, end, count };
+}
+
+/** Offsets are translated now, because a span is forgotten with its last message. */
+function record(tables: Tables, key: ProgressKey, range: LocalRange, occasion: Occasion): void {
+  const { topicNumber, group, queueId } = key;
+  const topic = tables.topics.byNumber(topicNumber)?.config.topic;
+  if (range.count <= 0 || topic === undefined) return;
+  if (tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting === true) return;
+  const queue = occasion.shownQueue(topic, queueId);
+  const shown = { fromOffset: queue.shown(range.from), toOffset: queue.shown(range.end - 1) + 1 };
+  tables.losses.add({ topic, group, queueId, ...shown, messageCount: range.count }, occasion);
+}

@@ -1,0 +1,127 @@
+/**
+ * Rows of the account (ADR-27). Time is divided into periods: one begins with the first counted record of a day. A book
+ * has a row with its present counts, and one for the beginning of each kept period in which it changed.
+ */
+import { ACCOUNT_LEVEL, ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
+import {
+  defineTable,
+  flagColumn,
+  type RowOf,
+  textColumn,
+  u32Column,
+  u64Column,
+} from '../define-table.ts';
+
+/** The period before the oldest kept day tells where that day begins. */
+export const KEPT_PERIOD_COUNT = ACCOUNT_LIMITS.keptDayCount + 1;
+/** The slot of the present counts. */
+export const PRESENT_SLOT = KEPT_PERIOD_COUNT;
+
+/** Slots are a ring, so an old row is replaced and never has to be searched for. */
+export function slotOf(period: number): number {
+  return period % KEPT_PERIOD_COUNT;
+}
+
+export const periods = defineTable({
+  letter: ']',
+  name: 'periods',
+  since: ACCOUNT_LEVEL,
+  topicAt: null,
+  keyColumns: { slot: u32Column },
+  valueColumns: {
+    period: u32Column,
+    day: u32Column,
+    lossCount: u64Column,
+    droppedUntilMs: u64Column,
+  },
+});
+export type Period = RowOf<typeof periods.valueColumns>;
+
+export const topicBooks = defineTable({
+  letter: '@',
+  name: 'topic books',
+  since: ACCOUNT_LEVEL,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, slot: u32Column },
+  valueColumns: {
+    period: u32Column,
+    isUpgraded: flagColumn,
+    groupCount: u32Column,
+    // These four are read from their own rows when the period begins.
+    stored: u64Column,
+    retained: u64Column,
+    delayed: u64Column,
+    undecided: u64Column,
+    before: u64Column,
+    purged: u64Column,
+    expired: u64Column,
+    rolledBack: u64Column,
+    recalled: u64Column,
+    discarded: u64Column,
+  },
+});
+export type TopicBook = RowOf<typeof topicBooks.valueColumns>;
+
+/** Present counts are written when a replica happens to commit, so the digest takes them from memory (group-books.ts). */
+export const groupBooks = {
+  ...defineTable({
+    letter: '[',
+    name: 'group books',
+    since: ACCOUNT_LEVEL,
+    topicAt: 'first',
+    keyColumns: { topicNumber: u32Column, slot: u32Column, group: textColumn },
+    valueColumns: {
+      period: u32Column,
+      // 0: the group is older than the counting.
+      firstPeriod: u32Column,
+      // These two are read from their own rows when the period begins.
+      notWaiting: u64Column,
+      inFlight: u64Column,
+      before: u64Column,
+      acknowledged: u64Column,
+      dead: u64Column,
+      filteredOut: u64Column,
+      skipped: u64Column,
+      purged: u64Column,
+      expired: u64Column,
+      replayed: u64Column,
+      rewound: u64Column,
+      byOffset: u64Column,
+      atStart: u64Column,
+      sentBack: u64Column,
+      sentBackDead: u64Column,
+    },
+  }),
+  isCompared: false,
+};
+export type GroupBook = RowOf<typeof groupBooks.valueColumns>;
+
+const lossPlace = { topic: textColumn, day: u32Column, group: textColumn, queueId: u32Column };
+
+/** The rank falls as the number rises, so the newest loss of a queue is found first. */
+export const losses = defineTable({
+  letter: '/',
+  name: 'losses',
+  since: ACCOUNT_LEVEL,
+  topicAt: null,
+  keyColumns: { ...lossPlace, rank: u64Column },
+  valueColumns: {
+    fromOffset: u64Column,
+    toOffset: u64Column,
+    messageCount: u64Column,
+    cause: textColumn,
+    actor: textColumn,
+    firstAtMs: u64Column,
+    lastAtMs: u64Column,
+  },
+});
+
+/** Finds the oldest loss, and the one with which a page begins. */
+export const lossNumbers = defineTable({
+  letter: ';',
+  name: 'loss numbers',
+  since: ACCOUNT_LEVEL,
+  topicAt: null,
+  keyColumns: { number: u64Column },
+  valueColumns: lossPlace,
+});

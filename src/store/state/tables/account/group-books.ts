@@ -1,0 +1,242 @@
+/**
+ * What each consumer group has done with the messages of a topic. An acknowledgement changes a number in memory; the
+ * row is written with the next commit.
+ *
+ * Invariant: while the counting is active, a group with an offset in a topic has a book there.
+ */
+import { QueueOffset } from '../../../../base/units.ts';
+import { prefixEnd, u32Key } from '../../kv/key-codec.ts';
+import type { Overlay } from '../../kv/overlay.ts';
+import type { RowWriter } from '../../kv/row-codec.ts';
+import { BOOK_CACHE_MAX } from '../../limits.ts';
+import type { ConsumerOffsetTable } from '../consumers/consumer-offset-table.ts';
+import { textColumn } from '../define-table.ts';
+import { RowTable } from '../row-table.ts';
+import { type GroupBook, groupBooks, PRESENT_SLOT, slotOf } from './forms.ts';
+import type { TopicBooks, TopicSources } from './topic-books.ts';
+
+export interface GroupSources extends Omit<TopicSources, 'holds'> {
+  readonly topicBooks: TopicBooks;
+  readonly offsets: Pick<ConsumerOffsetTable, 'position'>;
+}
+
+export interface BookKey {
+  readonly topicNumber: number;
+  readonly group: string;
+}
+
+/** May be changed until the end of the record. */
+export type OpenBook = { -readonly [Name in keyof GroupBook]: GroupBook[Name] };
+
+interface Kept extends BookKey {
+  readonly book: OpenBook;
+  /** Changed since the last commit. */
+  isDirty: boolean;
+  /** Changed by the current entry. */
+  isTouched: boolean;
+}
+
+/** By queue id: messages that the current record has removed from the queue already. */
+export type GoneCounts = ReadonlyMap<number, number>;
+const NONE_GONE: GoneCounts = new Map();
+
+export const EMPTY_BOOK: GroupBook = {
+  period: 0,
+  firstPeriod: 0,
+  notWaiting: 0,
+  inFlight: 0,
+  before: 0,
+  acknowledged: 0,
+  dead: 0,
+  filteredOut: 0,
+  skipped: 0,
+  purged: 0,
+  expired: 0,
+  replayed: 0,
+  rewound: 0,
+  byOffset: 0,
+  atStart: 0,
+  sentBack: 0,
+  sentBackDead: 0,
+};
+
+export class GroupBooks {
+  readonly #overlay: Overlay;
+  readonly #rows: RowTable<typeof groupBooks.keyColumns, typeof groupBooks.valueColumns>;
+  readonly #sources: GroupSources;
+  /** By topic number, then group. */
+  readonly #kept = new Map<number, Map<string, Kept>>();
+  #keptCount = 0;
+  #dirty: Kept[] = [];
+  readonly #touched: Kept[] = [];
+
+  constructor(overlay: Overlay, rows: RowWriter, sources: GroupSources) {
+    this.#overlay = overlay;
+    this.#rows = new RowTable(groupBooks, overlay, rows);
+    this.#sources = sources;
+  }
+
+  /** The groups that have a book, in the order of their rows. */
+  groupsOf(topicNumber: number): readonly string[] {
+    if ((this.#sources.topicBooks.get(topicNumber)?.groupCount ?? 0) === 0) return [];
+    const prefix = groupBooks.letter + u32Key(topicNumber) + u32Key(PRESENT_SLOT);
+    const rows = this.#overlay.range(prefix, prefixEnd(prefix));
+    return Array.from(rows, ({ key }) => textColumn.fromKey(key, prefix.length).value);
+  }
+
+  get({ topicNumber, group }: BookKey): GroupBook | null {
+    const kept = this.#kept.get(topicNumber)?.get(group);
+    return kept?.book ?? this.#rows.get({ topicNumber, slot: PRESENT_SLOT, group });
+  }
+
+  /**
+   * As it was when the period began; as it is now for a period that has not. A group without a book is shown as if it
+   * began now.
+   * @returns null if the group began later
+   */
+  at(key: BookKey, first: number): GroupBook | null {
+    const book = this.get(key) ?? this.#newBook(key, this.#sources.calendar.present.period);
+    if (first <= book.firstPeriod) return null;
+    for (let period = first; period <= book.period; period++) {
+      const row = this.#rows.get({ ...key, slot: slotOf(period) });
+      if (row?.period === period) return row;
+    }
+    return { ...book, ...this.#measure(key, NONE_GONE) };
+  }
+
+  /** Call it before the group gets its first offset in the topic, and with `isOlder` when the counting begins. */
+  open(key: BookKey, isOlder = false): void {
+    const { calendar, topicBooks } = this.#sources;
+    if (topicBooks.get(key.topicNumber) === null || this.#find(key) !== null) return;
+    const { topicNumber, group } = key;
+    const book = this.#newBook(key, isOlder ? 0 : calendar.present.period);
+    if (isOlder) this.#rows.put({ topicNumber, slot: slotOf(book.period), group, ...book });
+    // At once, because `groupsOf` reads the rows.
+    this.#rows.put({ topicNumber, slot: PRESENT_SLOT, group, ...book });
+    topicBooks.add(topicNumber, 'groupCount', 1);
+    this.turn(key);
+  }
+
+  /**
+   * Call it before the group's offsets or deliveries change.
+   * @returns null if the group has no book
+   */
+  turn(key: BookKey, gone = NONE_GONE): OpenBook | null {
+    const { period } = this.#sources.calendar.present;
+    const kept = period === 0 ? null : this.#find(key);
+    if (kept === null) return null;
+    const { topicNumber, group, book } = kept;
+    if (book.period !== period) {
+      Object.assign(book, this.#measure(key, gone), { period });
+      this.#rows.put({ topicNumber, slot: slotOf(period), group, ...book });
+    }
+    if (!kept.isTouched) this.#touched.push(kept);
+    if (!kept.isDirty) this.#dirty.push(kept);
+    kept.isTouched = true;
+    kept.isDirty = true;
+    return book;
+  }
+
+  close({ topicNumber, group }: BookKey): void {
+    const kept = this.#find({ topicNumber, group });
+    if (kept === null) return;
+    kept.isDirty = false;
+    this.#kept.get(topicNumber)?.delete(group);
+    const { firstPeriod, period: last } = kept.book;
+    const slots = new Set([PRESENT_SLOT]);
+    for (let period = last; period >= firstPeriod && slots.size <= PRESENT_SLOT; period--) {
+      slots.add(slotOf(period));
+    }
+    for (const slot of slots) this.#rows.delete({ topicNumber, slot, group });
+    this.#sources.topicBooks.add(topicNumber, 'groupCount', -1);
+  }
+
+  /** The topic is deleted; its rows are purged like all others. */
+  drop(topicNumber: number): void {
+    for (const kept of this.#kept.get(topicNumber)?.values() ?? []) this.#write(kept);
+    this.#kept.delete(topicNumber);
+  }
+
+  /** Adds the books that the entry has changed to the digest. */
+  settle(words: { u32(word: number): void }): void {
+    for (let kept = this.#touched.pop(); kept !== undefined; kept = this.#touched.pop()) {
+      kept.isTouched = false;
+      words.u32(checksumOf(kept.book));
+    }
+  }
+
+  /** Puts what is only in memory into the overlay; before every flush. */
+  writeDirty(): void {
+    for (const kept of this.#dirty) this.#write(kept);
+    this.#dirty = [];
+    if (this.#keptCount <= BOOK_CACHE_MAX) return;
+    this.#kept.clear();
+    this.#keptCount = 0;
+  }
+
+  #write(kept: Kept): void {
+    if (!kept.isDirty) return;
+    kept.isDirty = false;
+    const { topicNumber, group, book } = kept;
+    this.#rows.put({ topicNumber, slot: PRESENT_SLOT, group, ...book });
+  }
+
+  #find({ topicNumber, group }: BookKey): Kept | null {
+    const groups = this.#kept.get(topicNumber);
+    const known = groups?.get(group);
+    if (known !== undefined) return known;
+    const row = this.#rows.get({ topicNumber, slot: PRESENT_SLOT, group });
+    if (row === null) return null;
+    const book = { ...EMPTY_BOOK, ...row };
+    const kept = { topicNumber, group, book, isDirty: false, isTouched: false };
+    this.#kept.set(topicNumber, (groups ?? new Map<string, Kept>()).set(group, kept));
+    this.#keptCount++;
+    return kept;
+  }
+
+  #newBook(key: BookKey, firstPeriod: number): GroupBook {
+    const { period } = this.#sources.calendar.present;
+    const { notWaiting, inFlight } = this.#measure(key, NONE_GONE);
+    const before = Math.max(0, notWaiting - inFlight);
+    return { ...EMPTY_BOOK, period, firstPeriod, notWaiting, inFlight, before };
+  }
+
+  #measure({ topicNumber, group }: BookKey, gone: GoneCounts) {
+    const { offsets, queues, topics } = this.#sources;
+    const queueCount = topics.byNumber(topicNumber)?.config.queueCount ?? 0;
+    const sums = { notWaiting: 0, inFlight: 0 };
+    for (let queueId = 0; queueId < queueCount; queueId++) {
+      const { min, next } = queues.range(topicNumber, queueId);
+      if (next === 0) continue;
+      const first = QueueOffset(min - (gone.get(queueId) ?? 0));
+      const position = offsets.position({ topicNumber, group, queueId }, first);
+      sums.notWaiting += Math.max(0, position.nextOffset - position.waitingCount);
+      sums.inFlight += position.inFlightCount;
+    }
+    return sums;
+  }
+}
+
+/** Each count has a factor of its own, so a message under another term gives another sum. */
+function checksumOf(book: GroupBook): number {
+  const { imul } = Math;
+  const finished =
+    imul(book.acknowledged, 0x85ebca6b) +
+    imul(book.dead, 0xc2b2ae35) +
+    imul(book.filteredOut, 0x27d4eb2f) +
+    imul(book.skipped, 0x165667b1) +
+    imul(book.purged, 0x9e3779b1) +
+    imul(book.expired, 0x2545f491);
+  const others =
+    imul(book.replayed, 0x1b873593) +
+    imul(book.rewound, 0xcc9e2d51) +
+    imul(book.byOffset, 0x7feb352d) +
+    imul(book.atStart, 0x846ca68b) +
+    imul(book.sentBack, 0x2c1b3c6d) +
+    imul(book.sentBackDead, 0x297a2d39);
+  const opening =
+    imul(book.before, 0x045d9f3b) +
+    imul(book.notWaiting, 0x119de1f3) +
+    imul(book.inFlight, 0x5bd1e995);
+  return (finished + others + opening) | 0;
+}
