@@ -385,7 +385,7 @@ export const CLASSIC_REPEATS = {
   probeMs: 800,
   /** How long the broker group that took the first send has to say whether its answer arrived. */
   claimMs: 1_500,
-  /** Receipts kept per node, as many as the de-duplication window holds. 32 bytes each, allocated on demand. */
+  /** Receipts kept per node, as many as the de-duplication window holds. 40 bytes each, allocated on demand. */
   toldMax: 2 ** 20,
   keptMs: 120_000,
   /** Receipts that a second send has asked for. */

@@ -179,6 +179,8 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
     isKnownHeard: field(3, flag),
     /** A node of another broker group wants the receipt from this entry group. If it was not heard, it is now. */
     claimedFrom: field(4, optional(text)),
+    /** How long that send has been in the cluster. */
+    waitedMs: field(5, optional(u32)),
   },
   answer: answer('receiptFate', 28, { isHeard: field(1, flag) }),
   routeBy: 'askedGroup',

@@ -43,7 +43,7 @@ import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';
 import { REGION, REGION_PROPERTY } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { plainIdOfClient } from '../../common/plain-properties.ts';
-import { NO_LISTENER, type Recipient } from '../sessions/told-receipts.ts';
+import { NO_LISTENER, type Recipient, type SendTimes } from '../sessions/told-receipts.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';
@@ -98,14 +98,13 @@ export class Producer {
   }
 }
 
-interface PlainSend {
+interface PlainSend extends SendTimes {
   readonly producer: Producer;
   readonly topic: string;
   readonly frame: FrameSpan;
   /** null: nobody waits for an answer. */
   readonly opaque: number | null;
   readonly recipient: Recipient;
-  readonly bornTimestampMs: number;
 }
 
 interface Batch {
@@ -245,7 +244,8 @@ export class PlainSends {
     if (before?.topic !== topic) batch.topics.add(topic);
     if (batch.quotaUsers.at(-1)?.user !== user)
       batch.quotaUsers.push({ from: batch.sends.length, user });
-    batch.sends.push({ producer, topic, frame, opaque, recipient, bornTimestampMs });
+    const arrivedAtMs = this.#environment.clock.monotonicMs();
+    batch.sends.push({ producer, topic, frame, opaque, recipient, bornTimestampMs, arrivedAtMs });
   }
 
   #batchFor(sizeBytes: number): Batch {
@@ -335,7 +335,7 @@ export class PlainSends {
   /** @returns false if another attempt was given this receipt meanwhile, so that repeated-sends.ts has to decide */
   #tellReceipt(batch: Batch, number: number, receipts: DataView, nowMs: number): boolean {
     const send = batch.sends[number]!; // the caller's index
-    const { opaque, recipient, bornTimestampMs } = send;
+    const { opaque, recipient } = send;
     const at = number * DRAFT_RECEIPT.sizeBytes;
     const queueId = receipts.getUint32(at);
     const queueOffset = QueueOffset(readU64(receipts, at + DRAFT_RECEIPT.queueOffsetAt));
@@ -344,7 +344,7 @@ export class PlainSends {
     const ids = batch.block;
     const idFrom = batch.from + id.from;
     const idTo = batch.from + id.to;
-    if (!this.#environment.told.tryTell(physicalOffset, bornTimestampMs, recipient, nowMs)) {
+    if (!this.#environment.told.tryTell(physicalOffset, send, recipient, nowMs)) {
       const messageId = Buffer.from(ids.buffer, ids.byteOffset + idFrom, idTo - idFrom).toString();
       settle(send, [{ messageId, queueId, queueOffset, physicalOffset, duplicate: false }]);
       return false;
@@ -373,9 +373,9 @@ export class PlainSends {
 }
 
 /** Answers a send that may be a retry, or a message that is sent again on purpose. */
-function settle({ producer, frame }: PlainSend, receipts: readonly SendReceipt[]): void {
+function settle({ producer, frame, arrivedAtMs }: PlainSend, receipts: readonly SendReceipt[]): void {
   producer.answerWith(frame, (request, peer, environment) =>
-    answerToSend(request, peer, admitted(request, peer, environment), receipts),
+    answerToSend(request, peer, admitted(request, peer, environment), { receipts, arrivedAtMs }),
   );
 }
 

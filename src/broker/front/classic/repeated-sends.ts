@@ -16,7 +16,7 @@ import {
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
-import { NO_LISTENER, type Recipient } from '../sessions/told-receipts.ts';
+import { NO_LISTENER, questionAbout, type Recipient, type SendTimes } from '../sessions/told-receipts.ts';
 import type { Environment, Peer } from './environment.ts';
 
 export class ProducerConnection implements Recipient {
@@ -55,7 +55,7 @@ export class ProducerConnection implements Recipient {
   }
 }
 
-export interface ClassicSend {
+export interface ClassicSend extends SendTimes {
   readonly request: SendRequest;
   readonly recipient: Recipient;
   readonly context: CallContext;
@@ -70,13 +70,13 @@ export function receiptsToTell(
   environment: Environment,
 ): readonly SendReceipt[] | Promise<readonly SendReceipt[]> {
   const { brokerName, clock, told } = environment;
-  const [first, message] = [receipts[0], send.request.messages[0]];
-  if (first === undefined || message === undefined) return receipts;
+  const [first] = receipts;
+  if (first === undefined) return receipts;
   const isTold =
     !receipts.some(({ duplicate }) => duplicate) &&
     told.tryTell(
       toldKeyOf(first, brokerName),
-      message.bornTimestampMs,
+      send,
       send.recipient,
       clock.monotonicMs(),
     );
@@ -98,7 +98,7 @@ function toldKeyOf(receipt: SendReceipt, ownGroup: string, teller = ownGroup): P
 /** Whether the broker group that took the first send lets this one have the receipt. In doubt it does not. */
 async function isReleased(
   first: SendReceipt,
-  bornTimestampMs: number,
+  send: SendTimes,
   { brokerName, clock, nodeGateway }: Environment,
 ): Promise<boolean> {
   // A node of an older version does not say which group that was.
@@ -106,10 +106,10 @@ async function isReleased(
   const claimedFrom = first.entryGroup || (first.brokerGroup ?? brokerName);
   if (claimedFrom === brokerName) return true;
   const physicalOffset = toldKeyOf(first, brokerName, claimedFrom);
-  const claim = { physicalOffset, bornTimestampMs, isKnownHeard: false, claimedFrom };
+  const claim = { ...questionAbout({ ...send, physicalOffset }, clock), claimedFrom };
   const context = { deadlineAtMonotonicMs: clock.monotonicMs() + LIMITS.claimMs, signal: NEVER };
   try {
-    return !(await ask(nodeGateway, { kind: 'receiptHeard', ...claim }, context)).isHeard;
+    return !(await ask(nodeGateway, claim, context)).isHeard;
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     return false;
@@ -121,9 +121,8 @@ async function settle(
   receipts: readonly SendReceipt[],
   environment: Environment,
 ): Promise<readonly SendReceipt[]> {
-  const { request, recipient } = send;
-  // Neither list is empty.
-  const [first, { bornTimestampMs }] = [receipts[0]!, request.messages[0]!];
+  const { request, recipient, bornTimestampMs, arrivedAtMs } = send;
+  const first = receipts[0]!; // the caller has seen it
   const gapMs = bornTimestampMs - (first.firstBornTimestampMs ?? bornTimestampMs);
   if (recipient.state === 'cut') return receipts;
   if (gapMs <= -LIMITS.patienceMs && recipient !== NO_LISTENER) {
@@ -141,8 +140,9 @@ async function settle(
       gapMs <= (isSameQueue ? LIMITS.retryMs : LIMITS.otherQueueRetryMs));
   // A batch is retried as a whole. Its first receipt stands for all.
   const isPartlyNew = receipts.some(({ duplicate }) => duplicate !== first.duplicate);
-  const use = { physicalOffset: toldKeyOf(first, environment.brokerName), bornTimestampMs };
-  const mayHave = async () => isOwnCopy || isReleased(first, bornTimestampMs, environment);
+  const physicalOffset = toldKeyOf(first, environment.brokerName);
+  const use = { physicalOffset, bornTimestampMs, arrivedAtMs };
+  const mayHave = async () => isOwnCopy || isReleased(first, use, environment);
   const isGranted =
     canBeRetry && (await environment.told.claim(use, recipient, isOwnCopy, mayHave));
   if (isGranted && !isPartlyNew) return receipts;

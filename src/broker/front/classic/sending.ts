@@ -33,12 +33,18 @@ import { transactionIdOf } from './transactions.ts';
 export const sendMessage: Handler = (frame, peer, environment) =>
   answerToSend(frame, peer, environment, null);
 
-/** @param known the leader's receipts, if it has seen the message as a draft already */
+/** A send that the leader has seen as a draft already. */
+interface Decided {
+  readonly receipts: readonly SendReceipt[];
+  /** Monotonic. */
+  readonly arrivedAtMs: number;
+}
+
 export function answerToSend(
   frame: Frame,
   peer: Peer,
   environment: Environment,
-  known: readonly SendReceipt[] | null,
+  known: Decided | null,
 ): Promise<Answer> {
   const header = readSendHeader(
     frame.code === REQUEST_CODE.sendMessage ? SEND_V1 : SEND_V2,
@@ -54,12 +60,18 @@ export function answerToSend(
   const call = within(environment, peer, LIMITS.sendMs);
   // The sender of a one-way message may leave at once.
   const context = frame.isOneway ? { ...call, signal: NEVER } : call;
-  const send = { request, context, recipient: frame.isOneway ? NO_LISTENER : peer.recipient };
+  const send = {
+    request,
+    context,
+    recipient: frame.isOneway ? NO_LISTENER : peer.recipient,
+    bornTimestampMs: messages[0]?.bornTimestampMs ?? 0,
+    arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs(),
+  };
   // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
   return (
     known === null
       ? ask(environment.gateway, request, context)
-      : Promise.resolve({ receipts: known })
+      : Promise.resolve(known)
   )
     .then(({ receipts }) => receiptsToTell(send, receipts, environment))
     .then((receipts) => {

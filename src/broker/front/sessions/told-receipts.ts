@@ -26,16 +26,20 @@ export interface Recipient {
 /** The recipient of one-way sends, which no client library retries, and of receipts that another broker group claims. */
 export const NO_LISTENER: Recipient = { state: 'content', responds: async () => true };
 
-/** A send, and the key of the stored message whose receipt it would get. */
-export interface ReceiptUse {
-  readonly physicalOffset: PhysicalOffset;
+export interface SendTimes {
   /** By the clock of the producer. */
   readonly bornTimestampMs: number;
+  /** Monotonic. The send had reached its node by then. */
+  readonly arrivedAtMs: number;
 }
 
-interface Telling {
+/** A send, and the key of the stored message whose receipt it would get. */
+export interface ReceiptUse extends SendTimes {
+  readonly physicalOffset: PhysicalOffset;
+}
+
+interface Telling extends SendTimes {
   readonly recipient: Recipient;
-  readonly bornTimestampMs: number;
   readonly toldAtMs: number;
 }
 
@@ -43,6 +47,7 @@ interface Telling {
 class Chunk {
   readonly offsets = new Float64Array(CHUNK_LENGTH);
   readonly bornTimestampsMs = new Float64Array(CHUNK_LENGTH);
+  readonly arrivedAtMs = new Float64Array(CHUNK_LENGTH);
   readonly toldAtMs = new Float64Array(CHUNK_LENGTH);
   readonly recipients: Recipient[] = [];
   offsetMin = Number.POSITIVE_INFINITY;
@@ -68,10 +73,10 @@ export class ToldReceipts {
    * @param nowMs monotonic
    * @returns false: another send has asked for the receipt meanwhile, so {@link claim} must decide
    */
-  tryTell(offset: PhysicalOffset, bornMs: number, recipient: Recipient, nowMs: number): boolean {
+  tryTell(offset: PhysicalOffset, send: SendTimes, recipient: Recipient, nowMs: number): boolean {
     if (offset <= this.#contestedOffsetMax && this.#contested.get(offset) !== undefined)
       return false;
-    this.#add(offset, bornMs, recipient, nowMs);
+    this.#add(offset, send, recipient, nowMs);
     return true;
   }
 
@@ -87,22 +92,27 @@ export class ToldReceipts {
     isOwnCopy: boolean,
     mayHave = async () => true,
   ): Promise<boolean> {
-    const { physicalOffset, bornTimestampMs } = use;
+    const { physicalOffset } = use;
     const contest = this.#contested.get(physicalOffset);
     if (contest === 'heard') return false;
     const asksOthers = !isOwnCopy || contest !== undefined;
     const hearing = this.#wasHeardHere(use, recipient);
-    this.#add(physicalOffset, bornTimestampMs, recipient, this.#clock.monotonicMs());
+    const chunk = this.#add(physicalOffset, use, recipient, this.#clock.monotonicMs());
+    const at = chunk.recipients.length - 1;
     const isHeard = (await hearing) || (asksOthers && (await this.#askOthers(use, false)));
-    if (!isHeard && (await mayHave())) return true;
+    if (!isHeard && (await mayHave())) {
+      chunk.toldAtMs[at] = this.#clock.monotonicMs();
+      return true;
+    }
     this.#markHeard(use);
     return false;
   }
 
   /** Answers another node that is about to give out the same receipt. */
   async answer(request: ReceiptHeard): Promise<AnswerTo<ReceiptHeard>> {
-    const { bornTimestampMs, claimedFrom, isKnownHeard, physicalOffset } = request;
-    const use = { physicalOffset, bornTimestampMs };
+    const { bornTimestampMs, claimedFrom, isKnownHeard, physicalOffset, waitedMs = 0 } = request;
+    const arrivedAtMs = this.#clock.monotonicMs() - waitedMs;
+    const use = { physicalOffset, bornTimestampMs, arrivedAtMs };
     if (claimedFrom !== undefined) {
       const isGranted = await this.claim(use, NO_LISTENER, false);
       this.#markHeard(use);
@@ -121,7 +131,7 @@ export class ToldReceipts {
 
   /** A node that does not answer has lost its connections too. The first yes ends the wait for such a node. */
   #askOthers(use: ReceiptUse, isKnownHeard: boolean): Promise<boolean> {
-    const request = { kind: 'receiptHeard', ...use, isKnownHeard } as const;
+    const request = { ...questionAbout(use, this.#clock), isKnownHeard };
     return new Promise((resolve, reject) => {
       const asked = this.#nodes.others().map(async (node) => {
         if ((await this.#nodes.ask(node, request))?.isHeard === true) resolve(true);
@@ -146,8 +156,9 @@ export class ToldReceipts {
     // On an open connection a library gives up only after its timeout.
     const gapMs = use.bornTimestampMs - telling.bornTimestampMs;
     if (gapMs < LIMITS.patienceMs) return true;
-    const answeredAfterMs = gapMs - (this.#clock.monotonicMs() - telling.toldAtMs);
-    if (answeredAfterMs >= LIMITS.patienceMs) return false;
+    // Each arrival shows that the first send was made no later than this. Waits in the broker, as for a move, do not count.
+    const sentAtMs = Math.min(telling.arrivedAtMs, use.arrivedAtMs - gapMs);
+    if (telling.toldAtMs - sentAtMs >= LIMITS.patienceMs) return false;
     // A network that drops packets leaves a connection open.
     return recipient === asker || recipient.responds();
   }
@@ -164,23 +175,27 @@ export class ToldReceipts {
       for (const [at, recipient] of chunk.recipients.entries()) {
         if (chunk.offsets[at] !== offset) continue;
         // The columns have one value for each recipient.
-        const [bornTimestampMs, toldAtMs] = [chunk.bornTimestampsMs[at]!, chunk.toldAtMs[at]!];
-        found.push({ recipient, bornTimestampMs, toldAtMs });
+        const [arrivedAtMs, toldAtMs] = [chunk.arrivedAtMs[at]!, chunk.toldAtMs[at]!];
+        const bornTimestampMs = chunk.bornTimestampsMs[at]!; // likewise
+        found.push({ recipient, bornTimestampMs, arrivedAtMs, toldAtMs });
       }
     }
     return found;
   }
 
-  #add(offset: PhysicalOffset, bornMs: number, recipient: Recipient, nowMs: number): void {
+  /** @returns the chunk whose last row it is */
+  #add(offset: PhysicalOffset, send: SendTimes, recipient: Recipient, nowMs: number): Chunk {
     const last = this.#chunks.at(-1);
     const hasRoom = last !== undefined && last.recipients.length < CHUNK_LENGTH;
     const chunk = hasRoom ? last : this.#nextChunk(nowMs);
     const at = chunk.recipients.push(recipient) - 1;
     chunk.offsets[at] = offset;
-    chunk.bornTimestampsMs[at] = bornMs;
+    chunk.bornTimestampsMs[at] = send.bornTimestampMs;
+    chunk.arrivedAtMs[at] = send.arrivedAtMs;
     chunk.toldAtMs[at] = nowMs;
     if (offset < chunk.offsetMin) chunk.offsetMin = offset;
     if (offset > chunk.offsetMax) chunk.offsetMax = offset;
+    return chunk;
   }
 
   #nextChunk(nowMs: number): Chunk {
@@ -194,4 +209,11 @@ export class ToldReceipts {
     chunks.push(chunk);
     return chunk;
   }
+}
+
+/** Nodes share no clock, so the arrival travels as a duration. */
+export function questionAbout(use: ReceiptUse, clock: Clock): ReceiptHeard {
+  const { physicalOffset, bornTimestampMs } = use;
+  const waitedMs = Math.min(Math.floor(clock.monotonicMs() - use.arrivedAtMs), LIMITS.keptMs);
+  return { kind: 'receiptHeard', physicalOffset, bornTimestampMs, waitedMs, isKnownHeard: false };
 }
