@@ -1,7 +1,7 @@
 /** One message object, sent twice through the classic ports of different broker groups (docs/messages.md#repeated-sends). */
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { MOVED_SENDS } from '../../src/broker/common/limits.ts';
+import { CLASSIC_REPEATS, MOVED_SENDS } from '../../src/broker/common/limits.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';
@@ -20,10 +20,10 @@ async function openScene(t: TestContext, { more = '', queueId = 0 } = {}) {
   }
   const ports = new Map<BrokerGroup, () => Promise<ClassicClient>>();
   for (const each of groups.all) ports.set(each, await openClassicAt(t, each));
-  let bornMs = clock.wallMs();
+  let sendCount = 0;
   const sendOn = async (client: ClassicClient, id = 'M') => {
     const i = `UNIQ_KEY\x01${id}\x02${more}`;
-    const fields = { a: 'g', b: TOPIC, e: queueId, f: 0, g: bornMs++, i };
+    const fields = { a: 'g', b: TOPIC, e: queueId, f: 0, g: clock.wallMs() + sendCount++, i };
     const answer = await client.ask(REQUEST_CODE.sendMessageV2, fields, 'x');
     equal(answer.code, RESPONSE_CODE.success, answer.remark ?? '');
     return answer;
@@ -122,6 +122,32 @@ test('if the group of the first send is silent, the message is stored again', as
   await send(b);
   deepEqual(await wholeQueue(groups), ['M', 'M']);
 });
+
+for (const [name, form] of Object.entries(FORMS)) {
+  for (const via of ['the same connection', 'another group'] as const) {
+    test(`a slow owner: the retry of a late answer through ${via} is no second copy, however long it waits (${name})`, async (t) => {
+      const { groups, clock, a, b, c, connect, sendOn } = await openScene(t, form);
+      await groups.createFixed([b]);
+      const held: (() => void)[] = [];
+      groups.intercept = async ({ request }, pass) => {
+        const answer = await pass();
+        if (request.kind === 'sendDrafts') await new Promise<void>((resolve) => held.push(resolve));
+        return answer;
+      };
+      const answerAfter = async (ms: number, sending: Promise<unknown>) => {
+        while (held.length === 0) await settled();
+        await clock.advanceSettling(ms);
+        groups.intercept = ms < CLASSIC_REPEATS.patienceMs ? (_, pass) => pass() : groups.intercept;
+        held.shift()?.();
+        await sending;
+      };
+      const client = await connect(a);
+      await answerAfter(3_100, sendOn(client));
+      await answerAfter(2_000, sendOn(via === 'another group' ? await connect(c) : client));
+      deepEqual(await wholeQueue(groups), ['M']);
+    });
+  }
+}
 
 test('the offset id of a retry after a close names the group that has the message', async (t) => {
   const { groups, a, b, closeAllButB, send, sendUnheard } = await openScene(t);

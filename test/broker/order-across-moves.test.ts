@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type ResetTarget } from '../../src/broker/common/broker-api.ts';
 import { ORDER_GATE, PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { settled } from '../memory/manual-clock.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { handles, openMovedQueue } from './moved-queue-scene.ts';
@@ -162,6 +163,46 @@ test('an offset that is saved in an earlier span makes the later owner wait agai
   // The save has given the queue to members that pull.
   await clock.advanceSettling(PULL_LIMITS.silenceMsMax);
   assert.deepEqual((await drain()).slice(0, 1), ['a2@1']);
+});
+
+test('an offset that is saved while the later owner asks about the earlier span is not overtaken', async (t) => {
+  const { groups, a, b, moveTo, polled, store } = await openMovedQueue(t);
+  await store('a1', 'a2');
+  await moveTo(b);
+  await store('b1');
+  await a.ack(...handles(await a.receive()));
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  let saving: Promise<unknown> | undefined;
+  groups.intercept = async ({ request }, pass) => {
+    const answer = await pass();
+    if (request.kind !== 'spanStates' || saving !== undefined) return answer;
+    saving = a.call({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(1) });
+    while (!groups.calls.some((call) => call.request.kind === 'offsetPut')) await settled();
+    await b.send({ messageId: 'b2', messageGroup: 'k' });
+    await settled();
+    return answer;
+  };
+  await b.receive();
+  while (saving === undefined) await settled();
+  await saving;
+  assert.deepEqual(await polled(b), []);
+});
+
+test('a span is not released on the word of one before it that has yet to hear of a saved offset', async (t) => {
+  const { groups, a, b, c, drain, moveTo, polled, store } = await openMovedQueue(t);
+  await store('a1');
+  await moveTo(b);
+  await store('b1');
+  await moveTo(c);
+  await drain();
+  groups.intercept = async ({ request, to }, pass) => {
+    if (request.kind === 'offsetPut' && to === b.groupId) await polled(c);
+    return pass();
+  };
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  await a.call({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(0) });
+  await store('c1');
+  assert.deepEqual(await polled(c), []);
 });
 
 test('a reset to any offset continues there, in order', async (t) => {

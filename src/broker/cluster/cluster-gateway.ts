@@ -110,7 +110,9 @@ export class ClusterGateway implements Gateway {
     }
     const { clock, groupId, others, own } = this.#options;
     const usual = (each: BrokerRequest) => this.#routeAsDeclared(askOwn, each, context);
-    if (!goesByQueue(own, request)) return usual(request);
+    // Whatever the topic: the acknowledgement may reach a group that did not deliver, and has other messages at those offsets.
+    const isClassicPoll = request.kind === 'receive' && request.isClassic === true;
+    if (!isClassicPoll && !goesByQueue(own, request)) return usual(request);
     const ask: QueueRouterOptions['ask'] = async (brokerGroup, each, call) =>
       brokerGroup === groupId
         ? checkedAnswer(each, await askOwn(each, call))

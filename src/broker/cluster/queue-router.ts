@@ -17,6 +17,7 @@ import {
   type QueueStats,
 } from '../common/broker-api.ts';
 import { layoutsOf } from '../common/drafts.ts';
+import { formerNameRefusal, hasFormerName, keeperOf } from '../common/former-names.ts';
 import {
   groupNumbered,
   numberOf,
@@ -114,6 +115,14 @@ function routeInTopic(
   request: BrokerRequest,
   context: CallContext,
 ): Promise<BrokerResponse> | null {
+  if ('brokerName' in request && request.brokerName !== undefined) {
+    const { brokerName: _, ...unnamed } = request;
+    if (!hasFormerName(options, layout, request, options.clock.wallMs()))
+      return routeInTopic(options, layout, unnamed, context);
+    // An error would also fail the locks of other topics in the client's request.
+    if (request.kind !== 'queueLock') throw formerNameRefusal(request);
+    return Promise.resolve({ kind: 'queuesLocked', queueIds: [] });
+  }
   if (request.kind === 'queueProgress') return progress(options, layout, request, context);
   if (request.kind === 'findByKey') return findByKey(options, layout, request, context);
   if (request.kind === 'queueLock') return options.ask(keeperOf(options, layout), request, context);
@@ -123,14 +132,6 @@ function routeInTopic(
   if (request.kind === 'offsetGet') return offsetGet(options, layout, request, context);
   if (request.kind === 'offsetPut') return offsetPut(options, queue, request, context);
   return request.kind === 'offsetAtTime' ? offsetAtTime(options, layout, request, context) : null;
-}
-
-/** The broker group that answers to the name of the topic's home. */
-function keeperOf({ listed }: ChainOptions, { placement }: TopicLayout): string {
-  const seen = new Set<string>();
-  let name = placement.home;
-  for (; !seen.has(name); name = listed(name)?.heir || name) seen.add(name);
-  return name;
 }
 
 async function offsetGet(
@@ -151,7 +152,10 @@ async function offsetGet(
   return { kind: 'offsetOfGroup', queueOffset: offset === null ? null : QueueOffset(offset) };
 }
 
-/** The span with the offset goes first: if a reset overrules the offset there, the others must not take it either. */
+/**
+ * The span with the offset goes first: if a reset overrules the offset there, the others must not take it either. The
+ * later spans follow in their order, because each may be released on the word of the one before it.
+ */
 async function offsetPut(
   options: ChainOptions,
   queue: QueueLayout,
@@ -163,7 +167,7 @@ async function offsetPut(
   const first = holder === undefined || isRetired(options, holder) ? null : await put(holder);
   if (first?.isOverruled === true) return { kind: 'offsetKept' };
   const failures: BrokerError[] = [];
-  await followChain(options, groupsOfChains(options, [queue]), async (brokerGroup) => {
+  const visit = async (brokerGroup: string): Promise<readonly string[]> => {
     try {
       const kept = (brokerGroup === holder ? first : null) ?? (await put(brokerGroup));
       return [kept.nextBrokerGroup ?? ''];
@@ -172,7 +176,17 @@ async function offsetPut(
       failures.push(error);
       return [];
     }
-  });
+  };
+  const visits = new Map<string, Promise<readonly string[]>>();
+  let before = Promise.resolve<readonly string[]>([]);
+  for (const { brokerGroup, first: offset } of queue.spans) {
+    const isLater = offset > request.queueOffset && !isRetired(options, brokerGroup);
+    if (!isLater || visits.has(brokerGroup)) continue;
+    before = before.then(() => visit(brokerGroup));
+    visits.set(brokerGroup, before);
+  }
+  const all = groupsOfChains(options, [queue]);
+  await followChain(options, all, (brokerGroup) => visits.get(brokerGroup) ?? visit(brokerGroup));
   for (const failure of failures) throw failure;
   return { kind: 'offsetKept' };
 }

@@ -91,6 +91,8 @@ export const CONSUME_LIMITS = {
 
 /** Limits for consumers that pull, as in RocketMQ 4. */
 export const PULL_LIMITS = {
+  /** A classic consumer asks for routes every 30 s, and divides the queues every 20 s. */
+  formerRouteMs: 90_000,
   /** Messages per answer. */
   countMax: 1_024,
   /** Pairs of group and topic for which the leader remembers the last pull. */

@@ -60,7 +60,11 @@ export function readSendHeader(form: typeof SEND_V2, fields: ExtFields): SendHea
 /** The Java client adds it to every request if `rocketmq.zone` or `ROCKETMQ_ZONE` is set. */
 const zone = extText('__ZONE_NAME', '');
 
+/** Clients before 4.9 do not send it. */
+const brokerName = extText('bname', '');
+
 export const PULL = {
+  brokerName,
   group: extText('consumerGroup'),
   topic: extText('topic'),
   queueId: extInt('queueId'),
@@ -77,6 +81,7 @@ export const PULL = {
 
 /** The queue of a topic as a group sees it. */
 export const GROUP_QUEUE = {
+  brokerName,
   group: extText('consumerGroup'),
   topic: extText('topic'),
   queueId: extInt('queueId'),

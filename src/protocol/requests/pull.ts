@@ -34,6 +34,9 @@ const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
  */
 const DETOURS = ['nextSpan', 'noSpan', 'reset', 'wait'] as const;
 
+/** From a classic client to its node's leader: the broker name in its route, or empty (broker/common/former-names.ts). */
+const named = { brokerName: field(16, optional(text)) };
+
 export const pull = defineRequest('pull', 60, {
   stream: 'polls',
   answeredBy: 'replica',
@@ -41,6 +44,7 @@ export const pull = defineRequest('pull', 60, {
   since: 2,
   fields: {
     ...queue,
+    ...named,
     filter: field(3, messageFilter),
     queueOffset: field(5, queueOffset),
     countMax: field(6, u32),
@@ -103,7 +107,7 @@ export const subscribe = defineRequest('subscribe', 83, {
 export const offsetGet = defineRequest('offsetGet', 61, {
   needs: consumes,
   since: 2,
-  fields: queue,
+  fields: { ...queue, ...named },
   answer: answer('offsetOfGroup', 61, { queueOffset: field(1, orNull(queueOffset)) }),
   routeBy: 'askedGroup',
 });
@@ -113,7 +117,7 @@ export const offsetPut = defineRequest('offsetPut', 62, {
   stream: 'writes',
   needs: consumes,
   since: 2,
-  fields: { ...queue, queueOffset: field(5, queueOffset) },
+  fields: { ...queue, ...named, queueOffset: field(5, queueOffset) },
   answer: answer('offsetKept', 62, {
     /** For a fixed queue: a pending reset leads elsewhere, so nothing was saved. */
     isOverruled: field(1, optional(flag)),
@@ -146,6 +150,7 @@ export const queueLock = defineRequest('queueLock', 66, {
     isLocked: field(5, flag),
     /** The heir of this broker group asks, during the hand-over of a fixed topic's locks. */
     isForHeir: field(6, optional(flag), { since: 3 }),
+    ...named,
   },
   /** The queues that were locked or unlocked. */
   answer: answer('queuesLocked', 66, { queueIds: field(1, u32List) }),

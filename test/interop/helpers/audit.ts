@@ -66,24 +66,35 @@ export async function readWholeTopic(
   }
 }
 
-/** Two messages at one place of a queue, one message id at two places, or a hole in a queue. */
-export function anomaliesOf(messages: readonly DeliveredMessage[]): string[] {
+/** Where there are several broker groups, the handle ends with the name of one. */
+export function brokerGroupOf({ handle }: DeliveredMessage): string {
+  return handle.split('.')[1] ?? '';
+}
+
+/**
+ * Two messages at one place of a queue, one message id at two places, or a hole in a queue.
+ * @param secondCopies those of the messages whose id may be at another place too
+ */
+export function anomaliesOf(
+  messages: readonly DeliveredMessage[],
+  secondCopies: readonly DeliveredMessage[] = [],
+): string[] {
   const anomalies: string[] = [];
   const idAt = new Map<string, string>();
   const placeOf = new Map<string, string>();
   const offsetsOf = new Map<string, Set<number>>();
-  for (const { messageId, queueId: number, queueOffset, handle } of messages) {
-    // Where there are several broker groups, the handle ends with the name of one.
-    const [, group = ''] = handle.split('.');
-    const queueId = `${group}${number}`;
+  for (const message of messages) {
+    const { messageId, queueOffset } = message;
+    const queueId = `${brokerGroupOf(message)}${message.queueId}`;
     const place = `${queueId}@${queueOffset}`;
     const otherId = idAt.get(place);
     if (otherId !== undefined) anomalies.push(`${place} was given as ${otherId} and ${messageId}`);
+    idAt.set(place, messageId);
+    offsetsOf.set(queueId, (offsetsOf.get(queueId) ?? new Set()).add(queueOffset));
+    if (secondCopies.includes(message)) continue;
     const otherPlace = placeOf.get(messageId);
     if (otherPlace !== undefined) anomalies.push(`${messageId} is at ${otherPlace} and ${place}`);
-    idAt.set(place, messageId);
     placeOf.set(messageId, place);
-    offsetsOf.set(queueId, (offsetsOf.get(queueId) ?? new Set()).add(queueOffset));
   }
   for (const [queueId, offsets] of offsetsOf) {
     const highest = Math.max(...offsets);

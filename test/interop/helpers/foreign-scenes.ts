@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { DeliveredMessage } from '../../../src/protocol/broker-api.ts';
-import { anomaliesOf, clientOf, readWholeTopic } from './audit.ts';
+import { anomaliesOf, brokerGroupOf, clientOf, readWholeTopic } from './audit.ts';
 import { aWorkingDirectory, CommandProcess } from './dev-process.ts';
 import { ForeignClient, type ReceivedLine } from './foreign-client.ts';
 import type { ForeignProgram, Prepared } from './foreign-programs.ts';
@@ -131,11 +131,13 @@ export interface Kill {
   readonly leader: string;
   /** Where the client begins. */
   readonly endpoints: string;
+  /** The topic is also in another broker group, where the client's retry is a new message (docs/operations/groups.md). */
+  readonly isSpread?: boolean;
 }
 
 export async function survivesTheKill(
   owner: Owner,
-  { program, t, cluster, leader, endpoints }: Kill,
+  { program, t, cluster, leader, endpoints, isSpread = false }: Kill,
 ): Promise<void> {
   const options = {
     mode: 'load',
@@ -162,9 +164,29 @@ export async function survivesTheKill(
   for (const { messageId, body } of received) {
     if (!hasFailed(client, body)) equal(sent.get(messageId), body);
   }
-  equal(new Set(received.map(textOf)).size, received.length);
   await cluster.converged();
-  await isStoredOnce(cluster, client);
+  const stored = await readWholeTopic(cluster, 'load');
+  const retries = stored.filter((copy) => isSpread && isRetryInOtherGroup(copy, stored));
+  t.diagnostic(`${retries.length} retries were stored in another broker group`);
+  deepEqual(anomaliesOf(stored, retries), []);
+  isStoredOnce(stored.filter((copy) => !retries.includes(copy)), client);
+  const texts = received.map(textOf);
+  for (const line of received) {
+    const retryCount = retries.filter(({ messageId }) => messageId === line.messageId).length;
+    ok(texts.filter((text) => text === textOf(line)).length <= 1 + retryCount, textOf(line));
+  }
+}
+
+/**
+ * Whether it is the only copy in its broker group, and another group has an earlier attempt. The client gives each attempt
+ * its own born time, which a broker keeps when it repeats a send.
+ */
+function isRetryInOtherGroup(copy: DeliveredMessage, stored: readonly DeliveredMessage[]): boolean {
+  const others = stored.filter((each) => each !== copy && each.messageId === copy.messageId);
+  return (
+    others.every((each) => brokerGroupOf(each) !== brokerGroupOf(copy)) &&
+    others.some((each) => each.bornTimestampMs < copy.bornTimestampMs)
+  );
 }
 
 /** The outcome of such a send is unknown: it may be stored. */
@@ -188,9 +210,7 @@ export async function sentMore(client: ForeignClient, count: number): Promise<vo
 }
 
 /** Each body was sent once, so that a message which is there under two ids is found too. */
-async function isStoredOnce(cluster: TestCluster, client: ForeignClient): Promise<void> {
-  const stored = await readWholeTopic(cluster, 'load');
-  deepEqual(anomaliesOf(stored), []);
+function isStoredOnce(stored: readonly DeliveredMessage[], client: ForeignClient): void {
   const textOfId = ({ messageId, body }: DeliveredMessage) => `${messageId} ${Buffer.from(body)}`;
   const want = [...client.sent].map(([messageId, body]) => `${messageId} ${body}`);
   const known = stored.filter(({ body }) => !hasFailed(client, Buffer.from(body).toString()));

@@ -173,7 +173,7 @@ export class ClassicPulling {
     const { brokerName, topic, queueId } = queue;
     const { localOffsets, reader } = this.#member;
     if (reader.isBroadcasting) return localOffsets.get(keyOf(queue)) ?? 0;
-    const fields = { consumerGroup: reader.group, topic, queueId };
+    const fields = { consumerGroup: reader.group, topic, queueId, bname: brokerName };
     const { wire } = this.#listener;
     const to = wire.routes.master(brokerName);
     const answer = await wire.ask(REQUEST.queryConsumerOffset, fields, { to });
@@ -183,9 +183,9 @@ export class ClassicPulling {
 
   #persist(queue: Queue): void {
     const { localOffsets, reader } = this.#member;
-    const { topic, queueId } = queue;
+    const { brokerName: bname, topic, queueId } = queue;
     const commitOffset = consumedOf(queue);
-    const fields = { consumerGroup: reader.group, topic, queueId, commitOffset };
+    const fields = { consumerGroup: reader.group, topic, queueId, commitOffset, bname };
     queue.saved = commitOffset;
     const { wire } = this.#listener;
     const to = wire.routes.master(queue.brokerName);
@@ -210,6 +210,7 @@ export class ClassicPulling {
       consumerGroup: reader.group,
       topic,
       queueId,
+      bname: brokerName,
       queueOffset: queue.next,
       maxMsgNums: has('follower reads') ? SMALL_BATCH : 32,
       sysFlag: PULL_FLAG.suspend | flags,

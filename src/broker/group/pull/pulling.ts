@@ -1,7 +1,8 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
-import { BrokerError, type PopModeRequest } from '../../common/broker-api.ts';
+import { BrokerError, type OffsetPutRequest, type PopModeRequest, type PullRequest } from '../../common/broker-api.ts';
+import { formerNameRefusal, hasFormerName } from '../../common/former-names.ts';
 import { OTHER_GROUPS } from '../../common/limits.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';
 import type { Meters } from '../../common/quota-meters.ts';
@@ -85,8 +86,10 @@ export class Pulling {
       // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
       // majority has to confirm `moved`.
       pull: {
-        answer: (request, call) =>
-          pullAtSpan<never>(this.#context, request, (local) => this.pulls.pull(local, call)),
+        answer: async (request, call) => {
+          this.#refuseFormerName(request);
+          return pullAtSpan<never>(this.#context, request, (local) => this.pulls.pull(local, call));
+        },
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
       subscribe: decided(async ({ group, topics, pulledQueueIds = [] }) => {
@@ -103,6 +106,7 @@ export class Pulling {
         return { kind: 'offsetOfGroup', queueOffset };
       }),
       offsetPut: read(async (request) => {
+        this.#refuseFormerName(request);
         const queue = state.layout(request.topic)?.queues[request.queueId];
         if (queue !== undefined) return putAtSpans(this.#context, this, queue, request);
         checkGroupName(request.group);
@@ -143,6 +147,15 @@ export class Pulling {
         queueIds: await lockQueues(request, this.#context),
       })),
     };
+  }
+
+  /** The node that forwarded the request may not know yet that the topic is fixed. */
+  #refuseFormerName(request: PullRequest | OffsetPutRequest): void {
+    const { groupId, state, time } = this.#context;
+    const layout = state.layout(request.topic);
+    if (layout === null) return;
+    const here = { groupId, listed: (key: string | number) => state.listedGroup(key) };
+    if (hasFormerName(here, layout, request, time.nowMs())) throw formerNameRefusal(request);
   }
 
   /** Called on every change of leadership. */

@@ -10,6 +10,7 @@ import type { AnswerTo, OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
+import { spanReleaseKey } from '../spans/span-states.ts';
 import type { GroupOffsets } from './group-offsets.ts';
 import type { PullPlaces } from './pull-places.ts';
 import { hasOffset, resetOf } from './pull-scan.ts';
@@ -43,7 +44,11 @@ export async function putAtSpans(
   if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
     return { ...kept, isOverruled: true };
   await metadata.groupForReceive(group);
-  await withdrawRelease(context, own, request);
+  if (own.some(({ first }) => at < first)) {
+    // An inquiry that is under way may have heard that the earlier span is finished.
+    const withdraw = () => withdrawRelease(context, own, request);
+    await context.locks.withLock(spanReleaseKey(group, topic), withdraw);
+  }
   if (!isInside) {
     await subscribers.share(group, topic);
     // No pull will come to this offset, so the save stands for the member's arrival.

@@ -23,7 +23,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { ORDER_GATE as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
-import { linksBefore, spanResetKey } from './span-states.ts';
+import { linksBefore, spanReleaseKey, spanResetKey } from './span-states.ts';
 
 export interface Closed {
   /** By queue: the local offset from which ordered messages have to wait. */
@@ -102,7 +102,8 @@ export class OrderGate {
     const lane = { group, topic, topicId: layout.placement.topicId };
     runInBackground(async () => {
       try {
-        if (await this.#inquire(lane, closed)) this.#inquiries.delete(key);
+        const inquire = () => this.#inquire(lane, closed);
+        if (await locks.withLock(spanReleaseKey(group, topic), inquire)) this.#inquiries.delete(key);
       } finally {
         const endMs = clock.monotonicMs();
         const pauseMs = (endMs - inquiry.sinceMs) * LIMITS.pauseShare;
@@ -164,6 +165,10 @@ export class OrderGate {
 
   /** Walks back along the chain, up to a span that was released itself. */
   async #isFree(round: Round, { queueId, queue, span, release }: ClosedSpan): Promise<boolean> {
+    const { group, topic } = round.lane;
+    // A release that was withdrawn while the inquiry waited for its lock.
+    const now = spanReleaseOf(this.#context.state.tables, group, topic, queueId);
+    if (now.releasedEpoch < release.releasedEpoch) return false;
     const links = linksBefore(this.#context.state, queue, span.epoch);
     if (links === null) return false;
     let { releasedEpoch } = release;

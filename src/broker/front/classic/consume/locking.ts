@@ -28,7 +28,9 @@ async function changeLocks(
   const done = [...topics].map(async (topic) => {
     const ofTopic = queues.filter((queue) => text(queue, 'topic') === topic);
     const queueIds = ofTopic.map((queue) => numberIn(queue, 'queueId'));
-    const request = { kind: 'queueLock', group, topic, queueIds, clientId, isLocked } as const;
+    const brokerName = text(ofTopic[0] ?? {}, 'brokerName');
+    const named = { brokerName, group, topic, queueIds };
+    const request = { kind: 'queueLock', ...named, clientId, isLocked } as const;
     const context = within(environment, peer, LIMITS.lockMs);
     const answer = await ask(environment.gateway, request, context);
     return ofTopic.filter((queue) => answer.queueIds.includes(numberIn(queue, 'queueId')));

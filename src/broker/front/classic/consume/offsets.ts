@@ -3,7 +3,7 @@
 import { QueueOffset } from '../../../../base/units.ts';
 import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
-import { extFlag, readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import { type ExtValues, extFlag, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import {
   COMMIT_OFFSET,
   GROUP_QUEUE,
@@ -62,7 +62,7 @@ export const updateConsumerOffset: Handler = async ({ fields }, peer, environmen
 };
 
 export async function putOffset(
-  queue: { readonly group: string; readonly topic: string; readonly queueId: number },
+  queue: ExtValues<typeof GROUP_QUEUE>,
   offset: number,
   peer: Peer,
   environment: Environment,

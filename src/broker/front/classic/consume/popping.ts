@@ -3,7 +3,7 @@
  *
  * A client identifies a delivery by a text of eight fields, and rebuilds that text itself after changing the invisible time.
  * RocketMQ's "revive queue" field holds the attempt number here: with the message's position it identifies the delivery on any
- * node and under any leader. For a fixed topic the field also holds the number of the broker group that delivered, and the
+ * node and under any leader. With several broker groups the field also holds the number of the one that delivered, and the
  * text has that group's local offset.
  */
 

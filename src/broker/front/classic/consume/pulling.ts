@@ -35,7 +35,7 @@ const CODE_OF: Readonly<Record<PullOutcome, number>> = {
 
 export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(PULL, fields);
-  const { group, topic, queueId, sysFlag } = header;
+  const { brokerName, group, topic, queueId, sysFlag } = header;
   const filter = filterFor(header, environment);
   environment.members.pulls.note(peer, header);
   if ((sysFlag & PULL_FLAG.commitOffset) !== 0) noteCommit(header, peer, environment);
@@ -45,6 +45,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const countMax = clamp(header.countMax, Number.MAX_SAFE_INTEGER);
   const request: PullRequest = {
     kind: 'pull',
+    brokerName,
     group,
     topic,
     queueId,
@@ -126,7 +127,7 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
 
 /** Runs in the background and is rate-limited: the client also saves its offsets every 5 s. */
 function noteCommit(
-  { group, topic, queueId, commitOffset: offset }: PullHeader,
+  { brokerName, group, topic, queueId, commitOffset: offset }: PullHeader,
   peer: Peer,
   environment: Environment,
 ): void {
@@ -138,7 +139,7 @@ function noteCommit(
   }
   if (peer.commits.size >= LIMITS.commitsRememberedMax) peer.commits.clear();
   peer.commits.set(key, { offset, atMs });
-  putOffset({ group, topic, queueId }, offset, peer, environment).catch((error: unknown) => {
+  putOffset({ brokerName, group, topic, queueId }, offset, peer, environment).catch((error: unknown) => {
     // The client will send the offset again.
     if (!(error instanceof BrokerError)) throw error;
   });

@@ -1,0 +1,47 @@
+/**
+ * A classic consumer names a queue by broker name and id. When a spread topic becomes fixed, only the home's name stays.
+ * Until its route is new, a member still comes with the queues of the other names, and with their offsets. Taken for the
+ * fixed queue, those would repeat or skip messages.
+ */
+import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
+import { BrokerError } from './broker-api.ts';
+import type { Numbering } from './group-numbers.ts';
+import { PULL_LIMITS } from './limits.ts';
+
+interface NamedQueue {
+  /** Absent: the request does not come straight from a classic client. Empty: the client does not say. */
+  readonly brokerName?: string | undefined;
+}
+
+/** The broker group that answers to the name of the topic's home. */
+export function keeperOf({ listed }: Numbering, { placement }: TopicLayout): string {
+  const seen = new Set<string>();
+  let name = placement.home;
+  for (; !seen.has(name); name = listed(name)?.heir || name) seen.add(name);
+  return name;
+}
+
+/** Whether the client may mean a queue that this broker group had before the topic was fixed. */
+export function hasFormerName(
+  here: Numbering,
+  layout: TopicLayout | null,
+  { brokerName }: NamedQueue,
+  nowMs: number,
+): boolean {
+  if (brokerName === undefined || !isFixed(layout)) return false;
+  const { home, stopped } = layout.placement;
+  if (here.groupId === home) return false;
+  if (here.groupId !== keeperOf(here, layout)) return true;
+  // An heir answers to its own name too. Old clients do not tell the two apart, so they wait until all routes are new.
+  if (brokerName !== '') return brokerName === here.groupId;
+  const fixedAtMs = stopped.find(({ brokerGroup }) => brokerGroup === home)?.atMs;
+  return fixedAtMs !== undefined && nowMs < fixedAtMs + PULL_LIMITS.formerRouteMs;
+}
+
+/** Clients pause after `busy`, and keep their offsets. */
+export function formerNameRefusal({ topic }: { readonly topic: string }): BrokerError {
+  return new BrokerError(
+    'busy',
+    `Topic "${topic}" has become fixed, and this queue is from its former route. The consumer goes on with the next route.`,
+  );
+}
