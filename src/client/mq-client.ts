@@ -97,6 +97,8 @@ export interface CallOptions {
 export interface SendOptions extends CallOptions {
   /** Identifies the sender for de-duplication. Absent: the born host and time do. */
   readonly clientId?: string;
+  /** The broker group whose nodes get every attempt. They pass on a send that belongs to another. */
+  readonly via?: string;
 }
 
 export type DeadLetterPage = AnswerTo<DeadLetterListRequest>;
@@ -114,10 +116,13 @@ export class MqClient {
 
   async send(
     messages: readonly OutgoingMessage[],
-    { clientId, ...options }: SendOptions = {},
+    { clientId, via, ...options }: SendOptions = {},
   ): Promise<readonly SendReceipt[]> {
     const who = clientId === undefined ? {} : { clientId };
-    return (await this.#ask({ kind: 'send', ...who, messages }, options)).receipts;
+    const request = { kind: 'send', ...who, messages } as const;
+    if (via === undefined) return (await this.#ask(request, options)).receipts;
+    const find = (): Promise<KnownGroup> => this.directory.groupNamed(via);
+    return checkedAnswer(request, await this.#callGroup(find, request, options)).receipts;
   }
 
   async receive(

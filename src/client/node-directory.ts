@@ -67,7 +67,7 @@ export class NodeDirectory {
   #lastRoute: {
     readonly topic: string;
     readonly groups: readonly KnownGroup[];
-    readonly found: KnownGroup;
+    readonly found: readonly KnownGroup[];
   } | null = null;
   #reports: readonly NameServerReport[] = [];
 
@@ -118,22 +118,29 @@ export class NodeDirectory {
 
   /** Prefers a broker group that has the topic and a leader. If none has the topic, returns the first group. */
   async groupOf(topic: string | null): Promise<KnownGroup> {
+    const groups = await (topic === null ? this.groups() : this.holdersOf(topic));
+    return groups[0] as KnownGroup; // neither list is empty
+  }
+
+  /** The broker groups that have the topic and a leader; else those that have it; else the first group. */
+  async holdersOf(topic: string): Promise<readonly KnownGroup[]> {
     const groups = await this.groups();
-    const first = groups[0] as KnownGroup; // groups() throws rather than answer none
-    if (topic === null || groups.length === 1) return first;
+    if (groups.length === 1) return groups;
     if (this.#lastRoute?.topic === topic && this.#lastRoute.groups === groups)
       return this.#lastRoute.found;
     for (const nameServer of this.#options.nameServers) {
       const routes = await this.#orAway(nameServer.routes([topic], NAME_SERVER_TIMEOUT_MS));
       if (typeof routes === 'string') continue;
       const having = routes.topics[0]?.groups ?? [];
-      const route = having.find(({ master }) => master !== null) ?? having[0];
-      const found = groups.find((each) => route !== undefined && isSame(each, route));
-      if (found === undefined) continue;
+      const led = having.filter(({ master }) => master !== null);
+      const found = (led.length > 0 ? led : having).flatMap(
+        (route) => groups.find((each) => isSame(each, route)) ?? [],
+      );
+      if (found.length === 0) continue;
       this.#lastRoute = { topic, groups, found };
       return found;
     }
-    return first;
+    return groups.slice(0, 1);
   }
 
   /** @throws NoNodesKnown */

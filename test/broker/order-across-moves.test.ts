@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type ResetTarget } from '../../src/broker/common/broker-api.ts';
 import { ORDER_GATE, PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
@@ -166,8 +167,8 @@ test('an offset that is saved in an earlier span makes the later owner wait agai
 });
 
 test('an offset that is saved while the later owner asks about the earlier span is not overtaken', async (t) => {
-  const { groups, a, b, moveTo, polled, store } = await openMovedQueue(t);
-  await store('a1', 'a2');
+  const { groups, a, b, moveTo, store } = await openMovedQueue(t);
+  await store('a1');
   await moveTo(b);
   await store('b1');
   await a.ack(...handles(await a.receive()));
@@ -176,16 +177,16 @@ test('an offset that is saved while the later owner asks about the earlier span 
   groups.intercept = async ({ request }, pass) => {
     const answer = await pass();
     if (request.kind !== 'spanStates' || saving !== undefined) return answer;
-    saving = a.call({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(1) });
+    saving = a.call({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(0) });
     while (!groups.calls.some((call) => call.request.kind === 'offsetPut')) await settled();
-    await b.send({ messageId: 'b2', messageGroup: 'k' });
     await settled();
     return answer;
   };
   await b.receive();
   while (saving === undefined) await settled();
   await saving;
-  assert.deepEqual(await polled(b), []);
+  await settled();
+  assert.equal(spanReleaseOf(b.replica.state.tables, GROUP, TOPIC, 0).releasedEpoch, 0);
 });
 
 test('a span is not released on the word of one before it that has yet to hear of a saved offset', async (t) => {

@@ -69,6 +69,7 @@ export class MemoryCluster {
 export class MemoryNameServer implements NameServer {
   readonly address: string;
   routesNow: readonly GroupRoute[];
+  /** The broker groups of each topic, with commas between them. */
   topics: Readonly<Record<string, string>> = {};
   isUp = true;
   askedCount = 0;
@@ -90,7 +91,7 @@ export class MemoryNameServer implements NameServer {
   async routes(topics: readonly string[]) {
     this.#beUp();
     const ofTopic = (topic: string): readonly GroupRoute[] =>
-      this.routesNow.filter(({ group }) => this.topics[topic] === group);
+      this.routesNow.filter(({ group }) => this.topics[topic]?.split(',').includes(group));
     return {
       topics: topics.map((topic) => ({ topic, groups: ofTopic(topic) })),
       groups: topics.flatMap(ofTopic),

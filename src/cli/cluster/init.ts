@@ -14,7 +14,7 @@ import { nodeIdOf } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
 import { bootstrapped } from '../production/bootstrap.ts';
-import { brokerConfigText, type Member, SEGMENT_SIZE_BYTES } from '../production/broker-config.ts';
+import { brokerConfigText, FIRST_GROUP_ID, type Member, SEGMENT_SIZE_BYTES } from '../production/broker-config.ts';
 
 const VOTER_COUNT_MAX = 9;
 const FILE_MODE = 0o644;
@@ -54,7 +54,7 @@ Examples:
     void command
       .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
       .requiredOption('--cluster-id <id>', 'name of the cluster')
-      .option('--group-id <id>', 'name of the broker group', 'broker-a')
+      .option('--group-id <id>', 'name of the broker group', FIRST_GROUP_ID)
       .option('--regions <list>', 'the region of each founder: n1=east,n2=east,...')
       .option('--zones <list>', 'the zone of each founder: n1=east-1,n2=east-2,...')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')

@@ -14,11 +14,12 @@ export function receiptText(
   tookMs: number,
   paint: Paint,
 ): string {
-  const { recallHandle } = receipt;
+  const { brokerGroup, recallHandle } = receipt;
   const parts = [
     paint('SEND_OK', 'good'),
     // A delayed message has no queue position until it is due.
     paint(recallHandle === undefined ? placeText(topic, receipt) : `${topic} later`, 'accent'),
+    ...(brokerGroup === undefined ? [] : [`in ${brokerGroup}`]),
     `msgId=${receipt.messageId}`,
     durationText(tookMs),
   ];
@@ -31,6 +32,7 @@ export function receiptJson(topic: string, receipt: SendReceipt, tookMs: number)
   return jsonLine({
     kind: 'sent',
     topic,
+    brokerGroup: receipt.brokerGroup,
     messageId: receipt.messageId,
     queueId: receipt.queueId,
     queueOffset: String(receipt.queueOffset),

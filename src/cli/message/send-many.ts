@@ -3,7 +3,7 @@ import { createHistogram } from 'node:perf_hooks';
 import { sizeText } from '../../base/size-text.ts';
 import type { CallOptions } from '../../client/mq-client.ts';
 import { delay } from '../../io/pause.ts';
-import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
+import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';
 import { advisedWaitMs } from '../../protocol/quota.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -11,6 +11,7 @@ import { Pace } from '../invocation/pace.ts';
 import { Progress } from '../invocation/progress.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
+import { ClusterSender } from './cluster-sender.ts';
 import { type SendSummary, sendSummaryJson, sendSummaryText } from './message-output.ts';
 import type { SourceMessage } from './message-source.ts';
 
@@ -45,6 +46,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
   const reasons = new Map<string, number>();
   const pace = sends.perSecond === null ? null : new Pace(invocation, sends.perSecond);
   const options = { signal, waitOut: quotaWaiter(invocation) };
+  const sender = new ClusterSender(invocation);
   let bodyBytes = 0;
   let startedCount = 0;
   const startedAtMs = clock.monotonicMs();
@@ -58,7 +60,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
       startedCount++;
       bodyBytes += own.body.length;
       const atMs = clock.monotonicMs();
-      await sendAndTally(invocation, sends.complete(own), options, tally, reasons);
+      await tallySend(sender.send(sends.complete(own), options), tally, reasons);
       latencyUs.record(Math.max(1, Math.round((clock.monotonicMs() - atMs) * 1000)));
     }
   };
@@ -129,17 +131,15 @@ async function* asyncOf<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerato
 }
 
 /** Rejects on errors that every later message would hit too. */
-async function sendAndTally(
-  invocation: Invocation,
-  message: OutgoingMessage,
-  options: CallOptions,
+async function tallySend(
+  sending: Promise<SendReceipt>,
   tally: Tally,
   reasons: Map<string, number>,
 ): Promise<void> {
   try {
-    const [receipt] = await invocation.client().send([message], options);
+    const { duplicate } = await sending;
     tally.sentCount++;
-    if (receipt?.duplicate === true) tally.duplicateCount++;
+    if (duplicate) tally.duplicateCount++;
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     if (error.code === 'timeout') tally.unknownCount++;

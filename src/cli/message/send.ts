@@ -5,11 +5,13 @@
 import { type Command, Option } from 'commander';
 import { onceEach } from '../../base/once-each.ts';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
-import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
+import type { OutgoingMessage } from '../../protocol/broker-api.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, parseSizeBytes, type Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
+import { ClusterSender } from './cluster-sender.ts';
 import { receiptJson, receiptText } from './message-output.ts';
 import {
   BODY_SIZE_BYTES_MAX,
@@ -88,6 +90,7 @@ export function addSendCommand(program: Command, run: Run): Command {
       'concurrent sends (default: 64, in a message group 1)',
       parseCount('--in-flight', 1, IN_FLIGHT_MAX),
     )
+    .addOption(brokerGroupOption())
     .option('--dry-run', 'read and count the messages, and send nothing')
     .addHelpText('after', HELP)
     .action((topic: string, body: string | undefined, options: SendOptions, command: Command) =>
@@ -212,9 +215,8 @@ async function sendOne(invocation: Invocation, message: OutgoingMessage): Promis
   const { clock, stderr } = environment;
   const startedAtMs = clock.monotonicMs();
   const waiting = new Progress(stderr, clock, () => 'waiting for an answer ...');
-  const sending = invocation.client().send([message], { signal });
-  const [receipt] = await sending.finally(() => waiting.stop());
-  if (receipt === undefined) throw new BrokerError('internal', 'The answer has no receipt');
+  const sending = new ClusterSender(invocation).send(message, { signal });
+  const receipt = await sending.finally(() => waiting.stop());
   const tookMs = clock.monotonicMs() - startedAtMs;
   invocation.print(
     output === 'json'
@@ -228,6 +230,8 @@ const HELP = `
 SEND_OK means: on the disks of a majority, and applied. After exit code 6 the
 message may or may not be stored: look before sending it again as a new one.
 orders/2@7 is the place of a message: topic orders, queue 2, offset 7.
+Several broker groups share the messages, unless --group names one. Ordered
+messages and those of a fixed topic go to the group that has their queue.
 
 The lines of a file are sent one after the other; --in-flight sends more of them
 at once, in any order. A JSON object is what \`consume -o json\` and

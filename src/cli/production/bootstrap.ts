@@ -7,6 +7,7 @@ import { shellWord } from '../invocation/command-words.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { jsonLine } from '../output/json.ts';
+import { FIRST_GROUP_ID } from './broker-config.ts';
 import { type Machine, type MachineBroker, machinesOf } from './machines.ts';
 import {
   ADMINISTRATOR,
@@ -69,7 +70,7 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
   const { environment, output, print, note } = invocation;
   const { brokers, isDryRun, mayOverwrite } = bootstrap;
   const directory = new ProductionDirectory(bootstrap.directory, environment);
-  const group = planGroup(directory, brokers);
+  const planned = planGroup(directory, brokers);
   const files = brokers.map(({ nodeId }) => ({
     nodeId,
     path: join(directory.folderOf({ name: nodeId }), 'broker.yaml'),
@@ -83,15 +84,14 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
       todo: 'give another --out, or --overwrite, which keeps the authority and the cluster key',
     });
   }
-  const isAdded =
-    taken === undefined &&
-    environment.files.read(directory.authority.issuedPath(ADMINISTRATOR)) !== null;
+  const isAdded = directory.hasIssued(ADMINISTRATOR) && !isFoundedAgain(directory, bootstrap);
+  const group = isAdded ? asAddedGroup(directory, planned) : planned;
   if (!isDryRun) directory.create();
   const machines = isDryRun
     ? group.machines.map((machine) => directory.describe(machine))
     : writeGroup(directory, group);
   const context = group.clusterId;
-  // Addresses the nodes directly, so that it also works for a group that is added to a cluster.
+  // Addresses the nodes directly: they may not have registered yet.
   const addAdministrator = [
     `mq-raft user add ${ADMINISTRATOR} --super --timeout 2m`,
     `--endpoints ${shellWord(brokers.map(({ raftAddress }) => raftAddress).join(','))}`,
@@ -108,9 +108,9 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
   );
   const inContext = `--context ${shellWord(context)}`;
   if (isAdded) {
-    print(
-      `The new group copies the users of its cluster:\n  mq-raft catalogue show ${inContext}\n`,
-    );
+    print('The new group copies the users and topics of its cluster. See when it follows:\n');
+    print(`  mq-raft catalogue show ${inContext}\n`);
+    note('\nIt stores a topic once you repeat `mq-raft topic create` for it, or move it there.');
   } else {
     print(`Create the administrator, whose certificate the context ${context} uses:\n`);
     print(`  ${addAdministrator}\n  mq-raft status ${inContext}\n`);
@@ -119,6 +119,29 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
     `\nKeep ${directory.path} secret, and back it up: new machines and restores need its authority and key.`,
   );
   return CLI_EXIT.ok;
+}
+
+/** Whether the founders are those of the directory's first group, or take their place. */
+function isFoundedAgain(directory: ProductionDirectory, { brokers, mayOverwrite }: Bootstrap) {
+  const isDefault = brokers.some(({ groupId }) => groupId === FIRST_GROUP_ID);
+  return (isDefault && mayOverwrite) || brokers.some(({ nodeId }) => directory.hasIssued(nodeId));
+}
+
+/** Leaves the name servers that run already as they are. @throws CliError if the group would take the first one's name */
+function asAddedGroup(directory: ProductionDirectory, group: NewGroup): NewGroup {
+  if (group.machines.some(({ broker }) => broker?.groupId === FIRST_GROUP_ID)) {
+    throw new CliError({
+      exit: CLI_EXIT.refused,
+      what: 'init: refused, nothing was written',
+      why: `${directory.path} has a cluster already, and a further broker group needs its own name`,
+      todo: 'give --group-id broker-b, or --overwrite to found the first group anew',
+    });
+  }
+  const machines = group.machines.flatMap((machine) => {
+    if (machine.nameServer === null || !directory.hasIssued(machine.nameServer.name)) return machine;
+    return machine.broker === null ? [] : { ...machine, nameServer: null };
+  });
+  return { ...group, machines };
 }
 
 function machineLine(

@@ -3,6 +3,8 @@
 import { hostOf, portOf } from '../../config/broker-settings.ts';
 import type { Location } from '../../protocol/requests/sites.ts';
 
+/** The default of `init`. */
+export const FIRST_GROUP_ID = 'broker-a';
 export const SEGMENT_SIZE_BYTES = 2 ** 30;
 
 export interface Member {

@@ -78,11 +78,15 @@ export class ProductionDirectory {
     return join(this.path, `mq-raft-${name}`);
   }
 
+  hasIssued(name: string): boolean {
+    return this.#world.files.read(this.authority.issuedPath(name)) !== null;
+  }
+
   /** @throws CliError if the name has a certificate for something else */
   checkName(name: string, host: string): void {
     const path = this.authority.issuedPath(name);
     if (name === ADMINISTRATOR) throw usageError(`${name} is the name of the administrator`);
-    if (this.#world.files.read(path) === null) return;
+    if (!this.hasIssued(name)) return;
     const [issued] = readCertificates(path, this.#world);
     const check = ipOf(host) === null ? 'checkHost' : 'checkIP';
     if (issued?.certificate[check](host) !== undefined) return;
@@ -167,7 +171,7 @@ export class ProductionDirectory {
   /** @returns its path; it is issued unless it exists */
   #certificate(identity: CertificateIdentity, hosts: readonly string[]): string {
     const path = this.authority.issuedPath(identity.name);
-    if (this.#world.files.read(path) !== null) return path;
+    if (this.hasIssued(identity.name)) return path;
     return this.authority.issue({ identity, hosts, validForMs: VALIDITY_MS_DEFAULT }).path;
   }
 

@@ -81,8 +81,21 @@ test('a second init keeps the key and the authority, and replaces nothing unaske
   deepEqual(group.terminal.files, before);
   equal(await group.run(...INIT, ...NAMESRV, '--out', '/other'), 4);
   match(group.terminal.stderr.text, /context pay is for another cluster/);
-  equal(await group.run(...INIT, ...NAMESRV, '--group-id', 'b', '--voters', 'b1=b:10912'), 0);
+});
+
+test('a further group needs its own name, and gets no folder for name servers that run', async () => {
+  const group = await aFounded();
+  const { files, stdout } = group.terminal;
+  const before = new Map(files);
+  const voters = ['--voters', 'b1=10.0.0.7:10912,b2=10.0.0.8:10912,b3=10.0.0.9:10912'];
+  equal(await group.run(...INIT, ...NAMESRV, ...voters), 4);
+  deepEqual(files, before);
+  const from = stdout.text.length;
+  equal(await group.run(...INIT, ...NAMESRV, ...voters, '--group-id', 'b'), 0);
   equal(brokerIn(group, '/pay/mq-raft-b1')['group-id'], 'b');
+  const printed = stdout.text.slice(from);
+  deepEqual(printed.match(/(?<=scp -rp )\S+/g), ['b1', 'b2', 'b3'].map((id) => `/pay/mq-raft-${id}`));
+  doesNotMatch(printed, /name server|user add/);
 });
 
 for (const [what, args, exit] of [

@@ -10,7 +10,7 @@ import type { CommandProcess } from '../helpers/dev-process.ts';
 import { javaLauncher, springProgram } from '../helpers/foreign-programs.ts';
 import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../helpers/owner.ts';
 import { Site } from '../helpers/site.ts';
-import { makeServers, SERVICE_UID } from '../helpers/site-servers.ts';
+import { makeServers, printedLines, SERVICE_UID } from '../helpers/site-servers.ts';
 
 const PAGE = 'docs/operations/production.md';
 const OPERATOR = 6;
@@ -30,8 +30,6 @@ const REFUSALS: Readonly<Record<string, readonly RegExp[]>> = {
 };
 
 const hostOf = (machine: number): string => `10.0.0.${machine}`;
-const printedLines = (output: string): readonly string[] =>
-  output.match(/(?<=^ {2})(scp|mq-raft) .*/gm) ?? [];
 
 class Operator {
   readonly site: Site;

@@ -29,6 +29,11 @@ for unit; do
   echo $! > "/var/lib/$unit.pid"
 done`;
 
+/** The lines that a command asks the operator to run. */
+export function printedLines(output: string): readonly string[] {
+  return output.match(/(?<=^ {2})(scp|mq-raft) .*/gm) ?? [];
+}
+
 export function makeServers(site: Site, hosts: readonly string[]): void {
   const root = join(site.cwd, 'servers');
   for (const host of hosts) {

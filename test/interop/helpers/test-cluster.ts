@@ -42,6 +42,8 @@ export interface TestClusterOptions {
   readonly nameServer?: string;
   /** `n` by default: n1, n2, ... */
   readonly nodePrefix?: string;
+  /** A loopback address for each founder. Brokers take different ones for different machines. */
+  readonly hosts?: readonly string[];
   readonly segmentSizeBytes?: number;
   /** Until a process has opened its listeners. */
   readonly readyTimeoutMs?: number;
@@ -121,7 +123,7 @@ export class TestCluster {
     const nodes = Array.from({ length: nodeCount }, (_, i): NodePlan => {
       const nodeId = `${options.nodePrefix ?? 'n'}${i + 1}`;
       const place = options.directoryOf?.(nodeId) ?? join(directory, nodeId);
-      return nodeAt(nodeId, place, ports.slice(PORTS_PER_NODE * i));
+      return nodeAt(nodeId, place, ports.slice(PORTS_PER_NODE * i), options.hosts?.[i]);
     });
     const nameServer = options.nameServer ?? `127.0.0.1:${ports.at(-1)}`;
     return new TestCluster(directory, nodes, nameServer, options);
@@ -365,8 +367,8 @@ export async function waitFor<T>(
   }
 }
 
-function nodeAt(nodeId: string, directory: string, ports: readonly number[]): NodePlan {
-  const [grpc, raft, http, , , remoting] = ports.map((port) => `127.0.0.1:${port}`);
+function nodeAt(nodeId: string, directory: string, ports: readonly number[], host = '127.0.0.1'): NodePlan {
+  const [grpc, raft, http, , , remoting] = ports.map((port) => `${host}:${port}`);
   return { nodeId, directory, grpc: grpc!, raft: raft!, http: http!, remoting: remoting! };
 }
 

@@ -1,0 +1,54 @@
+/**
+ * Shares the messages of `mq-raft send` among the broker groups that have their topic. All attempts of a message go to one
+ * group, because only that one would recognise a retry. Its nodes pass on what belongs elsewhere: messages that are ordered,
+ * or for a fixed or closed topic.
+ */
+import { crc32 } from '../../base/crc32.ts';
+import { chosenGroup } from '../../client/admin-client.ts';
+import type { CallOptions } from '../../client/mq-client.ts';
+import { NoNodesKnown } from '../../client/node-directory.ts';
+import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+
+export class ClusterSender {
+  readonly #invocation: Invocation;
+  /** Broker groups that have left a send unanswered. They get no more while there is another. */
+  readonly #silent = new Set<string>();
+
+  constructor(invocation: Invocation) {
+    this.#invocation = invocation;
+  }
+
+  /** @returns a receipt that names its broker group, if there are several */
+  async send(message: OutgoingMessage, options: CallOptions): Promise<SendReceipt> {
+    const via = await this.#groupFor(message);
+    try {
+      const through = via === null ? options : { ...options, via };
+      const [receipt] = await this.#invocation.client().send([message], through);
+      if (receipt === undefined) throw new BrokerError('internal', 'The answer has no receipt');
+      return via === null ? receipt : { ...receipt, brokerGroup: receipt.brokerGroup ?? via };
+    } catch (error) {
+      if (via === null || !(error instanceof BrokerError) || error.code !== 'timeout') throw error;
+      this.#silent.add(via);
+      throw new BrokerError('timeout', `Through broker group ${via}: ${error.message}`);
+    }
+  }
+
+  /** null: there is one broker group, or none is known yet. */
+  async #groupFor({ topic, messageId }: OutgoingMessage): Promise<string | null> {
+    const { directory } = this.#invocation.client();
+    const { brokerGroup: named } = this.#invocation.brokerGroup;
+    if (named !== undefined) return (await chosenGroup(directory, named)).group || null;
+    try {
+      if ((await directory.groups()).length === 1) return null;
+      const holders = (await directory.holdersOf(topic)).map(({ group }) => group);
+      const answering = holders.filter((group) => !this.#silent.has(group));
+      const choice = answering.length > 0 ? answering : holders;
+      return choice[crc32(Buffer.from(messageId)) % choice.length] ?? null;
+    } catch (error) {
+      // The send itself goes on asking the name servers until its deadline.
+      if (!(error instanceof NoNodesKnown)) throw error;
+      return null;
+    }
+  }
+}
