@@ -14,7 +14,12 @@ import { nodeIdOf } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
 import { bootstrapped } from '../production/bootstrap.ts';
-import { brokerConfigText, FIRST_GROUP_ID, type Member, SEGMENT_SIZE_BYTES } from '../production/broker-config.ts';
+import {
+  brokerConfigText,
+  FIRST_GROUP_ID,
+  type Member,
+  SEGMENT_SIZE_BYTES,
+} from '../production/broker-config.ts';
 
 const VOTER_COUNT_MAX = 9;
 const FILE_MODE = 0o644;

@@ -138,7 +138,8 @@ function asAddedGroup(directory: ProductionDirectory, group: NewGroup): NewGroup
     });
   }
   const machines = group.machines.flatMap((machine) => {
-    if (machine.nameServer === null || !directory.hasIssued(machine.nameServer.name)) return machine;
+    if (machine.nameServer === null || !directory.hasIssued(machine.nameServer.name))
+      return machine;
     return machine.broker === null ? [] : { ...machine, nameServer: null };
   });
   return { ...group, machines };

@@ -94,7 +94,10 @@ test('a further group needs its own name, and gets no folder for name servers th
   equal(await group.run(...INIT, ...NAMESRV, ...voters, '--group-id', 'b'), 0);
   equal(brokerIn(group, '/pay/mq-raft-b1')['group-id'], 'b');
   const printed = stdout.text.slice(from);
-  deepEqual(printed.match(/(?<=scp -rp )\S+/g), ['b1', 'b2', 'b3'].map((id) => `/pay/mq-raft-${id}`));
+  deepEqual(
+    printed.match(/(?<=scp -rp )\S+/g),
+    ['b1', 'b2', 'b3'].map((id) => `/pay/mq-raft-${id}`),
+  );
   doesNotMatch(printed, /name server|user add/);
 });
 

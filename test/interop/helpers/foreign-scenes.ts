@@ -169,7 +169,10 @@ export async function survivesTheKill(
   const retries = stored.filter((copy) => isSpread && isRetryInOtherGroup(copy, stored));
   t.diagnostic(`${retries.length} retries were stored in another broker group`);
   deepEqual(anomaliesOf(stored, retries), []);
-  isStoredOnce(stored.filter((copy) => !retries.includes(copy)), client);
+  isStoredOnce(
+    stored.filter((copy) => !retries.includes(copy)),
+    client,
+  );
   const texts = received.map(textOf);
   for (const line of received) {
     const retryCount = retries.filter(({ messageId }) => messageId === line.messageId).length;

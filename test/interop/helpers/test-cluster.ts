@@ -367,7 +367,12 @@ export async function waitFor<T>(
   }
 }
 
-function nodeAt(nodeId: string, directory: string, ports: readonly number[], host = '127.0.0.1'): NodePlan {
+function nodeAt(
+  nodeId: string,
+  directory: string,
+  ports: readonly number[],
+  host = '127.0.0.1',
+): NodePlan {
   const [grpc, raft, http, , , remoting] = ports.map((port) => `${host}:${port}`);
   return { nodeId, directory, grpc: grpc!, raft: raft!, http: http!, remoting: remoting! };
 }

@@ -373,7 +373,10 @@ export class PlainSends {
 }
 
 /** Answers a send that may be a retry, or a message that is sent again on purpose. */
-function settle({ producer, frame, arrivedAtMs }: PlainSend, receipts: readonly SendReceipt[]): void {
+function settle(
+  { producer, frame, arrivedAtMs }: PlainSend,
+  receipts: readonly SendReceipt[],
+): void {
   producer.answerWith(frame, (request, peer, environment) =>
     answerToSend(request, peer, admitted(request, peer, environment), { receipts, arrivedAtMs }),
   );

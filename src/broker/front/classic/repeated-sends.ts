@@ -16,7 +16,12 @@ import {
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
-import { NO_LISTENER, questionAbout, type Recipient, type SendTimes } from '../sessions/told-receipts.ts';
+import {
+  NO_LISTENER,
+  questionAbout,
+  type Recipient,
+  type SendTimes,
+} from '../sessions/told-receipts.ts';
 import type { Environment, Peer } from './environment.ts';
 
 export class ProducerConnection implements Recipient {
@@ -74,12 +79,7 @@ export function receiptsToTell(
   if (first === undefined) return receipts;
   const isTold =
     !receipts.some(({ duplicate }) => duplicate) &&
-    told.tryTell(
-      toldKeyOf(first, brokerName),
-      send,
-      send.recipient,
-      clock.monotonicMs(),
-    );
+    told.tryTell(toldKeyOf(first, brokerName), send, send.recipient, clock.monotonicMs());
   return isTold ? receipts : settle(send, receipts, environment);
 }
 

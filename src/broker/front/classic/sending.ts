@@ -68,11 +68,7 @@ export function answerToSend(
     arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs(),
   };
   // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
-  return (
-    known === null
-      ? ask(environment.gateway, request, context)
-      : Promise.resolve(known)
-  )
+  return (known === null ? ask(environment.gateway, request, context) : Promise.resolve(known))
     .then(({ receipts }) => receiptsToTell(send, receipts, environment))
     .then((receipts) => {
       const answer = answerOf(topic, receipts, environment.storeHost);

@@ -1,7 +1,12 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
-import { BrokerError, type OffsetPutRequest, type PopModeRequest, type PullRequest } from '../../common/broker-api.ts';
+import {
+  BrokerError,
+  type OffsetPutRequest,
+  type PopModeRequest,
+  type PullRequest,
+} from '../../common/broker-api.ts';
 import { formerNameRefusal, hasFormerName } from '../../common/former-names.ts';
 import { OTHER_GROUPS } from '../../common/limits.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';

@@ -103,7 +103,8 @@ export class OrderGate {
     runInBackground(async () => {
       try {
         const inquire = () => this.#inquire(lane, closed);
-        if (await locks.withLock(spanReleaseKey(group, topic), inquire)) this.#inquiries.delete(key);
+        if (await locks.withLock(spanReleaseKey(group, topic), inquire))
+          this.#inquiries.delete(key);
       } finally {
         const endMs = clock.monotonicMs();
         const pauseMs = (endMs - inquiry.sinceMs) * LIMITS.pauseShare;

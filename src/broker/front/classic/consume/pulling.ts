@@ -139,10 +139,12 @@ function noteCommit(
   }
   if (peer.commits.size >= LIMITS.commitsRememberedMax) peer.commits.clear();
   peer.commits.set(key, { offset, atMs });
-  putOffset({ brokerName, group, topic, queueId }, offset, peer, environment).catch((error: unknown) => {
-    // The client will send the offset again.
-    if (!(error instanceof BrokerError)) throw error;
-  });
+  putOffset({ brokerName, group, topic, queueId }, offset, peer, environment).catch(
+    (error: unknown) => {
+      // The client will send the offset again.
+      if (!(error instanceof BrokerError)) throw error;
+    },
+  );
 }
 
 function clamp(value: number, max: number): number {
