@@ -1,26 +1,11 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { aRegistration } from '../../test/memory/registration.ts';
 import { NodeId, Term } from '../base/units.ts';
 import type { Registration, Unregistration } from '../protocol/nodes/name-server.ts';
 import { SILENCE_MS_MAX } from './limits.ts';
 import { RouteTable } from './route-table.ts';
-
-function aRegistration(changes: Partial<Registration> = {}): Registration {
-  return {
-    cluster: 'dev',
-    group: 'broker-a',
-    nodeId: NodeId('n1'),
-    storeUuid: 'uuid-n1',
-    term: Term(1),
-    claimsLeadership: false,
-    addresses: { raft: '127.0.0.1:1', grpc: '127.0.0.1:2', http: '127.0.0.1:3' },
-    topics: [],
-    topicsVersion: 0,
-    sequence: 1,
-    ...changes,
-  };
-}
 
 /** Numbers what it is given, as a broker does. */
 function tableWith(...registrations: readonly Partial<Registration>[]): RouteTable {

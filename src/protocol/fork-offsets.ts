@@ -7,7 +7,7 @@
 export const QUEUE_OFFSETS_PER_INCARNATION = 1e12;
 /** More bytes than a fail-over can lose. */
 export const PHYSICAL_OFFSETS_PER_INCARNATION = 1e13;
-/** Keeps a shown physical offset below 2^53, with a petabyte of log. */
+/** The highest incarnation. Keeps a shown physical offset below 2^53, with a petabyte of log. */
 export const FAIL_OVERS_MAX = 800;
 
 /** The incarnation in which a shown queue offset was given out. */

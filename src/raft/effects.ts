@@ -8,7 +8,7 @@
 import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { EntryDesc, SnapshotDesc } from './entry.ts';
 import type { Survivor } from './incarnation.ts';
-import type { ChangeProblem, LoggedMembership, MembershipStep } from './membership.ts';
+import type { ChangeProblem, LoggedMembership, MembershipStep, StatedLoss } from './membership.ts';
 import type { Envelope, Message } from './messages.ts';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
@@ -65,6 +65,7 @@ export interface Force {
   readonly id: string;
   /** The answers to the fence with this number, unchanged. */
   readonly survivors: readonly Survivor[];
+  readonly loss?: StatedLoss;
 }
 
 export interface Proposal {

@@ -4,7 +4,7 @@
  *     fence(n) at every survivor --> force at the heir --> an ordinary election among the survivors
  *
  * - A fence is a ballot: a node accepts each number once. So two attempts with one number share no survivor, and
- *   an attempt that was interrupted is repeated under the next number.
+ *   an attempt that was interrupted is repeated under a higher number.
  * - The forced membership removes every node that is not a survivor, so two histories never exchange entries.
  * - A node that holds a log enters an incarnation only by a fence. If it meets a later one in a message, it stops:
  *   its log may be the only copy of what the fail-over lost.
@@ -98,7 +98,8 @@ function forcedMembership(state: CoreState, input: ForceInput): Membership | For
   const voters = ids.filter(stays);
   if (!voters.includes(state.self)) return 'notMember';
   const forkIndex = state.log.lastIndex;
-  const incarnation: Incarnation = { number: input.number, id: input.id, forkIndex };
+  const { number, id, loss } = input;
+  const incarnation: Incarnation = { number, id, forkIndex, ...(loss && { loss }) };
   const membership: Membership = {
     members: members.filter(({ nodeId }) => stays(nodeId)).map(({ isStandby: _, ...rest }) => rest),
     voters,

@@ -43,10 +43,19 @@ export interface SitePolicy {
 /** The newest forced fail-over of the group (incarnation.ts). */
 export interface Incarnation {
   readonly number: number;
-  /** Random: tells apart two fail-overs that took the same number. */
+  /** Random: names the fail-over. */
   readonly id: string;
   /** The last entry that was kept of the history before. */
   readonly forkIndex: LogIndex;
+  /** Recorded here because the policy that it follows from is dropped by the same entry. */
+  readonly loss?: StatedLoss;
+}
+
+/** The most that a fail-over can lose, as its operator was told. The core never looks at it. */
+export interface StatedLoss {
+  /** Absent: there is no bound. */
+  readonly messagesMax?: number | undefined;
+  readonly sentence: string;
 }
 
 export interface Membership {

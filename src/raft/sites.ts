@@ -13,11 +13,13 @@ import {
   type MembershipStep,
   type SiteKind,
   type SitePolicy,
+  type StatedLoss,
 } from './membership.ts';
 
 /** A region, a zone, or the id of an incarnation. */
 export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
 export const LIFT_ACTOR_LENGTH_MAX = 128;
+export const LOSS_SENTENCE_LENGTH_MAX = 400;
 
 export const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';
 
@@ -80,6 +82,15 @@ export function withPolicy(membership: Membership, asked: SitePolicy): Membershi
   return Object.keys(policy).length === 0 ? rest : { ...rest, policy };
 }
 
+/**
+ * For a group that is restored or recovered with other members. What it must survive and where it leads are aims that
+ * `check` reports. The other rules would stop its writes until it has a second site again.
+ */
+export function withAims(membership: Membership, before: SitePolicy = {}): Membership {
+  const { commitsInTwo: _, standbyLagMaxMessages: __, lifted: ___, ...aims } = before;
+  return withPolicy(membership, aims);
+}
+
 export function saysSameOfSites(a: Membership, b: Membership): boolean {
   const textOf = ({ policy = {}, incarnation }: Membership): string =>
     JSON.stringify([
@@ -104,8 +115,7 @@ export function problemOfPolicy(policy: SitePolicy): string | null {
   if (lifted !== undefined) {
     if (policy.commitsInTwo !== undefined) return 'the two-site rule is both set and lifted';
     if (!isWhole(lifted.atMs, 0)) return 'the time of the lifting is not a time';
-    // A lone surrogate would be read back as another text.
-    if (lifted.actor.length > LIFT_ACTOR_LENGTH_MAX || /\p{Surrogate}/u.test(lifted.actor)) {
+    if (!isText(lifted.actor, LIFT_ACTOR_LENGTH_MAX)) {
       return `who lifted the rule is not a text of at most ${LIFT_ACTOR_LENGTH_MAX} characters`;
     }
   }
@@ -130,9 +140,19 @@ export function problemOfSites(membership: Membership): string | null {
     if (problem !== null) return problem;
   }
   if (incarnation === undefined) return null;
-  const { number, id } = incarnation;
+  const { number, id, loss } = incarnation;
+  if (loss !== undefined && !isLoss(loss)) return 'its stated loss is not a count and a sentence';
   if (isWhole(number, 1) && number <= INCARNATION_MAX) return problemOfName('incarnation id', id);
   return `incarnation ${number} is not between 1 and ${INCARNATION_MAX}`;
+}
+
+function isLoss({ messagesMax = 0, sentence }: StatedLoss): boolean {
+  return isWhole(messagesMax, 0) && sentence !== '' && isText(sentence, LOSS_SENTENCE_LENGTH_MAX);
+}
+
+/** A lone surrogate would be read back as another text. */
+function isText(text: string, lengthMax: number): boolean {
+  return text.length <= lengthMax && !/\p{Surrogate}/u.test(text);
 }
 
 function isSited({ region, zone, isStandby }: Member): boolean {

@@ -57,12 +57,12 @@ export class Operations {
     });
   }
 
-  force({ number, id, survivors }: Force): Promise<ForceOutcome> {
+  force(force: Force): Promise<ForceOutcome> {
     if (this.#closed) return Promise.resolve(CLOSED);
     const tag = this.#nextTag++;
     return new Promise((resolve) => {
       this.#forces.set(tag, resolve);
-      this.#feed({ kind: 'force', tag, number, id, survivors });
+      this.#feed({ kind: 'force', tag, ...force });
     });
   }
 

@@ -13,29 +13,11 @@ import { GROUP, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
 import { aCluster, moveTo } from './move-scene.ts';
 import { finished, keyOfQueue, storedAt } from './moved-scene.ts';
-import { backUp, restore } from './restore-scene.ts';
-
-type Scene = Awaited<ReturnType<typeof aCluster>>;
+import { backUp, finishAll, restore } from './restore-scene.ts';
 
 const NAMES = ['broker-a', 'broker-b', 'broker-c'] as const;
 /** More than any run needs to reach the end. */
 const PULLS_MAX = 20;
-
-/** As the command does it: every leader is asked until it has finished. */
-async function finishAll({ groups, run }: Scene, forked: readonly BrokerGroup[]): Promise<void> {
-  const request = {
-    kind: 'failOverFinish',
-    to: 'west',
-    actor: 'ann',
-    loss: { sentence: 'Some' },
-  } as const;
-  for (let round = 0; round < 3; round++) {
-    const asked = forked.map((group) => group.serve(request, 'failOverFinished'));
-    const outcomes = await finished(groups, Promise.allSettled(asked));
-    if (outcomes.every(({ status }) => status === 'fulfilled')) return run(2_000);
-  }
-  throw new Error('The groups do not finish');
-}
 
 interface Disaster {
   readonly moves: readonly string[];
@@ -86,7 +68,7 @@ async function survive(t: TestContext, disasters: readonly Disaster[]): Promise<
       const [log, lostCount] = [backUp(groups.named(name)), losses[place] ?? null];
       if (lostCount === null) continue;
       const kept = log.slice(0, Math.max(firstCounts[place]!, log.length - lostCount));
-      forked.push(await restore(t, groups, name, kept, number + 1));
+      forked.push(await restore(t, groups, name, kept, 3 * number + ((place + lostCount) % 3) + 1));
     }
     await finishAll(scene, forked);
   }
@@ -109,6 +91,77 @@ test('whatever the groups lose of their moves, no offset is used again and no me
     fc.asyncProperty(fc.array(aDisaster, { minLength: 1, maxLength: 2 }), (all) => survive(t, all)),
     { numRuns: extent(12, 100), includeErrorInReport: true },
   );
+});
+
+/** A member has read a queue that moved from `broker-a` to `broker-b`, and has saved offset 1 of the first span. */
+async function readAcrossMove(t: TestContext) {
+  const scene = await aCluster(t);
+  await scene.create(1);
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  const send = (...ids: string[]) =>
+    finished(scene.groups, scene.c.produce(...ids.map((messageId) => ({ messageId }))));
+  let at = QueueOffset(0);
+  const readOn = async () => {
+    const ids: (string | null)[] = [];
+    for (let count = 0; count < PULLS_MAX; count++) {
+      const asked = { ...queue, queueOffset: at, filter: { tags: [] }, countMax: 32, waitMs: 0 };
+      const pulled = await scene.ask({ kind: 'pull', ...asked });
+      ids.push(...decodeMessageRecords(pulled.records).map(messageIdOf));
+      at = pulled.nextOffset;
+    }
+    return ids.join('');
+  };
+  const save = (offset: number = at) =>
+    scene.ask({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(offset) });
+  await send('a', 'b');
+  await readOn();
+  await save(1);
+  const beforeMove = new Map(NAMES.map((name) => [name, backUp(scene.groups.named(name))]));
+  equal(await scene.carryOut(moveTo('broker-b')), null);
+  await send('c');
+  await readOn();
+  const afterMove = new Map(NAMES.map((name) => [name, backUp(scene.groups.named(name))]));
+  return { scene, queue, readOn, save, logs: { beforeMove, afterMove } };
+}
+
+for (const [lost, moment, again] of [
+  [['broker-a'], 'afterMove', 'b'],
+  [['broker-a'], 'beforeMove', 'b'],
+  [['broker-b'], 'afterMove', 'c'],
+  [['broker-a', 'broker-b'], 'afterMove', 'bc'],
+] as const) {
+  test(`a pull consumer of a moved queue returns to what ${lost.join(' and ')} had saved ${moment}`, async (t) => {
+    const { scene, readOn, save, logs } = await readAcrossMove(t);
+    await save();
+    const forked = [];
+    for (const name of lost)
+      forked.push(await restore(t, scene.groups, name, logs[moment].get(name)!, 1));
+    await finishAll(scene, forked);
+    await save();
+    equal(await readOn(), again);
+    await save();
+    equal(await readOn(), '');
+  });
+}
+
+test('it returns to the earlier span also if the later one has forgotten that it is pulled', async (t) => {
+  const { scene, readOn, logs } = await readAcrossMove(t);
+  const forked = [
+    await restore(t, scene.groups, 'broker-a', logs.afterMove.get('broker-a')!, 1),
+    await restore(t, scene.groups, 'broker-b', logs.beforeMove.get('broker-b')!, 1),
+  ];
+  await finishAll(scene, forked);
+  equal(await readOn(), 'b');
+});
+
+test('a reset that an earlier span has lost is sent to it again, and blocks no pull', async (t) => {
+  const { scene, queue, readOn, save, logs } = await readAcrossMove(t);
+  await scene.ask({ kind: 'resetOffset', ...queue, to: { kind: 'earliest' }, dryRun: false });
+  equal(await readOn(), 'abc');
+  await save();
+  const forked = await restore(t, scene.groups, 'broker-a', logs.afterMove.get('broker-a')!, 1);
+  await finishAll(scene, [forked]);
+  equal(await readOn(), 'ab');
 });
 
 test('a node of the old site that calls another broker group is refused, and told to stop', async (t) => {

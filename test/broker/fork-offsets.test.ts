@@ -10,6 +10,7 @@ import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/me
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { messageCountIn } from '../../src/protocol/requests/fixed-queues.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
+import { runAt } from './broker-terminal.ts';
 import { openClassic } from './classic-client.ts';
 import { failOver } from './fork-scene.ts';
 
@@ -133,6 +134,35 @@ test('receipt handles of both protocols settle a survivor, and never a later mes
   const change = { kind: 'changeInvisible', ...QUEUE, invisibleMs: 20_000 } as const;
   const { handle } = await site.serve({ ...change, handle: later!.handle }, 'invisibleChanged');
   deepEqual([await site.ack(classic(handle)), inFlight()], [['ok'], 0]);
+});
+
+test('the number of a lost dead letter replays nothing, and lists go across the jump', async (t) => {
+  const main = await openMain(t);
+  await main.serve({ kind: 'groupPut', group: GROUP, maxAttempts: 1 }, 'groupPut');
+  const letDie = async (at: Fixture, ...names: string[]) => {
+    await at.send(...named(...names));
+    await at.receive({ invisibleMs: 1_000 });
+    await at.clock.advanceSettling(10_000);
+  };
+  await letDie(main, 'a', 'b');
+  const kept = end(main);
+  await letDie(main, 'x');
+  const site = await standbyOf(t, main, kept);
+  await site.clock.advanceSettling(60_000);
+  await letDie(site, 'c');
+  const listed = await runAt(site, 'dlq', 'list', GROUP, '--limit', '2', '-o', 'json');
+  const numbers = [...listed.stdout.matchAll(/"letter":"(\d+)"/g)].map(([, number]) =>
+    Number(number),
+  );
+  deepEqual(numbers, [1, JUMP + 2]);
+  const order = { group: GROUP, copyTo: null, isRepeated: false, runId: 'r' };
+  const replay = async (...all: number[]) => {
+    const request = { kind: 'deadLetterReplay', ...order, offsets: all.map(QueueOffset) } as const;
+    return (await site.serve(request, 'deadLettersReplayed')).outcomes;
+  };
+  deepEqual([await replay(2), ids(await site.receive())], [['gone'], []]);
+  deepEqual(await replay(...numbers), ['replayed', 'replayed']);
+  deepEqual(ids(await site.receive()), ['b', 'c']);
 });
 
 /** The lost message and the later one lie at the same place of the log, and have the same id. */

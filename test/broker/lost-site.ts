@@ -7,6 +7,9 @@ import { writeOldDirectory } from '../store/old-directory.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 import { terminalAt } from './broker-terminal.ts';
 
+type Disk = readonly StoredEntry[];
+type Line = Record<string, string | null> & { readonly kind: string };
+
 const NAMES = { clusterId: 'pay', groupId: 'broker-a' };
 
 export async function openMainSite(): Promise<Fixture> {
@@ -20,10 +23,10 @@ export function keptCountOf({ replica }: Fixture): number {
   return replica.applied.length;
 }
 
-export async function failOver(main: Fixture, keptCount: number): Promise<Fixture> {
+export async function failOver(main: Fixture, keptCount: number, step = 1): Promise<Fixture> {
   const clock = new ManualClock();
   clock.advance(main.clock.monotonicMs());
-  const term = Term(firstTermOf(incarnationOf(main.replica.term()) + 1) + 1);
+  const term = Term(firstTermOf(incarnationOf(main.replica.term()) + step) + 1);
   const entries = main.replica.applied.slice(0, keptCount);
   main.broker.close();
   const survivor = await openBroker({ ...NAMES, clock, survives: { entries, term } });
@@ -41,10 +44,27 @@ export async function reconcilingTerminal(
   disks: readonly (readonly StoredEntry[])[],
 ) {
   const terminal = terminalAt(survivor);
+  const { clusterId, groupId } = survivor.replica;
   const directories = disks.map((_, at) => `/old/n${at + 1}`);
   for (const [at, entries] of disks.entries()) {
     const [directory, nodeId] = [directories[at]!, `n${at + 1}`];
-    await writeOldDirectory(terminal.writable, { ...NAMES, directory, nodeId, entries });
+    await writeOldDirectory(terminal.writable, { clusterId, groupId, directory, nodeId, entries });
   }
   return { terminal, words: ['site', 'reconcile', ...directories] };
+}
+
+export async function reconcile(
+  survivor: Fixture,
+  disks: readonly Disk[],
+  ...flags: readonly string[]
+) {
+  const { terminal, words } = await reconcilingTerminal(survivor, disks);
+  const exit = await terminal.run(...words, ...flags, '-o', 'json');
+  const { stderr, stdout } = terminal;
+  const lines: Line[] = stdout.text.split('\n').flatMap((line) => (line ? JSON.parse(line) : []));
+  const of = (kind: string, ...names: readonly string[]) =>
+    lines
+      .filter((line) => line.kind === kind)
+      .map((line) => names.map((name) => line[name]).join(' '));
+  return { exit, of, states: of('lostMessage', 'messageId', 'state'), stderr: stderr.text };
 }

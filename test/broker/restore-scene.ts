@@ -61,3 +61,22 @@ export async function aRestorableCluster(t: TestContext) {
     rejoin: (group: BrokerGroup) => finished(groups, group.broker.rejoin()),
   };
 }
+
+/** As the command does it: every leader is asked until it has finished. */
+export async function finishAll(
+  { groups, run }: Awaited<ReturnType<typeof aCluster>>,
+  forked: readonly BrokerGroup[],
+): Promise<void> {
+  const request = {
+    kind: 'failOverFinish',
+    to: 'west',
+    actor: 'ann',
+    loss: { sentence: 'Some' },
+  } as const;
+  for (let round = 0; round < 3; round++) {
+    const asked = forked.map((group) => group.serve(request, 'failOverFinished'));
+    const outcomes = await finished(groups, Promise.allSettled(asked));
+    if (outcomes.every(({ status }) => status === 'fulfilled')) return run(2_000);
+  }
+  throw new Error('The groups do not finish');
+}

@@ -166,6 +166,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'spanStates':
       case 'termHistory':
       case 'lostResend':
+      case 'lostCopies':
       case 'spanReset':
       case 'subscriptionsTell':
       case 'queueSeal':

@@ -81,7 +81,7 @@ async function askSpan(
 }
 
 /**
- * Where an operator's reset sends the member. A span at which it has arrived already does not count.
+ * Where a reset or a fail-over sends the member. A span at which it has arrived already does not count.
  * @returns null while the reset has not reached all earlier spans
  */
 async function resetTargetOf(
@@ -96,7 +96,19 @@ async function resetTargetOf(
   const earlier = chain.filter(({ epoch, min, end }) => epoch < pending.epoch && min < end);
   // A span that began after the reset never gets it, and is still to be read.
   const isLater = ({ epoch }: ChainSpan) => pending.resetId > 0 && epoch > pending.resetEpoch;
-  if (earlier.some((span) => !isLater(span) && span.resetId < pending.resetId)) return null;
+  const { resetId, resetEpoch, resetTo } = pending;
+  const missed = earlier.find((span) => !isLater(span) && span.resetId < resetId);
+  if (missed !== undefined) {
+    // As the order gate does: the reset may have been interrupted, or lost in a fail-over.
+    const { topic, topicId } = layout.placement;
+    const queues = [{ queueId, resetId, resetEpoch, resetTo, isSkipping: false }];
+    await options.ask(
+      missed.brokerGroup,
+      { kind: 'spanReset', group, topic, topicId, queues },
+      context,
+    );
+    return null;
+  }
   const open = chain.filter(
     (span) => span.isReset || isLater(span) || (span.hasOffset && !span.isPulled),
   );

@@ -17,7 +17,8 @@ export interface ChainOptions extends Pick<Gateway, 'listed'> {
   ask<R extends BrokerRequest>(group: string, request: R, call: CallContext): Promise<AnswerTo<R>>;
 }
 
-export type ChainSpan = SpanState & NonNullable<SpanState['pulling']>;
+export type ChainSpan = SpanState &
+  NonNullable<SpanState['pulling']> & { readonly brokerGroup: string };
 
 export interface Chains {
   /** By epoch. */
@@ -78,7 +79,7 @@ export async function chainsOf(
     try {
       const answer = await options.ask(brokerGroup, request, brief);
       const found = answer.spans.flatMap((span) =>
-        span.pulling ? { ...span, ...span.pulling } : [],
+        span.pulling ? { ...span, ...span.pulling, brokerGroup } : [],
       );
       spans.push(...found);
       return found.map(({ to }) => to);

@@ -13,6 +13,7 @@ import {
 } from '../../store/offline/restore/restore-plan.ts';
 import { quoted } from '../invocation/command-words.ts';
 import { progressText, rateText } from '../log/log-verify-output.ts';
+import { keptSitesFacts, keptSitesOf } from '../output/kept-sites.ts';
 import { labelled, sizeText } from '../output/log-words.ts';
 import { durationText, plural } from '../output/text.ts';
 import { type Protection, securityFlags } from '../production/security-flags.ts';
@@ -164,6 +165,7 @@ export function restoreText(plan: RestorePlan, columns: number, context: string 
       ],
       ['members', `${voters}; with new stores`],
       ['removed', `${usedIds(manifest).join(', ')}: these ids cannot be used in the new cluster`],
+      ...keptSitesFacts(keptSitesOf(manifest.membership.membership, plan.membership)),
       ['added', `a pause and a config entry after the log, in term ${term}; nothing else changes`],
       ['paused', `${pausedText(plan.paused)}, until: mq-raft resume ${target}`],
       ['makes', `${directories}: ${size}`],
@@ -186,6 +188,7 @@ export function restoreJson(plan: RestorePlan) {
     made: made.map(({ nodeId, directory }) => ({ nodeId, directory })),
     removed: usedIds(manifest),
     paused: plan.paused,
+    sites: keptSitesOf(manifest.membership.membership, plan.membership),
   };
 }
 

@@ -1,4 +1,4 @@
-import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { aNodeReport } from '../../../test/cli/memory-cluster.ts';
 import { answered, MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
@@ -6,6 +6,9 @@ import { aBackupNode, type MemoryBackupNode } from '../../../test/store/backup-f
 import { aGroupLog } from '../../../test/store/recovery-fixture.ts';
 import { NodeId } from '../../base/units.ts';
 import { BackupNodeFailure } from '../../protocol/nodes/backup.ts';
+import { planRestore } from '../../store/offline/restore/restore-plan.ts';
+import { manifestIn } from './backup-directory.ts';
+import { restoreText } from './backup-output.ts';
 
 const lastJson = (text: string) => JSON.parse(text.trimEnd().split('\n').at(-1) ?? '');
 const MEMBERS = 'm1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912';
@@ -131,6 +134,29 @@ test('restore --dry-run says what would be different, and makes nothing', async 
   equal(line.kind, 'restorePlan');
   equal(line.members.length, 3);
   deepEqual(terminal.writable.paths, before);
+});
+
+test('restore keeps the aims of a group with sites, and names the rules and locations that it drops', async () => {
+  const terminal = await backedUp();
+  const manifest = await manifestIn(terminal.writable, '/b');
+  const { index, membership: plain } = manifest.membership;
+  const members = plain.members.map((member, at) => ({ ...member, zone: `z${at}` }));
+  const membership = {
+    ...plain,
+    members,
+    policy: { survives: 'zone', commitsInTwo: 'zone' },
+  } as const;
+  const choices = { clusterId: 'new', only: null, directory: '/to' };
+  const verdict = planRestore(
+    { ...manifest, membership: { index, membership } },
+    { ...choices, members: [{ nodeId: 'm1', raftAddress: 'h:1' }] },
+  );
+  ok(verdict.kind === 'plan');
+  deepEqual(verdict.plan.membership.policy, { survives: 'zone' });
+  match(
+    restoreText(verdict.plan, 500, null),
+    /^sites +keeps --survives zone\ndropped +--commit-in-two zone; n1 in zone z0; /m,
+  );
 });
 
 test('restore --admin-from adds the setting to every start line', async () => {

@@ -2,6 +2,7 @@
 
 import { QueueOffset } from '../../base/units.ts';
 import type { DeadLetter } from '../../protocol/broker-api.ts';
+import { type ListPlace, offsetBefore } from '../../protocol/requests/dead-letters.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -71,11 +72,16 @@ export async function latestLetters(
   limit: number,
 ): Promise<readonly DeadLetter[]> {
   const { brokerGroup, reading } = invocation;
-  const first = { group: consumerGroup, from: QueueOffset(0), countMax: 1, ...brokerGroup };
-  let to = (await invocation.client().deadLetters(first, reading)).end;
+  const ask = (place: ListPlace) =>
+    invocation
+      .client()
+      .deadLetters({ group: consumerGroup, ...place, countMax: 0, ...brokerGroup }, reading);
+  const { next: first, end } = await ask({ from: QueueOffset(0) });
+  let to = end;
   let letters: readonly DeadLetter[] = [];
-  for (let size = limit; to > 0 && letters.length < limit; size *= 2) {
-    const from = QueueOffset(Math.max(0, to - size));
+  for (let size = limit; to > first && letters.length < limit; size *= 2) {
+    const from = await offsetBefore(to, size, ask);
+    if (from >= to) break;
     const earlier: DeadLetter[] = [];
     for await (const page of lettersOf(invocation, consumerGroup, [{ from, to }]))
       earlier.push(...page);

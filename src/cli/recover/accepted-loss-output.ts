@@ -8,10 +8,12 @@ import type {
 } from '../../store/offline/disaster-recovery/loss-account.ts';
 import { givenUpRange } from '../../store/offline/disaster-recovery/loss-files.ts';
 import { type LossPlan, lostCountOf } from '../../store/offline/disaster-recovery/loss-plan.ts';
+import { membershipBefore } from '../../store/offline/disaster-recovery/recovery-plan.ts';
 import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';
 import { entryJson } from '../log/log-dump-output.ts';
 import { decodedRecords } from '../log/log-records.ts';
 import { jsonLine } from '../output/json.ts';
+import { keptSitesFacts, keptSitesOf } from '../output/kept-sites.ts';
 import { labelled } from '../output/log-words.ts';
 import { type Column, cell, type Paint, plural, printable, tableLines } from '../output/text.ts';
 import { rangeJson, rangesText } from './lost-range-output.ts';
@@ -112,6 +114,7 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
     facts.push(['not known', text, true]);
   }
   if (bound !== null) facts.push(['may be lost', boundText(bound), true]);
+  const sites = keptSitesOf(membershipBefore(survivor), plan.membership);
   return [
     ...facts,
     [
@@ -124,6 +127,7 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
       `${out.join(', ')}: never start them again; wipe their directories, and do not reuse their ids`,
       false,
     ],
+    ...keptSitesFacts(sites).map(([label, text]) => [label, text, false] as const),
   ];
 }
 
@@ -158,6 +162,7 @@ export function lossPlanJson(plan: LossPlan, account: LossAccount): object {
     newClusterId: plan.newClusterId,
     newTerm: String(plan.newTerm),
     out,
+    sites: keptSitesOf(membershipBefore(survivor), plan.membership),
     snapshot: { path: snapshot.path, index: String(snapshot.info.appliedIndex) },
     lostEntries: lost.map(rangeJson),
     provenIndex: String(provenIndex),

@@ -1,10 +1,12 @@
 /** The survivors, plan and possible loss of `unsafe-recover`. */
 import { remainingText } from '../../base/task-progress.ts';
-import type {
-  LossBound,
-  RecoveryPlan,
+import {
+  type LossBound,
+  membershipBefore,
+  type RecoveryPlan,
 } from '../../store/offline/disaster-recovery/recovery-plan.ts';
 import type { Survivor } from '../../store/offline/disaster-recovery/survivor.ts';
+import { type KeptSites, keptSitesFacts, keptSitesOf } from '../output/kept-sites.ts';
 import { labelled } from '../output/log-words.ts';
 import { type Column, cell, type Paint, plural, printable, tableLines } from '../output/text.ts';
 
@@ -47,6 +49,7 @@ export function recoveryText(plan: RecoveryPlan, columns: number, paint: Paint):
       'excluded',
       `${lost.join(', ')}: never start them again; wipe their directories, and do not reuse their ids`,
     ],
+    ...keptSitesFacts(sitesOf(plan)),
   ];
   const lines = facts.flatMap(([label, text]) =>
     labelled(label, text, LABEL_AT + 2, columns).map((line) =>
@@ -54,6 +57,10 @@ export function recoveryText(plan: RecoveryPlan, columns: number, paint: Paint):
     ),
   );
   return `${lines.join('\n')}\n`;
+}
+
+function sitesOf({ winner, membership }: RecoveryPlan): KeptSites | null {
+  return keptSitesOf(membershipBefore(winner), membership);
 }
 
 function keptText({ provenIndex, keptIndex }: LossBound): string {
@@ -85,6 +92,7 @@ export function recoveryJson(plan: RecoveryPlan): object {
     newClusterId,
     newTerm: String(newTerm),
     lost,
+    sites: sitesOf(plan),
     loss: {
       provenIndex: String(loss.provenIndex),
       keptIndex: String(loss.keptIndex),

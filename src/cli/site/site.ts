@@ -6,7 +6,7 @@ import { addNoun, type Verb } from '../invocation/verb.ts';
 import { failOverVerb } from './fail-over/fail-over.ts';
 import { liftVerb } from './lift.ts';
 import { locateVerb } from './locate.ts';
-import { reconcileVerb } from './reconcile.ts';
+import { reconcileVerb } from './reconcile/reconcile.ts';
 import { setVerb } from './set.ts';
 import { showVerb } from './show.ts';
 import { switchOverVerb } from './switch-over.ts';

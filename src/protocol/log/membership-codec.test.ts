@@ -125,6 +125,10 @@ test('whatever concerns sites is kept, in format 2', () => {
     { ...founded, policy: { lifted: { rule: 'region', actor: 'ann', atMs: 2 ** 41 } } },
     { ...founded, policy: { lifted: { rule: 'zone', actor: '', atMs: 0 } } },
     { ...founded, incarnation: { number: 1, id: 'x', forkIndex: LogIndex(0) } },
+    ...[{}, { messagesMax: 0 }, { messagesMax: 2 ** 40 }].map((bound) => ({
+      ...founded,
+      incarnation: { ...sited.incarnation!, loss: { ...bound, sentence: 'Some' } },
+    })),
     { ...founded, voters: [n(1)], outgoing: [n(1), n(2)], learners: [n(2)] },
   ];
   for (const membership of cases) {

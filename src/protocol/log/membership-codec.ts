@@ -15,6 +15,7 @@ import { LogIndex, NODE_ID, NodeId } from '../../base/units.ts';
 import type { MembershipPayload } from '../../raft/core-types.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../raft/entry.ts';
 import {
+  type Incarnation,
   type LoggedMembership,
   MEMBER_COUNT_MAX,
   type Member,
@@ -71,6 +72,17 @@ interface WirePolicy {
   } | null;
 }
 
+interface WireIncarnation {
+  readonly number: number;
+  readonly id: string;
+  readonly forkIndex?: number;
+  readonly loss?: {
+    readonly sentence: string;
+    readonly isBounded?: boolean;
+    readonly messagesMax?: number | undefined;
+  } | null;
+}
+
 interface WireMembership {
   readonly formatVersion: number;
   readonly members: readonly WireMember[];
@@ -79,11 +91,7 @@ interface WireMembership {
   readonly learners: readonly string[];
   readonly removed: readonly string[];
   readonly policy?: WirePolicy | null;
-  readonly incarnation?: {
-    readonly number: number;
-    readonly id: string;
-    readonly forkIndex?: number;
-  } | null;
+  readonly incarnation?: WireIncarnation | null;
 }
 
 const codec = messageCodec<WireMembership>('mqraft.MembershipRecord');
@@ -150,7 +158,15 @@ function encode(membership: Membership): Uint8Array {
     policy: policy
       ? { ...policy, lifted: policy.lifted ? withoutDefaults(policy.lifted) : null }
       : null,
-    incarnation: incarnation ? withoutDefaults(incarnation) : null,
+    incarnation: incarnation ? wireIncarnation(incarnation) : null,
+  });
+}
+
+function wireIncarnation({ loss, ...incarnation }: Incarnation): WireIncarnation {
+  const isBounded = loss?.messagesMax !== undefined;
+  return withoutDefaults({
+    ...incarnation,
+    loss: loss ? withoutDefaults({ ...loss, isBounded }) : null,
   });
 }
 
@@ -200,16 +216,15 @@ function membershipOf({
     learners: nodeIds(learners, 'a learner'),
     removed: nodeIds(removed, 'a removed node'),
     ...(policy ? { policy: policyOf(policy) } : {}),
-    ...(incarnation
-      ? {
-          incarnation: {
-            number: incarnation.number,
-            id: incarnation.id,
-            forkIndex: checkedIndex(incarnation.forkIndex ?? 0),
-          },
-        }
-      : {}),
+    ...(incarnation ? { incarnation: incarnationIn(incarnation) } : {}),
   };
+}
+
+function incarnationIn({ number, id, forkIndex = 0, loss }: WireIncarnation): Incarnation {
+  const known = { number, id, forkIndex: checkedIndex(forkIndex) };
+  if (!loss) return known;
+  const { sentence, isBounded, messagesMax = 0 } = loss;
+  return { ...known, loss: { ...(isBounded ? { messagesMax } : {}), sentence } };
 }
 
 function policyOf(wire: WirePolicy): SitePolicy {

@@ -82,7 +82,7 @@ import {
   subscribe,
 } from './pull.ts';
 import { quotaList, quotaPut } from './quotas.ts';
-import { lostResend, termHistory } from './reconcile.ts';
+import { lostCopies, lostResend, termHistory } from './reconcile.ts';
 import { historyPut, spanList } from './rejoin.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
@@ -206,6 +206,7 @@ const REQUESTS = [
   lostResend,
   topicAccount,
   topicLosses,
+  lostCopies,
   groupLags,
   lagHistory,
   nodeConsumers,

@@ -1,4 +1,6 @@
 /** Listing and replaying dead letters. */
+import { QueueOffset } from '../../base/units.ts';
+import { incarnationOfOffset } from '../fork-offsets.ts';
 import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -11,7 +13,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
-import { listOf, orNull, word } from './call-fields.ts';
+import { listOf, optional, orNull, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { followerOption, unconfirmedMark } from './follower-reads.ts';
@@ -38,7 +40,7 @@ export type Death = ValueOf<typeof death>;
 /** The contents, including the topic, are those of the original message. */
 const deadLetter = {
   ...contents,
-  /** In the dead-letter topic. */
+  /** In the dead-letter topic, as its consumers see it. */
   letterOffset: field(60, queueOffset),
   diedAtMs: field(61, u64),
   /** null: written by version 0.1.0, which recorded only the topic. */
@@ -55,6 +57,8 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
     group: field(1, text),
     from: field(2, queueOffset),
     countMax: field(3, u32),
+    /** Begins so many places before `from`. A caller cannot subtract them, because numbers jump at a fail-over. */
+    backCount: field(4, optional(u64)),
     ...followerOption,
   },
   answer: answer('deadLetters', 40, {
@@ -66,6 +70,19 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
   }),
   routeBy: 'namedGroup',
 });
+
+/**
+ * The offset in a dead-letter topic that lies `count` places before another, or the first.
+ * @param ask sends `deadLetterList` with a `countMax` of 0; used only after a fail-over, so never with an older broker
+ */
+export async function offsetBefore(
+  offset: number,
+  count: number,
+  ask: (place: ListPlace) => Promise<{ readonly next: QueueOffset }>,
+): Promise<QueueOffset> {
+  if (incarnationOfOffset(offset) === 0) return QueueOffset(Math.max(0, offset - count));
+  return (await ask({ from: QueueOffset(offset), backCount: count })).next;
+}
 
 /**
  * `replayed`: the group has the message again, or its copy is stored. `before`: that was done by an earlier run.
@@ -100,4 +117,5 @@ export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
 });
 
 export type DeadLetterListRequest = RequestOf<typeof deadLetterList>;
+export type ListPlace = Pick<DeadLetterListRequest, 'from' | 'backCount'>;
 export type DeadLetterReplayRequest = RequestOf<typeof deadLetterReplay>;

@@ -1,4 +1,5 @@
 /** The steps of `mq-raft site fail-over` (ADR-26). All but the last go to single nodes, and need no leader. */
+import { LOSS_SENTENCE_LENGTH_MAX } from '../../raft/sites.ts';
 import {
   field,
   flag,
@@ -7,6 +8,7 @@ import {
   message,
   nodeId,
   text,
+  u32,
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
@@ -15,7 +17,7 @@ import { answer, answerWith, defineRequest, type RequestOf } from './define-requ
 import { SITES_LEVEL, sitesReport } from './sites.ts';
 
 /** Bounds the actor, the incarnation's id and the statement of the loss. */
-export const FAIL_OVER_TEXT_LENGTH_MAX = 400;
+export const FAIL_OVER_TEXT_LENGTH_MAX = LOSS_SENTENCE_LENGTH_MAX;
 
 const entryId = { term: field(1, term), index: field(2, logIndex) };
 
@@ -61,10 +63,12 @@ const standing = {
   incarnationMax: field(10, u64),
   /** The broker groups of the cluster that have not retired. */
   brokerGroups: field(11, listOf(text)),
-  /** As stated when it was last fenced, if it has run since. */
+  /** As stated for the fail-over that its membership records. */
   loss: field(12, optional(message(loss))),
   /** The term of its last entry. A restored log has the terms of a fail-over, and no incarnation in its membership. */
   lastTerm: field(13, term),
+  /** The incarnation numbers that it can give a fail-over (features/forks/seats.ts); 0 if it has no region. */
+  seat: field(14, u32),
 };
 
 const ASKED_NODE = {
@@ -100,7 +104,12 @@ export const failOverFence = defineRequest('failOverFence', 1090, {
 export const failOverForce = defineRequest('failOverForce', 1091, {
   ...ASKED_NODE,
   repeat: 'never',
-  fields: { ...step, id: field(5, text), survivors: field(6, list(survivor)) },
+  fields: {
+    ...step,
+    id: field(5, text),
+    survivors: field(6, list(survivor)),
+    loss: field(7, message(loss)),
+  },
   answer: answer('failOverForced', 1091, {}),
 });
 

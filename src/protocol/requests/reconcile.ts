@@ -8,6 +8,7 @@ import {
   logIndex,
   physicalOffset,
   text,
+  u32List,
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
@@ -24,6 +25,8 @@ export const RECONCILE_LIMITS = {
   sizeBytesMax: MIB,
   /** Stored messages with the id of a lost one that are compared with it. */
   sameIdMax: 16,
+  /** For the question whether another broker group has copies. */
+  callMs: 10_000,
 } as const;
 
 /** The entries of one term, as far as the log had them when it was read. */
@@ -56,12 +59,16 @@ const lostMessage = {
   record: field(1, body),
   /** The lost log has no other message of a client from this offset up to the record. */
   coveredFrom: field(2, physicalOffset),
-  /** `committed`: a half message whose commit was lost too. */
-  form: field(3, word(['plain', 'delayed', 'half', 'committed'])),
+  /** `committed`: a half message whose commit was lost too. `withdrawn`: one that was rolled back or recalled. */
+  form: field(3, word(['plain', 'delayed', 'half', 'committed', 'withdrawn'])),
   /** When a delayed message falls due. */
   dueMs: field(4, u64),
   /** The lost log has the same message more than once, so one copy here cannot stand for it. */
   hasEquals: field(5, flag),
+  /** No directory proves it committed, so its producer may have tried another broker group. */
+  isUncommitted: field(6, flag),
+  /** A directory that is missing may have its recall, so it is refused. */
+  mayBeRecalled: field(7, flag),
 };
 
 /** Stores messages of a lost log, each in one entry with the record that it was stored. So it may be repeated. */
@@ -80,14 +87,29 @@ export const lostResend = defineRequest('lostResend', 1096, {
     allowsNewTopics: field(5, flag),
   },
   answer: answer('lostResent', 1096, {
-    /** One for each message. `present`: the group has an equal one. `lacking`: only in a dry run. */
+    /** One for each message. `present`: the cluster has an equal one. `lacking`: only in a dry run. */
     outcomes: field(
       1,
       list({
-        outcome: field(1, word(['lacking', 'resent', 'resentBefore', 'present', 'refused'])),
+        outcome: field(
+          1,
+          word(['lacking', 'resent', 'resentBefore', 'present', 'refused', 'withdrawn']),
+        ),
         reason: field(2, text),
       }),
     ),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** From the broker group that has lost the messages to another one. */
+export const lostCopies = defineRequest('lostCopies', 1093, {
+  needs: 'operator',
+  since: RECONCILE_LEVEL,
+  fields: { messages: field(1, list(lostMessage)) },
+  answer: answer('lostCopies', 1093, {
+    /** In the list, of those that the asked group has. */
+    places: field(1, u32List),
   }),
   routeBy: 'namedGroup',
 });

@@ -50,10 +50,11 @@ const spanState = {
   isFinished: field(6, flag),
   /** The first message that was stored at `atMs` or later. */
   atTime: field(7, u64),
-  /** These three are the same for all spans of a queue in one broker group (span-releases.ts). */
+  /** These four are the same for all spans of a queue in one broker group (span-releases.ts). */
   releasedEpoch: field(8, u32),
   resetId: field(9, u64),
   resetEpoch: field(10, u32),
+  resetTo: field(12, u64),
   pulling: field(20, optional(message(pulling))),
 };
 

@@ -24,6 +24,7 @@ import { COMMANDS, type Command, type CommandResult } from './features/commands.
 import { PullingView } from './features/consumers/pulling-view.ts';
 import type { CommandDeclaration } from './features/define-command.ts';
 import { shownQueueOf } from './features/forks/forks.ts';
+import { recordSeats } from './features/forks/seats.ts';
 import { endIncarnation } from './features/forks/tables.ts';
 import { HoldsView } from './features/holds/holds-view.ts';
 import { applyMessage, digestMessage } from './features/messages/apply-message.ts';
@@ -149,6 +150,9 @@ export class StateMachine extends StateReader implements DerivedState {
       this.#overlay.listenDuring(this.#onChange, end);
     }
     if (entry.type === 'data') this.#applyWhole(entry, applied);
+    else if (entry.type === 'config') {
+      this.#overlay.listenDuring(this.#onChange, () => recordSeats(this.tables, entry.payload));
+    }
     this.tables.purge.step();
     this.tables.trim.step(this.tables.catalog.next - messagesBefore);
     this.tables.hashes.trim();

@@ -210,6 +210,11 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         count(RECONCILE.sameIdMax),
         'it is stored again',
       ],
+      [
+        'Wait for another broker group that may have a lost message',
+        time(RECONCILE.callMs),
+        'that message is refused',
+      ],
       ['`--unused-for`', `at least ${time(unused.UNUSED_MS_MIN)}`, 'refused'],
       [
         'Time as leader before `group prune`',
@@ -268,7 +273,11 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
   {
     title: 'Fail-over',
     rows: [
-      ['Fail-overs of a cluster, with interrupted ones', count(fork.FAIL_OVERS_MAX), 'refused'],
+      [
+        'Incarnation number; each fail-over or interrupted attempt adds 1 to 32',
+        count(fork.FAIL_OVERS_MAX),
+        'refused',
+      ],
       [
         'Messages that one queue ever gets, if its group has failed over',
         count(fork.QUEUE_OFFSETS_PER_INCARNATION),

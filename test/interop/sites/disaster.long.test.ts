@@ -130,8 +130,11 @@ test(
         (await runBlock(shell, PAGE, blocks.shift()!)).replace(/\s+/g, ' ');
       const text = (await runNext()) + (await runNext());
       match(text, /broker-a: s1, s2 will vote.*At most 10000.*broker-b: t1 will vote.*dry run/);
-      match(text, /broker-a: Incarnation 1 serves.*broker-b: Incarnation 1 serves.*site reconcile/);
-      match(text, /fail-over to standby, incarnation 1/);
+      match(
+        text,
+        /broker-a: Incarnation \d serves.*broker-b: Incarnation \d serves.*site reconcile/,
+      );
+      match(text, /fail-over to standby, incarnation \d/);
       const { groups } = JSON.parse(await shell('mq-raft site fail-over --to standby -o json'));
       const keptCount = groups[0].kept.messageCount + groups[1].kept.messageCount;
       ok(keptCount < sentCounts[0]! + sentCounts[1]!, 'messages were lost');

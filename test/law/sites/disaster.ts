@@ -3,7 +3,7 @@
  * the production code, and sends the lost messages again, while clients and other faults go on.
  */
 import { Term } from '../../../src/base/units.ts';
-import { type JudgedItem, reconcileBranches } from '../../../src/cli/site/reconcile-run.ts';
+import { type JudgedItem, reconcileBranches } from '../../../src/cli/site/reconcile/run.ts';
 import { firstTermOf, incarnationOf } from '../../../src/raft/incarnation.ts';
 import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
 import { lostBranchesOf } from '../../../src/store/offline/reconcile/lost-branches.ts';
@@ -136,6 +136,7 @@ async function reconcile(
       scratch: new MemoryKvStore(),
       isResending: true,
       allowsNewTopics: true,
+      mayLackRecalls: false,
       ask: async (request) => known(await operator.ask(request)).outcomes,
       onItem: async (item) => void items.push(item),
     });

@@ -1,6 +1,6 @@
 /** What a fail-over has really lost, told from the two logs and the ledger, and what follows for the law and the list. */
 import { topicOfLiteHome } from '../../../src/broker/common/names.ts';
-import type { JudgedItem, JudgedMessage } from '../../../src/cli/site/reconcile-run.ts';
+import type { JudgedItem, JudgedMessage } from '../../../src/cli/site/reconcile/run.ts';
 import { incarnationOfOffset, withoutJumps } from '../../../src/protocol/fork-offsets.ts';
 import { messageIdOf, type StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import { incarnationOf } from '../../../src/raft/incarnation.ts';

@@ -64,12 +64,14 @@ export class DeadLetters {
   }
 
   /** @throws BrokerError groupNotFound, illegalGroup */
-  async list({ group, from, countMax }: DeadLetterListRequest): Promise<DeadLetterPage> {
+  async list(request: DeadLetterListRequest): Promise<DeadLetterPage> {
+    const { group, from, countMax, backCount = 0 } = request;
     const { state } = this.#context.replica;
     const topic = deadLetterTopicOf(this.#groupNamed(group));
     const { min, next: end } = state.queueRange(topic, QUEUE_ID);
     const letters: DeadLetter[] = [];
-    let at = QueueOffset(Math.min(Math.max(from, min), end));
+    const queue = state.shownQueue(topic, QUEUE_ID);
+    let at = QueueOffset(Math.max(min, Math.min(queue.local(from), end) - backCount));
     let sizeBytes = 0;
     const last = at + DEAD_LETTERS.readPerPageMax;
     while (at < end && at < last && letters.length < Math.min(countMax, DEAD_LETTERS.perPageMax)) {
@@ -79,7 +81,7 @@ export class DeadLetters {
       if (letter !== null) letters.push(this.#describe(letter));
       at = QueueOffset(at + 1);
     }
-    return { kind: 'deadLetters', letters, next: at, end };
+    return { kind: 'deadLetters', letters, next: queue.shown(at), end: queue.shown(end) };
   }
 
   /**
@@ -96,7 +98,13 @@ export class DeadLetters {
     }
     const topic = deadLetterTopicOf(this.#groupNamed(group));
     const outcomes: ReplayOutcome[] = [];
-    for (const offset of offsets) {
+    for (const shown of offsets) {
+      const local = this.#context.state.forks.queue(topic, QUEUE_ID).survivor(shown);
+      if (local === null) {
+        outcomes.push('gone');
+        continue;
+      }
+      const offset = QueueOffset(local);
       const key = messageKey(group, topic, QUEUE_ID, offset);
       outcomes.push(
         await this.#context.locks.withLock(key, () => this.#replay(topic, offset, order)),
@@ -229,7 +237,7 @@ export class DeadLetters {
     return {
       ...contentsOf(message),
       topic: originTopicOf(message),
-      letterOffset: queueOffset,
+      letterOffset: shownOffsetOf(this.#context.state, { topic, queueId: QUEUE_ID, queueOffset }),
       diedAtMs: message.storeTimestampMs,
       death:
         death === null

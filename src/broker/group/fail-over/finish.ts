@@ -1,6 +1,7 @@
 /** The end of a fail-over, at the new leader: the audit trail, the lock of the old site, and the other broker groups. */
 import { LogIndex, type Term } from '../../../base/units.ts';
 import type { FailOverFinishRequest, Kept } from '../../../protocol/requests/fail-over.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import { incarnationEnds } from '../../../store/state/features/forks/tables.ts';
 import type { AdminOperation } from '../../../store/state/tables/admin/formats.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
@@ -45,11 +46,11 @@ export class FailOverFinish {
   async #run(term: Term, request: FailOverFinishRequest, kept: Kept): Promise<string> {
     const { proposer, replica, state, time } = this.#context;
     const action = `fail-over to ${request.to}, incarnation ${state.forks.incarnation}`;
-    const write = async (deed: AdminOperation, phase: string, details: string): Promise<void> => {
+    const lineOf = (deed: AdminOperation, phase: string, details: string): Command => {
       const configIndex = replica.status().membership.index;
       const words = { actor: request.actor, action, phase, planHash: '', details };
       const line = { ...words, atMs: time.nowMs(), configIndex };
-      await proposer.proposeCommand(term, { kind: 'admin', deed, line });
+      return { kind: 'admin', deed, line };
     };
     const trail = state.admin.eventsAfter(0, state.admin.lastSequence);
     if (!trail.some((line) => line.action === action)) {
@@ -57,10 +58,9 @@ export class FailOverFinish {
       const { lock } = state.admin;
       const deed: AdminOperation =
         lock === null ? { kind: 'note' } : { kind: 'releaseLock', operationId: lock.operationId };
-      await write(deed, 'begun', `kept up to entry ${kept.lastIndex}. ${request.loss.sentence}`);
+      const details = `kept up to entry ${kept.lastIndex}. ${request.loss.sentence}`;
+      await proposer.proposeCommand(term, lineOf(deed, 'begun', details));
     }
-    const findings = await new Rejoin(this.#context).run();
-    await write({ kind: 'note' }, 'done', findings);
-    return findings;
+    return new Rejoin(this.#context).run((found) => [lineOf({ kind: 'note' }, 'done', found)]);
   }
 }

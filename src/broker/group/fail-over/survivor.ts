@@ -5,12 +5,12 @@ import {
   type FailOverFenceRequest,
   type FailOverForceRequest,
   type FailOverStep,
-  type Loss,
   type NodeStanding,
 } from '../../../protocol/requests/fail-over.ts';
 import { incarnationOf, SURVIVOR_TERMS_MAX, type Survivor } from '../../../raft/incarnation.ts';
 import { MEMBER_COUNT_MAX } from '../../../raft/membership.ts';
 import type { RunningReplica } from '../../../replica/replica-options.ts';
+import { seatsOf } from '../../../store/state/features/forks/seats.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { ownSpans } from '../../../store/state/features/placement/own-spans.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -30,24 +30,19 @@ export function survivorHandlers(
   context: Context,
   port: SurvivorPort | undefined,
 ): Handlers<'failOverSurvey' | 'failOverFence' | 'failOverForce'> {
-  let stated: Loss | undefined;
   return {
-    failOverSurvey: decided(() => ({
-      kind: 'failOverStanding',
-      standing: { ...standingOf(context), ...(stated !== undefined && { loss: stated }) },
-    })),
+    failOverSurvey: decided(() => ({ kind: 'failOverStanding', standing: standingOf(context) })),
     failOverFence: decided(async (request) => {
       checkTexts(request.actor, request.loss.sentence);
       const outcome = await portFor(context, port, request).fence(request.incarnation);
       if (outcome.kind === 'refused') throw refusal(request, 'fenced', outcome.why);
-      stated = request.loss;
       port?.onFenced(request, outcome.survivor);
       return { kind: 'failOverFenced', survivor: outcome.survivor };
     }),
     failOverForce: decided(async (request) => {
-      const { incarnation: number, id, survivors } = request;
+      const { incarnation: number, id, survivors, loss } = request;
       checkSurvivors(request);
-      const outcome = await portFor(context, port, request).force({ number, id, survivors });
+      const outcome = await portFor(context, port, request).force({ number, id, survivors, loss });
       if (outcome.kind === 'refused') throw refusal(request, 'forced', outcome.why);
       return { kind: 'failOverForced' };
     }),
@@ -70,6 +65,8 @@ function standingOf({ replica, state }: Context): NodeStanding {
     incarnationMax = Math.max(incarnationMax, incarnationOfOffset(first));
   }
   const listed = [...state.rows(brokerGroups).rows()].filter(({ heir }) => heir === '');
+  const { membership } = status.membership;
+  const loss = membership.incarnation?.loss;
   return {
     clusterId,
     groupId,
@@ -77,10 +74,12 @@ function standingOf({ replica, state }: Context): NodeStanding {
     term,
     sites,
     incarnationMax,
+    seat: seatsOf(state.tables, membership).get(nodeId) ?? 0,
+    ...(loss !== undefined && { loss }),
     lastTerm: replica.log.durable.last.term,
     isServing: replica.leadership() !== null,
     kept: { lastIndex, messageCount: catalog.next, lastStoredAtMs: catalog.newestStoreTimestampMs },
-    members: status.membership.membership.members.map((member) => ({
+    members: membership.members.map((member) => ({
       nodeId: member.nodeId,
       raftAddress: member.raftAddress,
       isConnected: peers.some((peer) => peer.nodeId === member.nodeId && peer.connected),
@@ -104,7 +103,10 @@ function portFor(
     throw new BrokerError('badRequest', `This is node ${nodeId} of ${groupId}, in ${where}.`);
   }
   if (step.incarnation <= FAIL_OVERS_MAX) return port;
-  throw new BrokerError('badRequest', `A cluster fails over at most ${FAIL_OVERS_MAX} times.`);
+  throw new BrokerError(
+    'badRequest',
+    `Incarnation numbers end at ${FAIL_OVERS_MAX}. \`mq-raft unsafe-recover\` continues from single directories.`,
+  );
 }
 
 export function checkTexts(...texts: readonly string[]): void {
@@ -115,8 +117,8 @@ export function checkTexts(...texts: readonly string[]): void {
   );
 }
 
-function checkSurvivors({ id, survivors }: FailOverForceRequest): void {
-  checkTexts(id);
+function checkSurvivors({ id, loss, survivors }: FailOverForceRequest): void {
+  checkTexts(id, loss.sentence);
   const isShort = ({ termEnds }: Survivor) => termEnds.length <= SURVIVOR_TERMS_MAX;
   if (survivors.length <= MEMBER_COUNT_MAX && survivors.every(isShort)) return;
   throw new BrokerError('badRequest', 'These are not the survivors of one broker group.');

@@ -31,13 +31,21 @@ export async function recallMessage(
       `The recall handle does not belong to a message of topic "${request.topic}". Take it from the receipt of the send.`,
     );
   }
-  const recalled = () =>
-    context.locks.withLock(holdKey(name), () => recall(context, name, request.isDryRun === true));
-  await freshAnswer(context.replica, recalled, ({ isNew }) => !isNew);
+  await recallHold(context, name, request.isDryRun === true);
   return name.messageId;
 }
 
 /** @throws BrokerError when it is too late */
+export async function recallHold(
+  context: GroupContext,
+  name: HoldName,
+  isDryRun: boolean,
+): Promise<void> {
+  const recalled = () =>
+    context.locks.withLock(holdKey(name), () => recall(context, name, isDryRun));
+  await freshAnswer(context.replica, recalled, ({ isNew }) => !isNew);
+}
+
 async function recall(
   { replica, proposer, time, counters }: GroupContext,
   { topic, holdId, messageId }: HoldName,

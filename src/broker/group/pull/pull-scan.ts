@@ -17,7 +17,7 @@ import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 
-type PulledQueue = GroupQueue & Pick<PullRequest, 'epoch' | 'isSettled'>;
+type PulledQueue = GroupQueue & Pick<PullRequest, 'epoch' | 'isSettled' | 'broadcaster'>;
 
 export interface FoundUnit {
   readonly unit: QueueUnit;
@@ -77,10 +77,17 @@ export function spanEndOf(state: DerivedState, { epoch = 0, queueId, topic }: Pu
   return span?.localEnd ?? Number.POSITIVE_INFINITY;
 }
 
-/** In a queue that has moved, only the whole chain of spans tells where a pending reset leads. */
+/**
+ * In a queue that has moved, only the whole chain of spans tells where a pending reset leads. A fail-over may have lost
+ * that the queue is pulled here, and then only an earlier span has the reset.
+ */
 export function mustResolveReset(state: DerivedState, queue: PulledQueue): boolean {
   const hasMoved = (state.layout(queue.topic)?.queues[queue.queueId]?.epoch ?? 0) > 0;
-  return hasMoved && queue.isSettled !== true && state.pulling.reset(queue) !== null;
+  if (!hasMoved || queue.isSettled === true) return false;
+  const { forks, pulling } = state;
+  const isUnknown =
+    forks.incarnation > 0 && queue.broadcaster === undefined && !pulling.isPulled(queue);
+  return isUnknown || pulling.reset(queue) !== null;
 }
 
 /** The offset to which members must move, clamped to the queue; null if no reset is pending. */

@@ -2,13 +2,15 @@
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
+import { lostRecordsOf } from './lost-records.ts';
+import { hasForeignCopy } from './present-copy.ts';
 import { resendLost } from './resend.ts';
 import { termRunsOf } from './term-history.ts';
 
 export function reconcileHandlers(
   context: GroupContext,
   lite: LiteTopics,
-): Handlers<'termHistory' | 'lostResend'> {
+): Handlers<'termHistory' | 'lostResend' | 'lostCopies'> {
   return {
     termHistory: read(async () => {
       const { clusterId, groupId } = context.replica.status();
@@ -18,5 +20,12 @@ export function reconcileHandlers(
       kind: 'lostResent',
       outcomes: await resendLost(context, lite, request),
     })),
+    lostCopies: read(async ({ messages }) => {
+      const places: number[] = [];
+      for (const [at, lost] of lostRecordsOf(messages).entries()) {
+        if (await hasForeignCopy(context, lost)) places.push(at);
+      }
+      return { kind: 'lostCopies', places };
+    }),
   };
 }

@@ -1,47 +1,138 @@
 /**
- * Whether this group has a lost message after all: its producer got no answer and sent it again, or another old log had
- * it too. As for any repeated send, the id alone proves nothing, and in doubt the message is stored twice.
+ * Whether the cluster has a lost message after all: its producer got no answer and sent it again, another old log had
+ * it too, or it was passed on with its queue. As for any repeated send, the id alone proves nothing, and in doubt the
+ * message is stored twice.
  */
 import { CorruptionError } from '../../../base/errors.ts';
+import { mapBounded } from '../../../base/map-bounded.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import {
   CHECK_TIMES_PROPERTY,
   TRANSACTION_ID_PROPERTY,
 } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
-import { RECONCILE_LIMITS, type ResentMessage } from '../../../protocol/requests/reconcile.ts';
+import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
-import { identityOfStored, isSameMessage } from '../../common/message-identity.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { identityOfStored, isSameMessage, originOf } from '../../common/message-identity.ts';
 import type { GroupContext } from '../context.ts';
-import { isHeld } from '../messages/hold-records.ts';
+import { isHeld, queueOfHeld } from '../messages/hold-records.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
+import type { LostRecord } from './lost-records.ts';
 
+/** In the broker group that lost it. Before the fork, the lost leader knew its equals and took it for a new one. */
 export async function hasPresentCopy(
-  { replica, state }: GroupContext,
-  message: StoredMessage,
-  { form, hasEquals }: ResentMessage,
+  context: GroupContext,
+  lost: LostRecord,
   forkOffset: PhysicalOffset,
 ): Promise<boolean> {
-  const lost = identityAsSent(message);
-  if (lost === null || hasEquals) return false;
-  const { topic, messageId } = lost;
-  for (const offset of state.findByKey(topic, messageId, RECONCILE_LIMITS.sameIdMax)) {
-    // The lost leader knew those, and took its message for a new one.
-    if (offset < forkOffset) break;
-    const copy = await readMessageAt(replica.log, offset).catch(unlessDamaged);
-    const found = copy === null ? null : identityAsSent(copy);
-    if (copy === null || found === null || !isSameMessage(lost, found)) continue;
-    // It may be an equal message from before the fork that was carried on or released since.
-    if (form !== 'plain' && copy.bornTimestampMs < message.bornTimestampMs) continue;
-    // A producer that committed had its answer, so a later send began another transaction.
-    if (form === 'committed' && found.origin !== lost.origin) continue;
-    if (!isHeld(copy) || form === 'delayed') return true;
-    // An ended transaction counts only by its message in a queue.
-    const holdId = state.holds.nameOf(topic, offset);
-    const hold = holdId === null ? null : state.holds.get(topic, holdId);
-    if (hold !== null && hold.holdKind !== HOLD_KIND.ended) return true;
+  for await (const copy of equalsOf(context, lost, forkOffset)) {
+    if (standsFor(context, copy, lost)) return true;
   }
   return false;
+}
+
+/** In another broker group. An application may send one message to each group on purpose, so more proof is needed. */
+export async function hasForeignCopy(context: GroupContext, lost: LostRecord): Promise<boolean> {
+  const { isUncommitted, message } = lost;
+  for await (const copy of equalsOf(context, lost, 0)) {
+    const isRetry = isUncommitted && copy.bornTimestampMs >= message.bornTimestampMs;
+    if ((isRetry || isSameTry(copy, message)) && standsFor(context, copy, lost)) return true;
+  }
+  return false;
+}
+
+/** The records that an earlier run has made of it, the newest first. */
+export async function resentCopiesOf(
+  context: GroupContext,
+  lost: LostRecord,
+  forkOffset: PhysicalOffset,
+): Promise<readonly StoredMessage[]> {
+  const copies: StoredMessage[] = [];
+  for await (const copy of equalsOf(context, lost, forkOffset)) {
+    if (isSameTry(copy, lost.message)) copies.push(copy);
+  }
+  return copies;
+}
+
+/** @returns `found` for those that another broker group has, else the error of one that did not answer */
+export async function copiesElsewhere<Lost extends LostRecord>(
+  context: GroupContext,
+  all: readonly Lost[],
+): Promise<ReadonlyMap<Lost, 'found' | BrokerError>> {
+  const byGroup = new Map<string, Lost[]>();
+  for (const lost of all) {
+    for (const name of holdersOf(context, lost)) {
+      byGroup.set(name, [...(byGroup.get(name) ?? []), lost]);
+    }
+  }
+  const verdicts = new Map<Lost, 'found' | BrokerError>();
+  await mapBounded([...byGroup], GROUPS_AT_ONCE_MAX, async ([name, messages]) => {
+    try {
+      const request = { kind: 'lostCopies', messages } as const;
+      const { places } = await context.brokerGroups().ask(name, request, RECONCILE_LIMITS.callMs);
+      for (const lost of places.flatMap((at) => messages[at] ?? [])) verdicts.set(lost, 'found');
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      const why = `Broker group ${name} may have a copy, and does not answer: ${error.message}`;
+      for (const lost of messages) {
+        if (!verdicts.has(lost)) verdicts.set(lost, new BrokerError('timeout', why));
+      }
+    }
+  });
+  return verdicts;
+}
+
+/** The other broker groups that may have a copy. For most messages there is none. */
+function holdersOf(context: GroupContext, lost: LostRecord): readonly string[] {
+  const { groupId, state } = context;
+  const { form, hasEquals, isUncommitted, message } = lost;
+  const [config, layout] = [state.topic(message.topic), state.layout(message.topic)];
+  if (hasEquals || form === 'withdrawn' || config === null) return [];
+  const queueId = form === 'plain' ? message.queueId : queueOfHeld(config, message);
+  const spans = isFixed(layout) ? layout.placement.spans : [];
+  const owners = spans.filter((span) => span.queueId === (queueId ?? span.queueId));
+  const names = isUncommitted
+    ? context.brokerGroups().groups
+    : owners.map(({ brokerGroup }) => brokerGroup);
+  const isLive = (brokerGroup: string) => !state.rows(brokerGroups).get({ brokerGroup })?.heir;
+  return [...new Set(names)].filter((name) => name !== groupId && isLive(name));
+}
+
+/** The newest first. None if the lost log has the message more than once: no copy can then stand for one of them. */
+async function* equalsOf(
+  { replica, state }: GroupContext,
+  { hasEquals, message }: LostRecord,
+  fromOffset: number,
+): AsyncGenerator<StoredMessage> {
+  const lost = identityAsSent(message);
+  if (lost === null || hasEquals) return;
+  for (const offset of state.findByKey(lost.topic, lost.messageId, RECONCILE_LIMITS.sameIdMax)) {
+    if (offset < fromOffset) return;
+    const copy = await readMessageAt(replica.log, offset).catch(unlessDamaged);
+    const found = copy === null ? null : identityAsSent(copy);
+    if (copy !== null && found !== null && isSameMessage(lost, found)) yield copy;
+  }
+}
+
+function standsFor({ state }: GroupContext, copy: StoredMessage, lost: LostRecord): boolean {
+  const { form, message } = lost;
+  // It may be an equal message from before the fork that was carried on or released since.
+  if (form !== 'plain' && copy.bornTimestampMs < message.bornTimestampMs) return false;
+  // A producer that committed had its answer, so a later send began another transaction.
+  if (form === 'committed' && !isSameTry(copy, message)) return false;
+  if (!isHeld(copy) || form === 'delayed') return true;
+  // An ended transaction counts only by its message in a queue.
+  const holdId = state.holds.nameOf(copy.topic, copy.physicalOffset);
+  const hold = holdId === null ? null : state.holds.get(copy.topic, holdId);
+  return hold !== null && hold.holdKind !== HOLD_KIND.ended;
+}
+
+function isSameTry(a: StoredMessage, b: StoredMessage): boolean {
+  return originOf(a) === originOf(b);
 }
 
 /** Without what a commit adds. */

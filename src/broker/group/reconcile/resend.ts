@@ -4,23 +4,15 @@
  *
  * Invariant: each is stored once, because `resendAdvance` is in the same entry, and one request runs at a time.
  */
-import { CorruptionError } from '../../../base/errors.ts';
 import type { Term } from '../../../base/units.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import {
-  decodeMessageRecord,
-  type StoredMessage,
-} from '../../../protocol/message/message-record.ts';
-import {
-  RECONCILE_LIMITS as LIMITS,
-  type LostResendRequest,
-  type ResendOutcome,
-  type ResentMessage,
-} from '../../../protocol/requests/reconcile.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import type { LostResendRequest, ResendOutcome } from '../../../protocol/requests/reconcile.ts';
 import { fixedQueueOf, isFixed } from '../../../protocol/topic-layout.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
 import { isResent, resentRanges } from '../../../store/state/features/reconcile/resent-ranges.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
@@ -36,19 +28,29 @@ import {
 } from '../../common/names.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
 import type { GroupContext } from '../context.ts';
+import { recallHold } from '../holds/recall-message.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
-import { deliveredAt, heldAt, holdRecordsOf, queueOfHeld } from '../messages/hold-records.ts';
+import {
+  deliveredAt,
+  heldAt,
+  holdRecordsOf,
+  isHeld,
+  queueOfHeld,
+} from '../messages/hold-records.ts';
 import { chosenQueueOf, nearQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import { pendingSendOf } from '../produce/pending-send.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import { checkWritable } from '../produce/send-message.ts';
 import { SendRights } from '../produce/send-rights.ts';
-import { hasPresentCopy } from './present-copy.ts';
+import { type LostRecord, lostRecordsOf, notLost } from './lost-records.ts';
+import { copiesElsewhere, hasPresentCopy, resentCopiesOf } from './present-copy.ts';
 
-interface Lost extends ResentMessage {
-  readonly message: StoredMessage;
+const MAY_BE_RECALLED =
+  'A directory that is missing may have its recall. Give that too, or add --even-if-recalled.';
+
+interface Lost extends LostRecord {
   readonly contents: OutgoingMessage;
   readonly note: EncodedRecord;
 }
@@ -83,11 +85,17 @@ class Resend {
   async run(): Promise<readonly ResendOutcome[]> {
     const all = lostOf(this.#request, this.#term);
     if (!this.#request.isDryRun) this.#context.gate.requireRoom();
+    const elsewhere = await copiesElsewhere(
+      this.#context,
+      all.filter((lost) => !this.#isResent(lost)),
+    );
     try {
       for (const [at, lost] of all.entries()) {
         // Later messages would overtake the one that failed.
         if (this.#hasFailed) break;
-        await this.#take(at, lost).catch((error: unknown) => this.#refuse(at, error));
+        await this.#take(at, lost, elsewhere.get(lost)).catch((error: unknown) =>
+          this.#refuse(at, error),
+        );
       }
     } finally {
       await allEnded(this.#open);
@@ -95,22 +103,27 @@ class Resend {
     return this.#outcomes;
   }
 
-  async #take(at: number, lost: Lost): Promise<void> {
+  async #take(at: number, lost: Lost, elsewhere?: 'found' | BrokerError): Promise<void> {
     const { metadata, proposer, state } = this.#context;
-    const { forkOffset, isDryRun, lostTerm } = this.#request;
+    const { forkOffset, isDryRun } = this.#request;
     const { contents, message } = lost;
     const end = (outcome: ResendOutcome['outcome']): void => {
       this.#outcomes[at] = { outcome, reason: '' };
     };
-    if (isResent(state.rows(resentRanges), lostTerm, message.physicalOffset)) {
-      return end('resentBefore');
-    }
-    if (await hasPresentCopy(this.#context, message, lost, forkOffset)) {
-      end('present');
-      // Recorded, because retention will remove that copy.
+    const isWithdrawn = lost.form === 'withdrawn';
+    if (this.#isResent(lost)) return end(isWithdrawn ? await this.#takeBack(lost) : 'resentBefore');
+    if (
+      isWithdrawn ||
+      elsewhere === 'found' ||
+      (await hasPresentCopy(this.#context, lost, forkOffset))
+    ) {
+      end(isWithdrawn ? 'withdrawn' : 'present');
+      // Recorded, because retention will remove the copy, and a worse disk may lack the withdrawal.
       if (!isDryRun) this.#watch(at, proposer.propose(this.#term, [lost.note]));
       return;
     }
+    if (elsewhere !== undefined) throw elsewhere;
+    if (lost.mayBeRecalled) throw new BrokerError('forbidden', MAY_BE_RECALLED);
     const group = sendingGroupOf(message);
     if (group === null) this.#checkTopic(contents.topic);
     else if (state.group(group) === null) throw groupNotFound(group);
@@ -125,6 +138,28 @@ class Resend {
     else if (message.topic === retryTopicOf(group)) await metadata.retryTopic(group);
     else await metadata.deadLetterTopic(message.topic);
     this.#watch(at, this.#store(lost));
+  }
+
+  #isResent({ message }: Lost): boolean {
+    const ranges = this.#context.state.rows(resentRanges);
+    return isResent(ranges, this.#request.lostTerm, message.physicalOffset);
+  }
+
+  /** A worse disk lacked its recall. An undecided transaction needs nothing: its producer is asked. */
+  async #takeBack(lost: Lost): Promise<'withdrawn' | 'resentBefore'> {
+    const { holds } = this.#context.state;
+    const { forkOffset, isDryRun } = this.#request;
+    const { messageId, topic } = lost.contents;
+    const [copy] = await resentCopiesOf(this.#context, lost, forkOffset);
+    if (copy === undefined) return 'withdrawn';
+    const holdId = isHeld(copy) ? holds.nameOf(topic, copy.physicalOffset) : null;
+    const hold = holdId === null ? null : holds.get(topic, holdId);
+    if (!isHeld(copy) || hold?.holdKind === HOLD_KIND.outbound || hold?.outcome === PASSED_ON)
+      return 'resentBefore';
+    if (hold?.holdKind !== HOLD_KIND.delivery) return 'withdrawn';
+    if (isDryRun) return 'resentBefore';
+    await recallHold(this.#context, { topic, holdId: hold.holdId, messageId }, false);
+    return 'withdrawn';
   }
 
   #watch(at: number, proposal: Promise<unknown>): void {
@@ -250,28 +285,25 @@ class Resend {
 
 /** @throws BrokerError badRequest */
 function lostOf({ lostTerm, messages }: LostResendRequest, term: Term): readonly Lost[] {
-  const refusal = (why: string) =>
-    new BrokerError('badRequest', `These are not messages of a lost log: ${why}.`);
   if (incarnationOf(lostTerm) >= incarnationOf(term)) {
-    throw refusal(`the group has not failed over since term ${lostTerm}`);
+    throw notLost(`the group has not failed over since term ${lostTerm}`);
   }
-  if (messages.length > LIMITS.messagesMax) throw refusal(`more than ${LIMITS.messagesMax}`);
-  let lastOffset = -1;
-  return messages.map((each) => {
-    const stored = decodedOrNull(each.record);
-    if (stored === null) throw refusal('a record cannot be read');
-    const [from, to] = [each.coveredFrom, stored.physicalOffset];
-    if (from <= lastOffset || from > to) throw refusal('their offsets do not ascend');
-    lastOffset = to;
+  return lostRecordsOf(messages).map((each) => {
+    const { coveredFrom: from, form, message } = each;
     const contents = {
-      ...contentsOf(stored),
-      topic: topicOfLiteHome(stored.topic) ?? stored.topic,
+      ...contentsOf(message),
+      topic: topicOfLiteHome(message.topic) ?? message.topic,
     };
-    if (isLiteHome(stored.topic) && (contents.liteTopic === undefined || each.form !== 'plain')) {
-      throw refusal('one is among lite topics, but is no lite message');
+    if (isLiteHome(message.topic) && (contents.liteTopic === undefined || form !== 'plain')) {
+      throw notLost('one is among lite topics, but is no lite message');
     }
-    const note = commandRecord({ kind: 'resendAdvance', lostTerm, from, to });
-    return { ...each, message: stored, contents, note };
+    const note = commandRecord({
+      kind: 'resendAdvance',
+      lostTerm,
+      from,
+      to: message.physicalOffset,
+    });
+    return { ...each, contents, note };
   });
 }
 
@@ -281,13 +313,4 @@ function sendingGroupOf({ properties, topic }: StoredMessage): string | null {
     return groupOfRetryTopic(topic);
   }
   return parseDeath(properties.get(MESSAGE_PROPERTY.death))?.group ?? null;
-}
-
-function decodedOrNull(record: Uint8Array): StoredMessage | null {
-  try {
-    return decodeMessageRecord(record);
-  } catch (error) {
-    if (!(error instanceof CorruptionError)) throw error;
-    return null;
-  }
 }

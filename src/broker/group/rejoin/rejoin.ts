@@ -17,6 +17,7 @@ import { historyOf, isSuccessor } from '../../../store/state/features/placement/
 import { placementOf, placements } from '../../../store/state/features/placement/placements.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { spansIn } from './handlers.ts';
 import { askOther, standingsOfOthers } from './others.ts';
 import { catchUp, placedOf, type QueueEvidence, rivalIn, type SpanStep } from './span-chain.ts';
@@ -53,9 +54,12 @@ export class Rejoin {
     this.#term = context.proposer.requireTerm();
   }
 
-  /** @returns the report for the operator @throws BrokerError, LeadershipLost */
-  async run(): Promise<string> {
-    const { catalogue, replica, state } = this.#context;
+  /**
+   * @param recordOf commands for the entry that ends the rejoin; the report cannot be made again after it
+   * @returns the report for the operator @throws BrokerError, LeadershipLost
+   */
+  async run(recordOf: (report: string) => readonly Command[] = () => []): Promise<string> {
+    const { catalogue, proposer, replica, state } = this.#context;
     const clusterId = historyOf(replica.status());
     const own = { kind: 'historyPut', brokerGroup: this.#here, clusterId } as const;
     const told = [...(await standingsOfOthers(this.#context)).keys()];
@@ -75,8 +79,9 @@ export class Rejoin {
       const survey = await this.#survey([...standings.keys()], topics);
       await Promise.all(topics.map((topic) => this.#mend(topic, survey)));
     }
-    await this.#write(own);
-    return [...notes, this.#report()].join('. ');
+    const report = [...notes, this.#report()].join('. ');
+    await proposer.propose(this.#term, [own, ...recordOf(report)].map(commandRecord));
+    return report;
   }
 
   async #survey(others: readonly string[], topics: readonly string[]): Promise<Survey> {

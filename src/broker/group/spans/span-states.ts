@@ -28,7 +28,7 @@ export function spanStatesOf(
     if (own.length === 0) return [];
     const { min, next } = state.queueRange(topic, queueId);
     const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
-    const { releasedEpoch, resetEpoch, resetId } = spanReleaseOf(
+    const { releasedEpoch, resetEpoch, resetId, resetTo } = spanReleaseOf(
       state.tables,
       group,
       topic,
@@ -52,6 +52,7 @@ export function spanStatesOf(
         releasedEpoch,
         resetId,
         resetEpoch,
+        resetTo,
         ...(request.withPulling && {
           pulling: pullingOf(state, { group, topic, queueId }, span, nowMs),
         }),

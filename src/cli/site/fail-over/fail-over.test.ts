@@ -1,9 +1,12 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, TwoSites } from '../../../../test/cli/two-sites.ts';
+import { aRegistration } from '../../../../test/memory/registration.ts';
 import { FatalError } from '../../../base/errors.ts';
 import { NodeId } from '../../../base/units.ts';
 import { BrokerCallFailure } from '../../../client/broker-call-client.ts';
+import { Incarnations } from '../../../namesrv/incarnations.ts';
+import { RouteTable } from '../../../namesrv/route-table.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 
 const MAIN = ['n1', 'n2', 'n3'];
@@ -33,13 +36,13 @@ test('the standbys go on with what they have, and the command says what that is'
   const done = await failOver(sites);
   deepEqual(
     [done.state, done.incarnation, done.leader, done.voters, done.loss.messagesMax],
-    ['done', 1, 's2', ['s1', 's2', 's3'], 50],
+    ['done', 4, 's2', ['s1', 's2', 's3'], 50],
   );
   deepEqual([done.kept.lastIndex, done.kept.messageCount], [lastIndex, 5]);
   const trail = sites.group.node(NodeId('s2')).replica.state.admin.eventsAfter(1, 10);
   deepEqual(
     trail.map(({ actor, action, phase }) => `${actor}: ${action}: ${phase}`),
-    ['begun', 'done'].map((phase) => `alice@test: fail-over to west, incarnation 1: ${phase}`),
+    ['begun', 'done'].map((phase) => `alice@test: fail-over to west, incarnation 4: ${phase}`),
   );
   match(trail[0]!.details, /At most 50/);
   await sites.store(1);
@@ -47,7 +50,7 @@ test('the standbys go on with what they have, and the command says what that is'
   equal(again.exit, CLI_EXIT.ok);
   match(
     again.text,
-    /Incarnation 1 serves.*stored 5 messages.*At most 50 .* unseen.*site reconcile/,
+    /Incarnation 4 serves.*stored 5 messages.*At most 50 .* unseen.*site reconcile/,
   );
   deepEqual(
     again.stdout.split('\n').filter(({ length }) => length > 80),
@@ -156,7 +159,11 @@ for (const stepCount of [0, 1, 2, 3, 4]) {
   for (const isDone of [false, true]) {
     const call = `call ${stepCount + 1} ${isDone ? 'loses its answer' : 'does not arrive'}`;
     test(`the command resumes when ${call} and all standbys restart`, async (t) => {
-      const sites = await TwoSites.open(t, { voters: ['east'], standbyCount: 3 });
+      const sites = await TwoSites.open(t, {
+        voters: ['east'],
+        standbyCount: 3,
+        policy: { standbyLagMaxMessages: 50 },
+      });
       await sites.kill('s1', 's2');
       await sites.store(3);
       await sites.kill('n1');
@@ -175,6 +182,10 @@ for (const stepCount of [0, 1, 2, 3, 4]) {
       await sites.start('s1', 's2', 's3');
       const done = await failOver(sites);
       deepEqual([done.voters, done.kept.messageCount], [['s1', 's2', 's3'], 3]);
+      const { admin } = (await sites.group.leader()).replica.state;
+      const [begun, ...later] = admin.eventsAfter(1, 10);
+      deepEqual([done.loss.messagesMax, later.map(({ phase }) => phase)], [50, ['done']]);
+      match(begun!.details, /At most 50/);
       await sites.store(1);
       deepEqual(
         [...sites.group.running.values()].flatMap(({ failures }) => failures),
@@ -195,9 +206,34 @@ test('a heir that dies after the force is given up, and stops when it returns', 
   equal((await sites.run(...CONFIRMED, '--wait', '1s')).exit, CLI_EXIT.pending);
   sites.around = (_, __, pass) => pass();
   const { incarnation, voters } = await failOver(sites, '--without', 's1');
-  deepEqual([incarnation, voters], [2, ['s2', 's3']]);
+  deepEqual([incarnation, voters], [3, ['s2', 's3']]);
   await sites.start('s1');
   const { failures } = sites.group.node(NodeId('s1'));
   await sites.group.until('it stops', () => failures.length > 0);
-  match(failures[0]!.message, /incarnation 2/);
+  match(failures[0]!.message, /incarnation 3/);
+});
+
+test('two fail-overs that know nothing of each other take different numbers, and a name server stops the lower', async (t) => {
+  const sites = await TwoSites.open(t, { voters: ['east'], standbyCount: 2 });
+  await sites.kill('s2');
+  // The two standbys now know different members, and `a0` sorts before both.
+  const member = { nodeId: NodeId('a0'), raftAddress: 'a0:10912', storeUuid: null, priority: 0 };
+  await sites.group.change({ kind: 'addLearner', member: { ...member, region: 'north' } });
+  await sites.store(1);
+  await sites.kill('n1', 's1');
+  const registrations = [];
+  for (const [alone, other] of [
+    ['s1', 's2'],
+    ['s2', 's1'],
+  ] as const) {
+    await sites.start(alone);
+    await failOver(sites, '--without', other);
+    const term = sites.group.node(NodeId(alone)).replica.term();
+    registrations.push(aRegistration({ nodeId: NodeId(alone), term, claimsLeadership: true }));
+    await sites.kill(alone);
+  }
+  const nameServer = new Incarnations(new RouteTable());
+  const [lower, higher] = registrations;
+  const verdicts = [lower!, higher!, lower!].map((each) => nameServer.admit(each));
+  deepEqual(verdicts.at(-1), { kind: 'superseded', incarnation: 3 });
 });

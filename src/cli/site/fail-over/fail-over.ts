@@ -30,8 +30,7 @@ interface Options extends DryRunFlag {
 
 interface ClusterPlan {
   readonly groups: readonly GroupPlan[];
-  /** Above that of every broker group, because queues carry their offsets from one to another. */
-  readonly incarnation: number;
+  readonly incarnationMax: number;
 }
 
 export const failOverVerb: Verb = {
@@ -74,9 +73,9 @@ async function failOver(invocation: Invocation, options: Options): Promise<CliEx
     await confirmLoss(invocation, 'site fail-over', CONFIRMATION, options.confirm, purpose);
     if (options.confirm === undefined) plan = await planAgain(invocation, options, plan);
   }
-  const { groups, incarnation } = plan;
+  const { groups, incarnationMax } = plan;
   const failures = await mapBounded(groups, GROUPS_AT_ONCE_MAX, async (group) =>
-    group.step === 'force' ? force(invocation, group, to, incarnation) : null,
+    group.step === 'force' ? force(invocation, group, to, incarnationMax) : null,
   );
   // A new leader needs all other groups, so after a failure none is waited for.
   const askedMs = typeof options.wait === 'number' ? options.wait : WAIT_MS_DEFAULT;
@@ -115,7 +114,7 @@ async function planNow(invocation: Invocation, options: Options): Promise<Cluste
     throw new CliError({ exit: CLI_EXIT.refused, what, why: refusals.join('; '), todo: null });
   }
   const numbers = all.flatMap(({ nodes }) => nodes.map(({ incarnationMax }) => incarnationMax));
-  return { groups, incarnation: Math.max(0, ...numbers) + 1 };
+  return { groups, incarnationMax: Math.max(0, ...numbers) };
 }
 
 /** The operator may have taken long, and the old site may be back. @throws CliError if the plan is another one */

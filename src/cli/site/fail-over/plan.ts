@@ -29,11 +29,6 @@ export interface OtherPlan {
 
 export type GroupPlan = ForcePlan | FinishPlan | OtherPlan;
 
-const STATED_BEFORE: Loss = {
-  sentence:
-    'What can be lost was stated when the fail-over began: see site.fenced in the logs of the nodes',
-};
-
 /** @param without the members of the region that the operator gives up */
 export function planOf(
   group: SurveyedGroup,
@@ -46,7 +41,7 @@ export function planOf(
   const leader = nodes.find(({ isServing }) => isServing);
   const newest = newestOf(there.length > 0 ? there : nodes);
   if (newest === undefined) return other('refused', 'none of its nodes answers');
-  const { sites } = newest;
+  const { sites, loss } = newest;
   const inRegion = sites.members.filter((member) => member.region === region);
   if (inRegion.length === 0 && leader !== undefined) {
     return other('none', `it has no member in ${region}, and ${leader.nodeId} leads it`);
@@ -63,8 +58,7 @@ export function planOf(
   const isFenced = survivors.some(({ term }) => incarnationOf(term) > logged);
   const votes = (id: string) => there.some(({ nodeId }) => nodeId === id);
   if (!isFenced && survivors.length > 0 && hasMajority(sites, votes)) {
-    const loss = survivors.find((node) => node.loss !== undefined)?.loss ?? STATED_BEFORE;
-    if (numberOf(sites) > 0) return { step: 'finish', name, survivors, loss };
+    if (loss !== undefined) return { step: 'finish', name, survivors, loss };
     const lift = sites.policy.commitsInTwo === undefined ? '' : '; it may need `mq-raft site lift`';
     return other('none', `a majority of its voters runs in ${region}${lift}`);
   }

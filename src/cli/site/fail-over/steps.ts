@@ -6,6 +6,7 @@ import { delay } from '../../../io/pause.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../protocol/broker-api.ts';
 import type { FailOverFinishRequest } from '../../../protocol/requests/fail-over.ts';
 import { heirOf } from '../../../raft/incarnation.ts';
+import { incarnationAfter } from '../../../store/state/features/forks/seats.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import type { FinishPlan, ForcePlan } from './plan.ts';
 import { nodeAt, type SurveyedNode } from './survey.ts';
@@ -17,15 +18,20 @@ export type Finished = AnswerTo<FailOverFinishRequest>;
 
 /**
  * All survivors or none: without one of them, more could be lost than the operator has agreed to.
+ * @param incarnationMax of all broker groups, because queues carry their offsets from one to another
  * @returns why it was not done; null if it was
  */
 export async function force(
   invocation: Invocation,
   { name: brokerGroup, survivors: nodes, loss }: ForcePlan,
   to: string,
-  incarnation: number,
+  incarnationMax: number,
 ): Promise<BrokerError | null> {
   const { environment } = invocation;
+  const incarnation = incarnationAfter(
+    incarnationMax,
+    nodes.map(({ seat }) => seat),
+  );
   const step = { brokerGroup, to, incarnation };
   const fence = { kind: 'failOverFence', ...step, actor: environment.actor, loss } as const;
   const answers = await Promise.all(
@@ -39,7 +45,7 @@ export async function force(
   const heirId = heirOf(survivors)?.nodeId;
   const heir = nodes.find(({ nodeId }) => nodeId === heirId);
   if (heir === undefined) return new BrokerError('internal', 'No fenced node is the heir.');
-  const request = { ...step, nodeId: heir.nodeId, id: environment.newId(), survivors };
+  const request = { ...step, nodeId: heir.nodeId, id: environment.newId(), survivors, loss };
   const forced = await ask(invocation, heir, { kind: 'failOverForce', ...request });
   return forced instanceof BrokerError ? forced : null;
 }

@@ -6,9 +6,8 @@
 import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
 import { FatalError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
+import { LogPaths } from '../../../store/log/segments/log-paths.ts';
 import { exitWith } from '../../process/exit.ts';
-
-const FILE_NAME = 'SUPERSEDED';
 
 /**
  * Writes the mark synchronously, so that the node answers nothing meanwhile.
@@ -51,5 +50,5 @@ function refusalOf(why: string, directory: string, options?: ErrorOptions): Fata
 }
 
 function pathIn(directory: string): string {
-  return `${directory}/${FILE_NAME}`;
+  return new LogPaths(directory).superseded;
 }

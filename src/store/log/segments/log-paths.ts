@@ -34,6 +34,10 @@ export class LogPaths {
   get repairing(): string {
     return `${this.directory}/repairing`;
   }
+  /** Exists once the node has learned that its group has failed over without it. */
+  get superseded(): string {
+    return `${this.directory}/SUPERSEDED`;
+  }
   get data(): string {
     const suffix = this.generation === 0 ? '' : `-${this.generation}`;
     return `${this.directory}/data${suffix}`;

@@ -251,20 +251,16 @@ function aloneAmong(
   { logs, declaredLost, choices }: LossEvidence,
   { survivor }: DirectoryLog,
 ): Membership | null {
-  const { nodeId, storeUuid } = survivor;
-  const own = before.members.find((member) => member.nodeId === nodeId);
+  const own = before.members.find(({ nodeId }) => nodeId === survivor.nodeId);
   const isKnown = own !== undefined && own.raftAddress !== UNKNOWN_ADDRESS;
   const raftAddress = isKnown ? own.raftAddress : choices.raftAddress;
   if (raftAddress === null) return null;
-  const priority = own?.priority ?? 0;
-  const alone: Membership = {
-    ...aloneIn(before, survivor),
-    members: [{ nodeId, storeUuid, raftAddress, priority }],
-  };
+  const alone = aloneIn(before, survivor);
   const met = logs.flatMap((log) => [nodeOf(log), ...log.survivor.peersMet]);
   const out = new Set([...alone.removed, ...met, ...declaredLost]);
   out.delete(survivor.nodeId);
-  return { ...alone, removed: [...out] };
+  const members = alone.members.map((member) => ({ ...member, raftAddress }));
+  return { ...alone, members, removed: [...out] };
 }
 
 function addressProblem(log: DirectoryLog): string {

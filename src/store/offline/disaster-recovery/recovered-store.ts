@@ -70,6 +70,8 @@ export async function convertStore<Task extends NewClusterTask>(
       await prepare?.(paths, old);
       await renameSegments(disk, task, old.identity.clusterId);
       await renameBootstrapRecord(disk, task);
+      // Under its new cluster id it cannot form a majority with other old nodes.
+      if ((await disk.sizeOf(paths.superseded)) !== null) await disk.remove(paths.superseded);
       await complete?.();
       await writeNewSuperblock(disk, old, task);
     }

@@ -9,7 +9,9 @@
  */
 import { CLUSTER_ID, CLUSTER_ID_RULE, clusterNameOf } from '../../../base/cluster-name.ts';
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
+import { locationOf } from '../../../protocol/requests/sites.ts';
 import { isJoint, type Membership } from '../../../raft/membership.ts';
+import { withAims } from '../../../raft/sites.ts';
 import type { Survivor } from './survivor.ts';
 
 export interface LossBound {
@@ -141,13 +143,14 @@ export function membershipBefore(survivor: Survivor): Membership {
 export function aloneIn(before: Membership, { nodeId, storeUuid }: Survivor): Membership {
   const own = before.members.find((member) => member.nodeId === nodeId);
   const lost = allIds(before).filter((id) => id !== nodeId && !before.removed.includes(id));
-  return {
+  const alone = {
     members: [
       {
         nodeId,
         storeUuid,
         raftAddress: own?.raftAddress ?? UNKNOWN_ADDRESS,
         priority: own?.priority ?? 0,
+        ...locationOf(own ?? {}),
       },
     ],
     voters: [nodeId],
@@ -155,6 +158,7 @@ export function aloneIn(before: Membership, { nodeId, storeUuid }: Survivor): Me
     learners: [],
     removed: [...before.removed, ...lost],
   };
+  return withAims(alone, before.policy);
 }
 
 function allIds({ members }: Membership): readonly NodeId[] {

@@ -15,6 +15,7 @@ import {
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { bootstrapMembership } from '../../../raft/membership.ts';
+import { problemOf } from '../../../raft/membership-change.ts';
 import { readBootstrapRecord, writeBootstrapRecord } from '../../log/startup/founding-file.ts';
 import { inspectStore } from '../inspect/inspect-store.ts';
 import { disagreementsAmong } from './disagreements.ts';
@@ -343,6 +344,32 @@ test('the old cluster id is refused as the new one', () => {
 test('where the membership was never changed, those it has met are the lost ones', () => {
   const plan = planned(planRecovery([{ ...anySurvivor, membership: null }], [], CHOICES));
   deepEqual(plan.membership.removed, [n2, n3]);
+});
+
+test('a standby keeps its location and the aims of its group, and drops the rules that need another site', () => {
+  const founded = anySurvivor.membership!;
+  const members = founded.members.map((member, at) => ({ ...member, region: `r${at}` }));
+  const aims = { survives: 'region', leaderZones: ['a'] } as const;
+  const membership = {
+    ...founded,
+    members: members.with(0, { ...members[0]!, isStandby: true }),
+    voters: [n2, n3],
+    learners: [n1],
+    policy: { ...aims, commitsInTwo: 'region', standbyLagMaxMessages: 9 },
+  } as const;
+  const plan = planned(planRecovery([{ ...anySurvivor, membership }], [], CHOICES));
+  const [own] = plan.membership.members;
+  deepEqual([own?.region, own?.isStandby, plan.membership.policy], ['r0', undefined, aims]);
+  equal(problemOf(plan.membership), null);
+});
+
+test('a directory that a fail-over has shut out can start again once it is recovered', async () => {
+  const disk = new MemoryDisk();
+  await aGroupStore(disk, '/a', n1, aGroupLog(3));
+  await disk.writeFile('/a/SUPERSEDED', Buffer.from('why'));
+  const plan = planned(planRecovery([await survey(disk, '/a')], [], CHOICES));
+  await executeRecovery(taskOf(plan, {}), aWorld(disk));
+  equal(await disk.sizeOf('/a/SUPERSEDED'), null);
 });
 
 test('what the worse log proves committed the better one must hold; its tail may be another one', async () => {

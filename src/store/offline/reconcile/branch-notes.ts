@@ -98,6 +98,15 @@ export class BranchNotes {
     return this.#get<string>(`o ${holdId}`);
   }
 
+  /** The lost entries change how the consumer group pulls. Call it in the last pass, so that only earlier ones count. */
+  placeChanged(group: string): void {
+    this.#put(binaryOf(`g ${group}`), true);
+  }
+
+  hasUnkeptPlace(group: string): boolean {
+    return this.#get<boolean>(binaryOf(`g ${group}`)) === true;
+  }
+
   hasEquals(message: StoredMessage): boolean {
     return this.#get<boolean>(printOf(message)) === true;
   }

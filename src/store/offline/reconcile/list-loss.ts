@@ -5,6 +5,7 @@
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import type { EntryDesc } from '../../../raft/entry.ts';
 import type { Command } from '../../state/features/commands.ts';
@@ -15,7 +16,12 @@ import type { ReadDisk } from '../inspect/read-disk.ts';
 import { BranchNotes, factsOf } from './branch-notes.ts';
 import type { LostBranch } from './lost-branches.ts';
 import { changeOf, type LostEntry, type LostItem } from './lost-items.ts';
-import { type FoundMessage, type FoundRecord, foundRecordsOf } from './record-roles.ts';
+import {
+  type FoundMessage,
+  type FoundRecord,
+  foundRecordsOf,
+  groupOfSentBack,
+} from './record-roles.ts';
 
 /** The outcomes of holds that a client or an operator chose. */
 const DECISIONS: readonly string[] = ['committed', 'rolled back', 'recalled'];
@@ -136,9 +142,7 @@ class Lister {
     const offset = message.physicalOffset;
     const forkOffset = this.#forkOffset ?? offset;
     if (role !== 'deadLetter') this.#lastSent = { term: entry.term, offset };
-    // A pulling consumer has moved on, so only its send-back says that it is owed the message. Unless what failed comes again.
-    const source = Number.parseInt(message.properties.get(MESSAGE_PROPERTY.descent) ?? '0', 10);
-    if (role === 'deadLetter' || (role === 'sentBack' && source >= forkOffset)) {
+    if (role === 'deadLetter' || (role === 'sentBack' && this.#comesAgain(message, forkOffset))) {
       const [subject, about] = [{ topic: message.topic }, factsOf(message)];
       return [{ kind: 'change', ...entry, change: role, subject, atMs: about.storedAtMs, about }];
     }
@@ -158,8 +162,20 @@ class Lister {
     ];
   }
 
+  /**
+   * Whether the consumer gets the message again that it has sent back: that is lost too, or the fail-over rewinds the
+   * consumer to an offset that it saved before. A copy that the member made may be of another broker group's message.
+   */
+  #comesAgain(copy: StoredMessage, forkOffset: PhysicalOffset): boolean {
+    const descent = copy.properties.get(MESSAGE_PROPERTY.descent);
+    if (descent === undefined) return false;
+    const group = groupOfSentBack(copy);
+    return Number.parseInt(descent, 10) >= forkOffset || !this.#notes.hasUnkeptPlace(group);
+  }
+
   #ofCommand(entry: LostEntry, command: Command): readonly LostItem[] {
     const notes = this.#notes;
+    if (movesPulls(command)) notes.placeChanged(command.group);
     if (command.kind === 'acknowledge') {
       const { group, topic } = command;
       return command.deliveries.map(({ queueId, queueOffset }) => {
@@ -204,6 +220,15 @@ class Lister {
       onDamage: () => {},
     });
   }
+}
+
+/** After it, members may read where the survivors do not send them back to. */
+function movesPulls(
+  command: Command,
+): command is Extract<Command, { kind: 'pullSwitch' | 'queueReset' | 'subscriptionPut' }> {
+  if (command.kind === 'pullSwitch') return command.isPulled;
+  if (command.kind === 'queueReset') return !command.isDone;
+  return command.kind === 'subscriptionPut' && !command.isBroadcasting;
 }
 
 const NOTHING_MORE = { atMs: null, about: null };

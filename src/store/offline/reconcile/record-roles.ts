@@ -93,6 +93,12 @@ function roleOf({ properties, topic }: StoredMessage): MessageRole {
   return isRetry || properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic) ? 'sentBack' : 'sent';
 }
 
+/** The consumer group that asked for a `sentBack` message. The cause of a dead letter begins with it. */
+export function groupOfSentBack({ properties, topic }: StoredMessage): string {
+  if (topic.startsWith(RETRY_PREFIX)) return topic.slice(RETRY_PREFIX.length);
+  return properties.get(MESSAGE_PROPERTY.death)?.split(' ')[0] ?? '';
+}
+
 /** The cause of a dead letter begins with the delivery that it ended (broker/common/death.ts). */
 function isLetterOf(record: LogRecord | undefined, command: Command | null): boolean {
   if (record?.kind !== 'message' || command?.kind !== 'acknowledge') return false;

@@ -13,6 +13,7 @@ import { NodeId, Term } from '../../../base/units.ts';
 import { PAUSES, type Pause } from '../../../protocol/admin/pause.ts';
 import { type Membership, NODE_IDS_REMOVED_MAX } from '../../../raft/membership.ts';
 import { problemOf } from '../../../raft/membership-change.ts';
+import { withAims } from '../../../raft/sites.ts';
 import { encodeManifest, type Manifest } from '../backup/manifest.ts';
 
 export interface RestoreChoices {
@@ -65,7 +66,7 @@ export function planRestore(manifest: Manifest, choices: RestoreChoices): Restor
       directory: `${directory}/${nodeId}`,
     }))
     .toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
-  const membership: Membership = {
+  const bare = {
     members: members.map(({ nodeId, storeUuid, raftAddress }) => ({
       nodeId,
       storeUuid,
@@ -77,6 +78,7 @@ export function planRestore(manifest: Manifest, choices: RestoreChoices): Restor
     learners: [],
     removed: usedIds(manifest),
   };
+  const membership = withAims(bare, manifest.membership.membership.policy);
   const problem = problemOf(membership);
   if (problem !== null) return { kind: 'refused', problems: [problem] };
   const made = members.filter(({ nodeId }) => only === null || nodeId === only);

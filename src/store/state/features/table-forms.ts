@@ -30,6 +30,7 @@ import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
+import { seats } from './forks/seats.ts';
 import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { inboundProgress } from './holds/outbound.ts';
 import { importProgress } from './imports/import-progress.ts';
@@ -309,6 +310,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   groupBooks,
   losses,
   lossNumbers,
+  seats,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

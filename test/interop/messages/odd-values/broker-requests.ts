@@ -12,6 +12,16 @@ const MOVE = { action: 'move', to: ['broker-a'] };
 const LOSS = { messagesMax: 1, sentence: 's' };
 const ENTRY = { term: 1, index: 1 };
 
+const LOST_MESSAGE = {
+  record: Buffer.from('r'),
+  coveredFrom: 1,
+  form: 'plain',
+  dueMs: 1,
+  hasEquals: false,
+  isUncommitted: false,
+  mayBeRecalled: false,
+};
+
 /** For fields that share their name with another kind of value. */
 const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   catalogueJoin: { topics: ['t'] },
@@ -25,14 +35,12 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   moveBegin: MOVE,
   moveProgress: MOVE,
   moveCancel: MOVE,
-  lostResend: {
-    messages: [
-      { record: Buffer.from('r'), coveredFrom: 1, form: 'plain', dueMs: 1, hasEquals: false },
-    ],
-  },
+  lostResend: { messages: [LOST_MESSAGE] },
+  lostCopies: { messages: [LOST_MESSAGE] },
   failOverFence: { to: 'west', loss: LOSS },
   failOverForce: {
     to: 'west',
+    loss: LOSS,
     survivors: [{ nodeId: 'n2', last: ENTRY, committed: ENTRY, termEnds: [ENTRY] }],
   },
   failOverFinish: { to: 'west', loss: LOSS },

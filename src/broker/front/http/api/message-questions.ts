@@ -12,6 +12,7 @@ import type {
   TopicRow,
 } from '../../../../page/api.ts';
 import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
+import { type ListPlace, offsetBefore } from '../../../../protocol/requests/dead-letters.ts';
 import {
   BrokerError,
   type DeadLetter,
@@ -178,16 +179,17 @@ async function letters(
   before: number | null,
 ): Promise<LetterPage> {
   const { cluster } = sources;
-  const ask = (from: number, countMax: number) => {
-    const request = { group: consumerGroup, from: QueueOffset(from), countMax } as const;
+  const ask = (place: ListPlace, countMax = 0) => {
+    const request = { group: consumerGroup, ...place, countMax };
     return cluster.ask(brokerGroup, { kind: 'deadLetterList', ...request }, callMs);
   };
-  const to = before ?? (await ask(0, 1)).end;
-  const from = Math.max(0, to - lettersMax);
+  const { next: first, end } = await ask({ from: QueueOffset(0) });
+  const to = before ?? end;
+  const from = await offsetBefore(to, lettersMax, ask);
   const found: LetterView[] = [];
   // An answer ends early when its letters are large.
-  for (let at = from; at < to; ) {
-    const page = await ask(at, to - at);
+  for (let at: number = from; at < to; ) {
+    const page = await ask({ from: QueueOffset(at) }, Math.min(lettersMax, to - at));
     for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to)) {
       found.push({ brokerGroup, ...(await letterView(sources, letter)) });
     }
@@ -197,7 +199,7 @@ async function letters(
     brokerGroup,
     brokerGroups: cluster.groups,
     letters: found.toReversed(),
-    before: from === 0 || found.length === 0 ? null : from,
+    before: from <= first || found.length === 0 ? null : from,
     silent: [],
   };
 }

@@ -4,12 +4,9 @@
  */
 
 import type { LogIndex, PhysicalOffset } from '../../../../base/units.ts';
-import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { pulledQueues } from '../consumers/pulled-queues.ts';
-import { queueResets } from '../consumers/queue-resets.ts';
-import { placements } from '../placement/placements.ts';
+import { rewindPulls } from '../consumers/rewind-pulls.ts';
 
 export const incarnationEnds = defineTable({
   letter: '(',
@@ -56,23 +53,6 @@ export function endIncarnation(
       const end = tables.queues.range(topicNumber, queueId).next;
       if (end > 0) rows.put({ topicNumber, queueId, incarnation, end });
     }
-    rewindPulls(tables, topicNumber, config.topic);
-  }
-}
-
-/**
- * A pull consumer may have passed a message because it had sent it back, and that copy may be lost. So it returns to
- * its saved offset. Broadcasting members send nothing back. A reset of a fixed queue needs all its broker groups, and
- * is left to the operator.
- */
-function rewindPulls(tables: Tables, topicNumber: number, topic: string): void {
-  if ((tables.of(placements).get({ topicNumber })?.fixedCount ?? 0) > 0) return;
-  const resets = tables.of(queueResets);
-  for (const { group, queueId } of [...tables.of(pulledQueues).rows({ topicNumber })]) {
-    const key = { topicNumber, group, queueId };
-    const isBroadcasting = tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting;
-    if (isBroadcasting === true || resets.get(key) !== null) continue;
-    const { min } = tables.queues.range(topicNumber, queueId);
-    resets.put({ ...key, queueOffset: tables.consumerOffsets.progress(key, min).consumerOffset });
+    rewindPulls(tables, topicNumber, config.topic, () => true);
   }
 }

@@ -4,12 +4,9 @@ import { CLUSTER_ID, clusterNameOf, hasSuffix } from '../../../../base/cluster-n
 import { NODE_ID, type Term } from '../../../../base/units.ts';
 import type { Roster } from '../../../../protocol/nodes/name-server.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
-import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
-import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, flagColumn, textColumn } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { defineCommand } from '../define-command.ts';
 import { brokerGroups } from './broker-groups.ts';
 
 export const histories = defineTable({
@@ -36,7 +33,7 @@ export function historyOf({
   return incarnation === 0 ? clusterId : `${clusterId}~${incarnation}`;
 }
 
-function partsOf(history: string): { readonly id: string; readonly incarnation: number } {
+export function partsOf(history: string): { readonly id: string; readonly incarnation: number } {
   const [, id = '', digits = '0'] = HISTORY.exec(history) ?? [];
   return { id, incarnation: Number(digits) };
 }
@@ -50,43 +47,6 @@ export function isSuccessor(history: string): boolean {
   const { id, incarnation } = partsOf(history);
   return hasSuffix(id) || incarnation > 0;
 }
-
-const historyPutFormat = commandFormat(
-  'historyPut',
-  210,
-  { brokerGroup: field(1, text), clusterId: field(2, text) },
-  { since: PLACEMENT_LEVEL },
-);
-
-export interface HistoryPutResult {
-  readonly kind: 'historyPut';
-}
-
-export const historyPut = defineCommand(historyPutFormat, {
-  summary:
-    'makes a new history count for a broker group, and marks its others in that cluster as former',
-  apply: (tables, { brokerGroup, clusterId }): HistoryPutResult => {
-    const rows = tables.of(histories);
-    if (rows.get({ brokerGroup, clusterId }) !== null) return { kind: 'historyPut' };
-    const { id, incarnation } = partsOf(clusterId);
-    const name = clusterNameOf(id);
-    // A log may have rows from a cluster of another name.
-    const known = [...rows.rows({ brokerGroup })]
-      .map((row) => ({ ...row, ...partsOf(row.clusterId) }))
-      .filter((row) => clusterNameOf(row.id) === name);
-    // Ids have no order, but one that is known has been replaced by every other that counts now.
-    const isKnownId = known.some((row) => row.id === id);
-    const isFormer = known.some(
-      (row) => !row.isFormer && (row.id === id ? row.incarnation > incarnation : isKnownId),
-    );
-    for (const former of isFormer ? [] : [name, id, ...known.map((row) => row.clusterId)]) {
-      rows.put({ brokerGroup, clusterId: former, isFormer: true });
-    }
-    rows.put({ brokerGroup, clusterId, isFormer });
-    return { kind: 'historyPut' };
-  },
-  digest: (words) => words.u32(210),
-});
 
 /**
  * Whether this log continues an earlier one in its cluster, and has not been compared with the other groups yet. Its

@@ -1,21 +1,25 @@
 /** `mq-raft site reconcile`: compares directories of a lost site with the broker group that survived it. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { DiskError } from '../../io/disk.ts';
-import { writeLines } from '../../store/offline/disaster-recovery/loss-files.ts';
-import { viewStore } from '../../store/offline/inspect/store-view.ts';
-import { lostBranchesOf, missingVotersOf } from '../../store/offline/reconcile/lost-branches.ts';
-import { type OldLog, readOldLog } from '../../store/offline/reconcile/old-log.ts';
+import { DiskError } from '../../../io/disk.ts';
+import { writeLines } from '../../../store/offline/disaster-recovery/loss-files.ts';
+import { viewStore } from '../../../store/offline/inspect/store-view.ts';
+import { lostBranchesOf, missingVotersOf } from '../../../store/offline/reconcile/lost-branches.ts';
+import { type OldLog, readOldLog } from '../../../store/offline/reconcile/old-log.ts';
 import {
   NotReconcilable,
   SurvivingHistory,
-} from '../../store/offline/reconcile/surviving-history.ts';
-import { CliError, usageError } from '../invocation/cli-error.ts';
-import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
-import type { Invocation } from '../invocation/invocation.ts';
-import { Progress } from '../invocation/progress.ts';
-import type { Verb } from '../invocation/verb.ts';
-import { openStoreDirectory, readingTrouble, type StoreDirectory } from '../log/log-directory.ts';
+} from '../../../store/offline/reconcile/surviving-history.ts';
+import { CliError, usageError } from '../../invocation/cli-error.ts';
+import { CLI_EXIT, type CliExit } from '../../invocation/exit-codes.ts';
+import type { Invocation } from '../../invocation/invocation.ts';
+import { Progress } from '../../invocation/progress.ts';
+import type { Verb } from '../../invocation/verb.ts';
+import {
+  openStoreDirectory,
+  readingTrouble,
+  type StoreDirectory,
+} from '../../log/log-directory.ts';
 import {
   directoryJson,
   directoryText,
@@ -24,8 +28,8 @@ import {
   summaryJson,
   summaryText,
   Tally,
-} from './reconcile-output.ts';
-import { type JudgedItem, reconcileBranches } from './reconcile-run.ts';
+} from './output.ts';
+import { type JudgedItem, reconcileBranches } from './run.ts';
 
 /** The leader may read many old entries for one answer. */
 const CALL_TIMEOUT_MS = 60_000;
@@ -34,6 +38,7 @@ interface ReconcileOptions {
   readonly export?: string;
   readonly resend?: true;
   readonly intoNewTopics?: true;
+  readonly evenIfRecalled?: true;
 }
 
 export const reconcileVerb: Verb = {
@@ -52,6 +57,7 @@ Examples:
       .option('--export <file>', 'also write the list as JSON lines, with the bodies')
       .option('--resend', 'store the messages that the survivors lack')
       .option('--into-new-topics', 'also in topics that were created after the fail-over')
+      .option('--even-if-recalled', 'also delayed messages, though the list is incomplete')
       .action((names: string[], options: ReconcileOptions, self: Command) =>
         run(
           self,
@@ -151,14 +157,19 @@ async function list(
 ): Promise<void> {
   const { environment, signal } = invocation;
   const { disk, scratch, writable } = environment.stores;
+  const branches = lostBranchesOf(logs, history);
+  const isComplete =
+    missingVotersOf(logs, history)?.length === 0 &&
+    branches.every(({ unreadable }) => unreadable.length === 0);
   const run = (onItem: typeof show) =>
     scratch((store) =>
-      reconcileBranches(lostBranchesOf(logs, history), {
+      reconcileBranches(branches, {
         disk,
         signal,
         scratch: store,
         isResending: options.resend === true,
         allowsNewTopics: options.intoNewTopics === true,
+        mayLackRecalls: !isComplete && options.evenIfRecalled !== true,
         ask: async (request) =>
           (await invocation.client().askGroup(history.groupId, request, callOptionsOf(invocation)))
             .outcomes,

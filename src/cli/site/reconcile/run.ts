@@ -4,19 +4,16 @@ import {
   type LostResendRequest,
   type ResendOutcome,
   type ResentMessage,
-} from '../../protocol/requests/reconcile.ts';
-import { type ListOptions, listLoss } from '../../store/offline/reconcile/list-loss.ts';
-import type { LostBranch } from '../../store/offline/reconcile/lost-branches.ts';
-import type { LostItem, LostMessage } from '../../store/offline/reconcile/lost-items.ts';
+} from '../../../protocol/requests/reconcile.ts';
+import { type ListOptions, listLoss } from '../../../store/offline/reconcile/list-loss.ts';
+import type { LostBranch } from '../../../store/offline/reconcile/lost-branches.ts';
+import type { LostItem, LostMessage } from '../../../store/offline/reconcile/lost-items.ts';
 
 /** Items that wait for the answer about an earlier message, so that the list keeps its order. */
 const WAITING_ITEMS_MAX = 4_096;
 
-/**
- * `withdrawn`: its producer rolled it back or recalled it. `imported`: `mq-raft import` copies it again by itself.
- * Neither is sent again.
- */
-export type MessageState = ResendOutcome['outcome'] | 'withdrawn' | 'imported';
+/** `imported`: it is not sent again, because `mq-raft import` copies it by itself. */
+export type MessageState = ResendOutcome['outcome'] | 'imported';
 
 export interface JudgedMessage extends LostMessage {
   readonly state: MessageState;
@@ -29,6 +26,8 @@ export type JudgedItem = Exclude<LostItem, LostMessage> | JudgedMessage;
 export interface RunOptions extends Omit<ListOptions, 'onItem'> {
   readonly isResending: boolean;
   readonly allowsNewTopics: boolean;
+  /** The list is incomplete, and the operator has not accepted that a recalled message may be delivered. */
+  readonly mayLackRecalls: boolean;
   readonly ask: (request: LostResendRequest) => Promise<readonly ResendOutcome[]>;
   readonly onItem: (item: JudgedItem) => Promise<void>;
 }
@@ -56,7 +55,7 @@ class Batch {
 
   async add(item: LostItem): Promise<void> {
     const sizeBytes = item.kind === 'message' ? item.record.length : 0;
-    const isAsked = item.kind === 'message' && ownStateOf(item) === null;
+    const isAsked = item.kind === 'message' && item.found.role !== 'imported';
     const isFull =
       this.#items.length === WAITING_ITEMS_MAX ||
       this.#asked.length === LIMITS.messagesMax ||
@@ -68,7 +67,7 @@ class Batch {
   }
 
   async flush(): Promise<void> {
-    const { allowsNewTopics, ask, isResending, onItem } = this.#options;
+    const { allowsNewTopics, ask, isResending, mayLackRecalls, onItem } = this.#options;
     const [items, asked] = [this.#items, this.#asked];
     [this.#items, this.#asked, this.#sizeBytes] = [[], [], 0];
     const [first] = asked;
@@ -79,29 +78,38 @@ class Batch {
             kind: 'lostResend',
             lostTerm: first.term,
             forkOffset: first.forkOffset,
-            messages: asked.map(resentOf),
+            messages: asked.map((item) => resentOf(item, mayLackRecalls)),
             isDryRun: !isResending,
             allowsNewTopics,
           });
     let next = 0;
     for (const item of items) {
       if (item.kind !== 'message') await onItem(item);
+      else if (item.found.role === 'imported')
+        await onItem({ ...item, state: 'imported', reason: '' });
       else {
-        const own = ownStateOf(item);
-        const { outcome, reason } = own === null ? outcomes[next++]! : { outcome: own, reason: '' }; // one for each
+        const { outcome, reason } = outcomes[next++]!; // one for each
         await onItem({ ...item, state: outcome, reason });
       }
     }
   }
 }
 
-/** null: the survivors decide. */
-function ownStateOf({ found, outcome }: LostMessage): MessageState | null {
-  if (found.role === 'imported') return 'imported';
-  return outcome === 'rolled back' || outcome === 'recalled' ? 'withdrawn' : null;
+function resentOf(item: LostMessage, mayLackRecalls: boolean): ResentMessage {
+  const { coveredFrom, found, hasEquals, isCommitted, outcome, record } = item;
+  const isRecallable = found.form === 'delayed' && found.role === 'sent' && outcome === null;
+  return {
+    record,
+    coveredFrom,
+    form: formOf(item),
+    dueMs: found.dueMs,
+    hasEquals,
+    isUncommitted: !isCommitted,
+    mayBeRecalled: mayLackRecalls && isRecallable,
+  };
 }
 
-function resentOf({ coveredFrom, found, hasEquals, outcome, record }: LostMessage): ResentMessage {
-  const form = outcome === 'committed' ? outcome : found.form;
-  return { record, coveredFrom, form, dueMs: found.dueMs, hasEquals };
+function formOf({ found, outcome }: LostMessage): ResentMessage['form'] {
+  if (outcome === 'rolled back' || outcome === 'recalled') return 'withdrawn';
+  return outcome === 'committed' ? outcome : found.form;
 }

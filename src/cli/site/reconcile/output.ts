@@ -1,18 +1,18 @@
 /** The list of a loss and its summary, as text and as JSON. */
-import { advance, type NodeId } from '../../base/units.ts';
-import { factsOf, type MessageFacts } from '../../store/offline/reconcile/branch-notes.ts';
-import type { OldLog } from '../../store/offline/reconcile/old-log.ts';
-import { recordJson } from '../log/log-records.ts';
-import { jsonLine } from '../output/json.ts';
-import { textOrNull } from '../output/log-words.ts';
-import { plural, printable, timeText } from '../output/text.ts';
-import type { JudgedItem, JudgedMessage, MessageState } from './reconcile-run.ts';
+import { advance, type NodeId } from '../../../base/units.ts';
+import { factsOf, type MessageFacts } from '../../../store/offline/reconcile/branch-notes.ts';
+import type { OldLog } from '../../../store/offline/reconcile/old-log.ts';
+import { recordJson } from '../../log/log-records.ts';
+import { jsonLine } from '../../output/json.ts';
+import { textOrNull } from '../../output/log-words.ts';
+import { plural, printable, timeText } from '../../output/text.ts';
+import type { JudgedItem, JudgedMessage, MessageState } from './run.ts';
 
 const STATE_TEXTS: Readonly<Record<MessageState, string>> = {
   lacking: 'lacking',
   resent: 'sent again',
   resentBefore: 'sent again earlier',
-  present: 'repeated by its producer',
+  present: 'stored already',
   refused: 'cannot be sent again',
   withdrawn: 'withdrawn by its producer',
   imported: 'to be imported again',

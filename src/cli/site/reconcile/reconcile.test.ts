@@ -1,37 +1,23 @@
 /** `site reconcile` against real brokers in memory. The forms of old logs are in store/offline/reconcile/. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Fixture, GROUP, outgoing, TOPIC } from '../../../test/broker/broker-fixture.ts';
+import { type Fixture, GROUP, outgoing, TOPIC } from '../../../../test/broker/broker-fixture.ts';
 import {
   diskOf,
   failOver,
   keptCountOf,
   openMainSite,
+  reconcile,
   reconcilingTerminal,
-} from '../../../test/broker/lost-site.ts';
-import { failed } from '../../../test/cli/memory-environment.ts';
-import { writeOldDirectory } from '../../../test/store/old-directory.ts';
-import type { OutgoingMessage } from '../../protocol/broker-api.ts';
-import { RECONCILE_LIMITS } from '../../protocol/requests/reconcile.ts';
-import type { StoredEntry } from '../../store/log/commit-log.ts';
-import { resentRanges } from '../../store/state/features/reconcile/resent-ranges.ts';
-
-type Disk = readonly StoredEntry[];
-type Line = Record<string, string | null> & { readonly kind: string };
+} from '../../../../test/broker/lost-site.ts';
+import { failed } from '../../../../test/cli/memory-environment.ts';
+import { writeOldDirectory } from '../../../../test/store/old-directory.ts';
+import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import type { OutgoingMessage } from '../../../protocol/broker-api.ts';
+import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
+import { resentRanges } from '../../../store/state/features/reconcile/resent-ranges.ts';
 
 const MINUTE_MS = 60_000;
-
-async function reconcile(survivor: Fixture, disks: readonly Disk[], ...flags: readonly string[]) {
-  const { terminal, words } = await reconcilingTerminal(survivor, disks);
-  const exit = await terminal.run(...words, ...flags, '-o', 'json');
-  const { stderr, stdout } = terminal;
-  const lines: Line[] = stdout.text.split('\n').flatMap((line) => (line ? JSON.parse(line) : []));
-  const of = (kind: string, ...names: readonly string[]) =>
-    lines
-      .filter((line) => line.kind === kind)
-      .map((line) => names.map((name) => line[name]).join(' '));
-  return { exit, of, states: of('lostMessage', 'messageId', 'state'), stderr: stderr.text };
-}
 
 async function sendAs(site: Fixture, message: Partial<OutgoingMessage>, clientId = 'shop-1') {
   const request = { kind: 'send', clientId, messages: [outgoing(message)] } as const;
@@ -45,6 +31,13 @@ async function sendAll(site: Fixture, ...ids: readonly string[]): Promise<void> 
 function decide(site: Fixture, transactionId: string, decision: 'commit' | 'rollback') {
   const request = { kind: 'transactionEnd', topic: TOPIC, transactionId, decision } as const;
   return site.serve(request, 'transactionEnded');
+}
+
+async function pullAll(site: Fixture): Promise<void> {
+  const asked = { group: GROUP, topic: TOPIC, filter: { tags: [] }, countMax: 32, waitMs: 0 };
+  for (const queueId of [0, 1]) {
+    await site.serve({ kind: 'pull', ...asked, queueId, queueOffset: QueueOffset(0) }, 'pulled');
+  }
 }
 
 /** Consumes everything, as a new consumer group unless one is named. */
@@ -135,11 +128,12 @@ test('copies of messages that the survivors have are not lost messages', async (
   deepEqual([...(await idsAt(survivor))].sort(), ['due', 'poison']);
 });
 
-test('what a pulling consumer sent back is restored, unless the message itself comes again', async () => {
+test('what a new pulling consumer sent back is restored, unless the message itself is lost', async () => {
   const main = await openMainSite();
   await main.serve({ kind: 'groupChange', group: GROUP, mayCreate: true }, 'groupChanged');
   const kept = await main.send({ messageId: 'retried' }, { messageId: 'dead' });
   const keptCount = keptCountOf(main);
+  await pullAll(main);
   for (const { messageId, physicalOffset } of [
     ...kept,
     ...(await main.send({ messageId: 'lost' })),
@@ -158,6 +152,64 @@ test('what a pulling consumer sent back is restored, unless the message itself c
   await survivor.clock.advanceSettling(2_000);
   deepEqual(await idsAt(survivor, 'audit', `%RETRY%${GROUP}`), ['retried']);
   deepEqual(await idsAt(survivor, 'audit', `%DLQ%${GROUP}`), ['dead']);
+});
+
+test('a send-back is only listed if the fail-over has rewound its consumer', async () => {
+  const main = await openMainSite();
+  const [{ physicalOffset } = { physicalOffset: PhysicalOffset(0) }] = await main.send({
+    messageId: 'retried',
+  });
+  await pullAll(main);
+  const keptCount = keptCountOf(main);
+  const how = { isGivenUp: false, delayLevel: 1, reconsumeTimes: 0, copy: null };
+  await main.serve({ kind: 'sendBack', group: GROUP, physicalOffset, ...how }, 'sentBack');
+  const survivor = await failOver(main, keptCount);
+
+  const { of, states } = await reconcile(survivor, [diskOf(main)], '--resend');
+  deepEqual(states, []);
+  ok(of('lostChange', 'change', 'messageId').includes('sentBack retried'));
+});
+
+test('a recalled message is not delivered, whichever disk comes first', async () => {
+  const main = await openMainSite();
+  const keptCount = keptCountOf(main);
+  const handle = await sendAs(main, { messageId: 'm', delayMs: MINUTE_MS });
+  const worse = diskOf(main);
+  await main.serve({ kind: 'recall', topic: TOPIC, handle }, 'recalled');
+  const anyway = ['--resend', '--even-if-recalled'];
+  for (const runs of [
+    [
+      [worse, ['--resend'], 'refused'],
+      [diskOf(main), ['--resend'], 'withdrawn'],
+      [worse, anyway, 'resentBefore'],
+    ],
+    [
+      [worse, anyway, 'resent'],
+      [diskOf(main), [], 'resentBefore'],
+      [diskOf(main), anyway, 'withdrawn'],
+      [diskOf(main), [], 'withdrawn'],
+    ],
+  ] as const) {
+    const survivor = await failOver(main, keptCount);
+    for (const [disk, flags, state] of runs) {
+      deepEqual((await reconcile(survivor, [disk], ...flags)).states, [`m ${state}`]);
+    }
+    await survivor.clock.advanceSettling(2 * MINUTE_MS);
+    deepEqual(await idsAt(survivor), []);
+  }
+});
+
+test('the directory of a fail-over that has lost against another one is reconciled like any other', async () => {
+  const main = await openMainSite();
+  const fewer = keptCountOf(main);
+  await sendAll(main, 'a');
+  const [loser, winner] = [
+    await failOver(main, fewer, 4),
+    await failOver(main, keptCountOf(main), 7),
+  ];
+  await sendAll(loser, 'b');
+  deepEqual((await reconcile(winner, [diskOf(loser)], '--resend')).states, ['b resent']);
+  deepEqual([...(await idsAt(winner))].sort(), ['a', 'b']);
 });
 
 test('repeating it, losing its answers and bringing a better disk store each message once', async () => {
@@ -220,7 +272,7 @@ test('held messages keep their due time and their decision', async () => {
   await main.clock.advanceSettling(5 * MINUTE_MS);
   const survivor = await failOver(main, keptCount);
 
-  deepEqual((await reconcile(survivor, [diskOf(main)], '--resend')).states, [
+  deepEqual((await reconcile(survivor, [diskOf(main)], '--resend', '--even-if-recalled')).states, [
     'was due resent',
     'later resent',
     'recalled withdrawn',

@@ -1,0 +1,70 @@
+/** The command by which a broker group learns that another one, or it itself, has a new history (histories.ts). */
+import { clusterNameOf } from '../../../../base/cluster-name.ts';
+import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { field, text } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import type { Tables } from '../../tables/tables.ts';
+import { rewindPulls } from '../consumers/rewind-pulls.ts';
+import { defineCommand } from '../define-command.ts';
+import { histories, partsOf } from './histories.ts';
+import { ownSpans } from './own-spans.ts';
+import { placedSpans } from './placements.ts';
+
+const historyPutFormat = commandFormat(
+  'historyPut',
+  210,
+  { brokerGroup: field(1, text), clusterId: field(2, text) },
+  { since: PLACEMENT_LEVEL },
+);
+
+export interface HistoryPutResult {
+  readonly kind: 'historyPut';
+}
+
+export const historyPut = defineCommand(historyPutFormat, {
+  summary:
+    'makes a new history count for a broker group, marks its others in that cluster as former, and after a fail-over rewinds pulls of queues that came from it',
+  apply: (tables, { brokerGroup, clusterId }): HistoryPutResult => {
+    const rows = tables.of(histories);
+    if (rows.get({ brokerGroup, clusterId }) !== null) return { kind: 'historyPut' };
+    const { id, incarnation } = partsOf(clusterId);
+    const name = clusterNameOf(id);
+    // A log may have rows from a cluster of another name.
+    const known = [...rows.rows({ brokerGroup })]
+      .map((row) => ({ ...row, ...partsOf(row.clusterId) }))
+      .filter((row) => clusterNameOf(row.id) === name);
+    // Ids have no order, but one that is known has been replaced by every other that counts now.
+    const isKnownId = known.some((row) => row.id === id);
+    const isFormer = known.some(
+      (row) => !row.isFormer && (row.id === id ? row.incarnation > incarnation : isKnownId),
+    );
+    for (const former of isFormer ? [] : [name, id, ...known.map((row) => row.clusterId)]) {
+      rows.put({ brokerGroup, clusterId: former, isFormer: true });
+    }
+    rows.put({ brokerGroup, clusterId, isFormer });
+    if (incarnation > 0 && !isFormer) rewindMovedQueues(tables, brokerGroup);
+    return { kind: 'historyPut' };
+  },
+  digest: (words) => words.u32(210),
+});
+
+/**
+ * A member that has gone on to a span here would never meet the rewind in an earlier span of a group that has failed
+ * over. A pending reset here makes its next pull look at the whole chain (cluster/queue-pulls.ts).
+ */
+function rewindMovedQueues(tables: Tables, failedOver: string): void {
+  // The digest depends on the order.
+  for (const { number: topicNumber, config } of tables.topics
+    .all()
+    .toSorted((a, b) => a.number - b.number)) {
+    const later = [...tables.of(ownSpans).rows({ topicNumber })].filter(({ epoch }) => epoch > 0);
+    if (later.length === 0) continue;
+    const follows = ({ epoch, from, queueId }: (typeof later)[number]): boolean =>
+      from === failedOver ||
+      [...tables.of(placedSpans).rows({ topicNumber, queueId })].some(
+        (each) => each.epoch < epoch && each.brokerGroup === failedOver,
+      );
+    const queueIds = new Set(later.filter(follows).map(({ queueId }) => queueId));
+    rewindPulls(tables, topicNumber, config.topic, (queueId) => queueIds.has(queueId));
+  }
+}

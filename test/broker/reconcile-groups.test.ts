@@ -1,0 +1,62 @@
+/** `site reconcile --resend` in a cluster of several broker groups, where a lost message may be at another one. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import { outgoing } from './broker-fixture.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
+import { diskOf, reconcile } from './lost-site.ts';
+import { aCluster, moveTo } from './move-scene.ts';
+import { finished, storedAt } from './moved-scene.ts';
+import { backUp, finishAll, restore } from './restore-scene.ts';
+
+/** The standby of `broker-a` lacks everything after this. The topic has one queue, there if it is fixed. */
+async function openScene(t: TestContext, isFixed: boolean) {
+  const scene = await aCluster(t);
+  const { a, groups } = scene;
+  await scene.create(1, isFixed);
+  const kept = backUp(a);
+  return {
+    ...scene,
+    sendAt: (at: BrokerGroup, message: Partial<OutgoingMessage>) =>
+      finished(
+        groups,
+        at.serve({ kind: 'send', clientId: 'p1', messages: [outgoing(message)] }, 'sent'),
+      ),
+    idsAt: async (name: string) => (await storedAt(groups.named(name))).map(({ id }) => id),
+    /** @returns a run of the command */
+    loseSite: async () => {
+      const disk = diskOf(a);
+      const survivor = await restore(t, groups, 'broker-a', kept, 1);
+      await finishAll(scene, [survivor]);
+      return async () => (await reconcile(survivor, [disk], '--resend')).states;
+    },
+  };
+}
+
+test('a retry at another broker group stands for a message without an answer, and for no other', async (t) => {
+  const { a, b, sendAt, idsAt, loseSite } = await openScene(t, false);
+  for (const messageId of ['twice on purpose', 'retried']) {
+    await sendAt(a, { messageId, bornTimestampMs: 1 });
+    await sendAt(b, { messageId, bornTimestampMs: 2 });
+  }
+  const resend = await loseSite();
+  b.isSilent = true;
+  deepEqual(await resend(), ['twice on purpose resent', 'retried refused']);
+  b.isSilent = false;
+  deepEqual(await resend(), ['twice on purpose resentBefore', 'retried present']);
+  deepEqual(await idsAt('broker-a'), ['twice on purpose']);
+});
+
+test('messages of a fixed queue that has moved reach its owner, each once', async (t) => {
+  const { a, carryOut, run, sendAt, idsAt, loseSite } = await openScene(t, true);
+  await sendAt(a, { messageId: 'plain' });
+  await sendAt(a, { messageId: 'passed on', delayMs: 5_000 });
+  equal(await carryOut(moveTo('broker-b')), null);
+  await run(5_000);
+  deepEqual(await idsAt('broker-b'), ['passed on']);
+  const resend = await loseSite();
+  deepEqual(await resend(), ['plain resent', 'passed on present']);
+  await run();
+  deepEqual(await resend(), ['plain resentBefore', 'passed on resentBefore']);
+  deepEqual([await idsAt('broker-a'), await idsAt('broker-b')], [[], ['passed on', 'plain']]);
+});
