@@ -76,10 +76,9 @@ export async function latestLetters(
     invocation
       .client()
       .deadLetters({ group: consumerGroup, ...place, countMax: 0, ...brokerGroup }, reading);
-  const { next: first, end } = await ask({ from: QueueOffset(0) });
-  let to = end;
+  let to = (await ask({ from: QueueOffset(0) })).end;
   let letters: readonly DeadLetter[] = [];
-  for (let size = limit; to > first && letters.length < limit; size *= 2) {
+  for (let size = limit; to > 0 && letters.length < limit; size *= 2) {
     const from = await offsetBefore(to, size, ask);
     if (from >= to) break;
     const earlier: DeadLetter[] = [];

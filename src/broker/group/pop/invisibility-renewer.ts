@@ -10,6 +10,7 @@
  */
 import { assert } from '../../../base/assert.ts';
 import type { Timer } from '../../../io/clock.ts';
+import { firstTermOf } from '../../../raft/incarnation.ts';
 import type { GroupConfig, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import {
   type ChangeInvisibleCommand,
@@ -157,10 +158,17 @@ export class InvisibilityRenewer implements LeaderTask {
       (relay === '' || liveBoots.has(relay) || this.#fronts.has(relay)) &&
       !this.#doubtfulIds.has(inFlight.deliveryId) &&
       inFlight.autoRenew &&
+      !this.#isOfLostSite(inFlight) &&
       inFlight.invisibleUntilMs - nowMs < AUTO_RENEW.renewBelowMs &&
       nowMs - inFlight.firstDeliveredAtMs < AUTO_RENEW.totalMsMax &&
       this.#context.clients.isAlive(inFlight.clientId)
     );
+  }
+
+  /** A fail-over may have lost its acknowledgement, which the client will not repeat. A delivery id begins with its term. */
+  #isOfLostSite({ deliveryId }: InFlight): boolean {
+    const { incarnation } = this.#context.state.forks;
+    return incarnation > 0 && Number.parseInt(deliveryId, 36) < firstTermOf(incarnation);
   }
 
   /** During an upgrade the log does not name a delivery's relay, so a lost node may have relayed any of them. */

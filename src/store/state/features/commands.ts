@@ -35,7 +35,7 @@ import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
-import { historyPut } from './placement/history-put.ts';
+import { historyPut } from './forks/history-put.ts';
 import { nameInherit } from './placement/inherited-names.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';

@@ -6,7 +6,7 @@
 import type { LogIndex, PhysicalOffset } from '../../../../base/units.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { rewindPulls } from '../consumers/rewind-pulls.ts';
+import { rewindPulls } from './rewind-pulls.ts';
 
 export const incarnationEnds = defineTable({
   letter: '(',

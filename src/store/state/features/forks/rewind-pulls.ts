@@ -4,8 +4,8 @@
  */
 import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { pulledQueues } from './pulled-queues.ts';
-import { queueResets } from './queue-resets.ts';
+import { pulledQueues } from '../consumers/pulled-queues.ts';
+import { queueResets } from '../consumers/queue-resets.ts';
 
 /** A reset that is pending stays as it is. */
 export function rewindPulls(

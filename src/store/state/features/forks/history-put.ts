@@ -1,14 +1,14 @@
-/** The command by which a broker group learns that another one, or it itself, has a new history (histories.ts). */
+/** The command by which a broker group learns that another one, or it itself, has a new history (placement/histories.ts). */
 import { clusterNameOf } from '../../../../base/cluster-name.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { rewindPulls } from '../consumers/rewind-pulls.ts';
+import { rewindPulls } from './rewind-pulls.ts';
 import { defineCommand } from '../define-command.ts';
-import { histories, partsOf } from './histories.ts';
-import { ownSpans } from './own-spans.ts';
-import { placedSpans } from './placements.ts';
+import { histories, partsOf } from '../placement/histories.ts';
+import { ownSpans } from '../placement/own-spans.ts';
+import { placedSpans } from '../placement/placements.ts';
 
 const historyPutFormat = commandFormat(
   'historyPut',
