@@ -465,7 +465,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'log info': 'log/log',
   'log dump': 'log/log',
   'log verify': 'log/log',
-  'site reconcile': 'site/reconcile',
+  'site reconcile': 'site/reconcile/reconcile',
   recover: 'recover/recover',
   'unsafe-recover': 'recover/unsafe-recover',
 };

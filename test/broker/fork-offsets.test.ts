@@ -165,6 +165,20 @@ test('the number of a lost dead letter replays nothing, and lists go across the 
   deepEqual(ids(await site.receive()), ['b', 'c']);
 });
 
+test('a push delivery from before the fail-over is not renewed, because its acknowledgement may be lost', async (t) => {
+  const main = await openMain(t);
+  await main.send(...named('a'));
+  await main.receive({ autoRenew: true });
+  const site = await standbyOf(t, main, end(main));
+  await site.send(...named('b'));
+  deepEqual(ids(await site.receive({ autoRenew: true })), ['b']);
+  for (let count = 0; count < 10; count++) {
+    await site.serve({ kind: 'clientSeen', clientId: 'c1' }, 'noted');
+    await site.clock.advanceSettling(10_000);
+  }
+  deepEqual(ids(await site.receive({ clientId: 'c2' })), ['a']);
+});
+
 /** The lost message and the later one lie at the same place of the log, and have the same id. */
 async function twins(t: TestContext, message: Partial<OutgoingMessage>) {
   const main = await openMain(t);

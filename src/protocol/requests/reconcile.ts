@@ -25,6 +25,8 @@ export const RECONCILE_LIMITS = {
   sizeBytesMax: MIB,
   /** Stored messages with the id of a lost one that are compared with it. */
   sameIdMax: 16,
+  /** A classic client that has no answer by then has tried again. */
+  answerMsMax: 3_000,
   /** For the question whether another broker group has copies. */
   callMs: 10_000,
 } as const;
@@ -69,6 +71,8 @@ const lostMessage = {
   isUncommitted: field(6, flag),
   /** A directory that is missing may have its recall, so it is refused. */
   mayBeRecalled: field(7, flag),
+  /** It was stored within `answerMsMax` of the last lost message, so its answer may have been lost with the site. */
+  isRecent: field(8, flag),
 };
 
 /** Stores messages of a lost log, each in one entry with the record that it was stored. So it may be repeated. */

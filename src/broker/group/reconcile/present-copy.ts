@@ -17,6 +17,8 @@ import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { CLASSIC_REPEATS } from '../../common/limits.ts';
+import { REGION_PROPERTY } from '../../common/message-contents.ts';
 import { identityOfStored, isSameMessage, originOf } from '../../common/message-identity.ts';
 import type { GroupContext } from '../context.ts';
 import { isHeld, queueOfHeld } from '../messages/hold-records.ts';
@@ -30,7 +32,7 @@ export async function hasPresentCopy(
   forkOffset: PhysicalOffset,
 ): Promise<boolean> {
   for await (const copy of equalsOf(context, lost, forkOffset)) {
-    if (standsFor(context, copy, lost)) return true;
+    if (mayRepeat(copy, lost) && standsFor(context, copy, lost)) return true;
   }
   return false;
 }
@@ -116,6 +118,13 @@ async function* equalsOf(
     const found = copy === null ? null : identityAsSent(copy);
     if (copy !== null && found !== null && isSameMessage(lost, found)) yield copy;
   }
+}
+
+/** A classic application may send one message object again on purpose, after an OK. Other clients give it a new id. */
+function mayRepeat(copy: StoredMessage, { isRecent, isUncommitted, message }: LostRecord): boolean {
+  const isClassic = message.properties.has(REGION_PROPERTY);
+  if (isUncommitted || isSameTry(copy, message) || !isClassic) return true;
+  return isRecent && copy.bornTimestampMs - message.bornTimestampMs <= CLASSIC_REPEATS.retryMs;
 }
 
 function standsFor({ state }: GroupContext, copy: StoredMessage, lost: LostRecord): boolean {

@@ -97,6 +97,8 @@ test('it lists lost messages, acknowledgements, decisions and changes, and chang
   const exported = Buffer.from(disk.contentOf('/lost.jsonl')).toString();
   match(exported, /"messageId":"lost".*"body":"pay 5 to bob"/);
   ok(!/sealed/i.test(exported + terminal.stdout.text));
+  equal(await terminal.run(...words, '-o', 'json'), 0);
+  match(terminal.stdout.text, /"kind":"reconciled".*"isComplete":false/);
   const after = disk.paths.filter((path) => path.startsWith('/old/'));
   deepEqual(
     after.map((path) => [path, disk.contentOf(path)]),
@@ -256,6 +258,25 @@ test('a message that its producer sends again, before or afterwards, is stored o
   await sendAll(survivor, 'after');
   deepEqual([...(await idsAt(survivor))].sort(), ['after', 'before', 'namesake', 'namesake']);
   equal((await reconcile(survivor, [diskOf(main)])).states[0], 'before resentBefore');
+});
+
+test('a classic message that had its OK long before the disaster is not taken for an equal later one', async () => {
+  const main = await openMainSite();
+  const keptCount = keptCountOf(main);
+  const classic = (messageId: string, bornTimestampMs: number) => ({
+    messageId,
+    bornTimestampMs,
+    isTraced: true,
+  });
+  await sendAs(main, classic('answered', 1));
+  await main.clock.advanceSettling(RECONCILE_LIMITS.answerMsMax + 1);
+  for (const id of ['retried', 'much later', 'last']) await sendAs(main, classic(id, 1));
+  const survivor = await failOver(main, keptCount);
+  for (const id of ['answered', 'retried']) await sendAs(survivor, classic(id, 2));
+  await sendAs(survivor, classic('much later', 2 * MINUTE_MS));
+
+  const { states } = await reconcile(survivor, [diskOf(main)]);
+  deepEqual(states, ['answered lacking', 'retried present', 'much later lacking', 'last lacking']);
 });
 
 test('held messages keep their due time and their decision', async () => {

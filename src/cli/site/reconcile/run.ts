@@ -96,7 +96,7 @@ class Batch {
 }
 
 function resentOf(item: LostMessage, mayLackRecalls: boolean): ResentMessage {
-  const { coveredFrom, found, hasEquals, isCommitted, outcome, record } = item;
+  const { coveredFrom, found, hasEquals, isCommitted, isRecent, outcome, record } = item;
   const isRecallable = found.form === 'delayed' && found.role === 'sent' && outcome === null;
   return {
     record,
@@ -104,6 +104,7 @@ function resentOf(item: LostMessage, mayLackRecalls: boolean): ResentMessage {
     form: formOf(item),
     dueMs: found.dueMs,
     hasEquals,
+    isRecent,
     isUncommitted: !isCommitted,
     mayBeRecalled: mayLackRecalls && isRecallable,
   };

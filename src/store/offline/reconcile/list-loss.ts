@@ -6,6 +6,7 @@ import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import type { EntryDesc } from '../../../raft/entry.ts';
 import type { Command } from '../../state/features/commands.ts';
@@ -51,6 +52,7 @@ class Lister {
   readonly #options: ListOptions;
   readonly #notes: BranchNotes;
   #forkOffset: PhysicalOffset | null = null;
+  #lastStoredMs = 0;
   /** The last message of a client, while no entry since was skipped. */
   #lastSent: { readonly term: Term; readonly offset: PhysicalOffset } | null = null;
 
@@ -85,6 +87,7 @@ class Lister {
     for (const record of records ?? []) {
       if (record.kind === 'message') {
         notes.add(record);
+        this.#lastStoredMs = record.message.storeTimestampMs;
         continue;
       }
       const { command } = record;
@@ -158,6 +161,7 @@ class Lister {
         forkOffset,
         coveredFrom: last?.term === entry.term ? advance(last.offset, 1) : offset,
         hasEquals: this.#notes.hasEquals(message),
+        isRecent: this.#lastStoredMs - message.storeTimestampMs <= RECONCILE_LIMITS.answerMsMax,
       },
     ];
   }

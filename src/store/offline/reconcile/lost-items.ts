@@ -18,10 +18,11 @@ export interface LostMessage extends LostEntry {
   readonly record: Uint8Array;
   /** How its hold ended in the lost entries; null: it did not, or it was never held. */
   readonly outcome: string | null;
-  /** These three as in the request `lostResend`. */
+  /** These four as in the request `lostResend`. */
   readonly forkOffset: PhysicalOffset;
   readonly coveredFrom: PhysicalOffset;
   readonly hasEquals: boolean;
+  readonly isRecent: boolean;
 }
 
 export interface LostAcknowledgement extends LostEntry {

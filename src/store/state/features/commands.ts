@@ -27,6 +27,7 @@ import { subscriptionPut } from './consumers/subscribed-topics.ts';
 import { deadLetterCopied, redeliver } from './dead-letters/commands.ts';
 import type { CommandDeclaration } from './define-command.ts';
 import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
+import { historyPut } from './forks/history-put.ts';
 import { groupDelete, groupPolicyPut, groupPut, groupUse } from './groups/commands.ts';
 import { hold, holdEnd, holdMove, holdPark, holdPostpone } from './holds/commands.ts';
 import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
@@ -35,7 +36,6 @@ import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
-import { historyPut } from './forks/history-put.ts';
 import { nameInherit } from './placement/inherited-names.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';

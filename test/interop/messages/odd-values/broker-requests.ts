@@ -20,6 +20,7 @@ const LOST_MESSAGE = {
   hasEquals: false,
   isUncommitted: false,
   mayBeRecalled: false,
+  isRecent: false,
 };
 
 /** For fields that share their name with another kind of value. */

@@ -4,11 +4,11 @@ import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { rewindPulls } from './rewind-pulls.ts';
 import { defineCommand } from '../define-command.ts';
 import { histories, partsOf } from '../placement/histories.ts';
 import { ownSpans } from '../placement/own-spans.ts';
 import { placedSpans } from '../placement/placements.ts';
+import { rewindPulls } from './rewind-pulls.ts';
 
 const historyPutFormat = commandFormat(
   'historyPut',
