@@ -7,6 +7,7 @@ const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
   'topicList',
   'groupList',
   'groupLags',
+  'retentionOutlook',
   'groupUsages',
   'activity',
 ];

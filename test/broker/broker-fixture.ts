@@ -98,6 +98,7 @@ export async function openBroker(
     readonly delays?: DelayLimits;
     readonly followerReads?: FollowerReadSettings;
     readonly expander?: Expander;
+    readonly keepsUnconsumed?: boolean;
     readonly retention?: RetentionLimits;
     readonly retentionBounds?: RetentionBounds;
     /** Left out: everybody may do everything. */

@@ -219,6 +219,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'importMessages':
       case 'importOffsets':
       case 'groupLags':
+      case 'retentionOutlook':
       case 'nodeConsumers':
       case 'frontRelays':
       case 'leaderStanding':

@@ -9,6 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 import { CLUSTER_MARKS, CLUSTER_NAMES, MARKS, NAMES } from './features/all.ts';
+import { KEEPING } from './features/keeping.ts';
 import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { linesAbout } from './model/story.ts';
 import { featuresOf, reportOf, runSeed } from './run.ts';
@@ -35,7 +36,7 @@ process.exitCode = await main();
 
 async function main(): Promise<number> {
   const [only, without] = [options.only?.split(','), options.without?.split(',')];
-  const names = [...NAMES, ...CLUSTER_NAMES, SITE_LOST];
+  const names = [...NAMES, ...CLUSTER_NAMES, KEEPING.name, SITE_LOST];
   const unknown = [...(only ?? []), ...(without ?? [])].find((name) => !names.includes(name));
   if (unknown !== undefined) {
     console.error(`There is no feature "${unknown}". Choose among: ${names.join(',')}`);

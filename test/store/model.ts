@@ -137,6 +137,11 @@ export class Model {
       case 'topicExpiryPut':
         // test/broker/lite-choices.test.ts and topic-purge.test.ts look at what follows from them.
         return { kind: command.kind };
+      case 'topicKeepPut':
+      case 'keepDefaultPut':
+      case 'originalNote':
+        // test/broker/keep-unconsumed.test.ts looks at what follows from them.
+        return { kind: command.kind };
       case 'userSecretRotate':
         // test/broker/secret-rotation.test.ts looks at what follows from it.
         return this.access.apply({ ...command, kind: 'userSecretPut' });

@@ -317,6 +317,12 @@ export const RETENTION = {
   carriedShareMax: 0.5,
   /** Held messages whose sizes are summed for that; the rest is estimated from them. */
   weighedHoldsMax: 4_096,
+  /** Unconsumed messages are reported this long before they expire: an operator who looks once a day sees them. */
+  warningMs: 24 * 60 * 60 * 1_000,
+  /** While its group has consumers, a message is not reported before it has waited this share of its lifetime. */
+  usualWaitShare: 0.1,
+  /** Longer than the usual time between two scrapes of the metrics, so that they never wait for a long scan. */
+  outlookOutdatedMsMax: 120_000,
 } as const;
 
 /** Limits of the lite topics of one topic, and of their subscriptions. */

@@ -80,6 +80,7 @@ import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
 import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
 import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
 import { GroupUses } from './metadata/group-uses.ts';
+import { KeepDefault } from './metadata/keep-default.ts';
 import { Metadata } from './metadata/metadata.ts';
 import { Moves } from './moves/moves.ts';
 import { consumeHandlers } from './pop/handlers.ts';
@@ -97,6 +98,7 @@ import { reconcileHandlers } from './reconcile/handlers.ts';
 import { TermRecorder } from './reconcile/term-history.ts';
 import { rejoinHandlers } from './rejoin/handlers.ts';
 import { Rejoin } from './rejoin/rejoin.ts';
+import { RetentionOutlook } from './retention/outlook.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
@@ -130,6 +132,8 @@ export interface BrokerOptions {
   /** Default: no scrub or checkpoint is reported. */
   readonly integrity?: () => IntegrityReport;
   readonly retention?: RetentionLimits;
+  /** For new topics. Default: as the log says. */
+  readonly keepsUnconsumed?: boolean | null;
   /** Default: no segment may be removed, whatever the limits say. */
   readonly retentionBounds?: RetentionBounds;
   readonly retentionPeriodMs?: number;
@@ -172,6 +176,7 @@ export class Broker {
   /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
+  readonly outlook: RetentionOutlook;
   readonly capacity: Capacity;
   readonly catalogue: Pick<Catalogue, 'health'>;
   /** These count rates. The front counts connections. */
@@ -198,6 +203,7 @@ export class Broker {
     this.catalogue = catalogue;
     this.time = context.time;
     this.lags = new LagWatch(context);
+    this.outlook = new RetentionOutlook(context, retentionLimitsOf(options));
     this.capacity = context.capacity;
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;
@@ -283,6 +289,7 @@ export class Broker {
     return {
       ...lags.handlers(),
       ...accountHandlers(this.#context),
+      ...this.outlook.handlers(),
       ...activityHandlers(this.#context, { lags, pollers, diagnostics }),
       status: decided(() => ({ kind: 'status', status: report() }) as const),
     };
@@ -355,6 +362,7 @@ export class Broker {
     if (this.#closed) return;
     this.#closed = true;
     this.lags.close();
+    this.outlook.close();
     this.#followerReads.close();
     this.#context.nodes.close();
     this.#stopLeading();
@@ -411,7 +419,11 @@ function openContext(
   const { capacities = DEFAULT_CAPACITIES, onCapacityRefusal = () => undefined } = options;
   const capacity = new Capacity({ state, clock, capacities, onRefusal: onCapacityRefusal });
   const uses = new GroupUses({ state, clock, time, proposer });
-  const metadata = new Metadata({ state, proposer, time, gate, capacity, uses, autoCreateTopics });
+  const creating = {
+    autoCreateTopics,
+    keepDefault: new KeepDefault(state, options.keepsUnconsumed ?? null),
+  };
+  const metadata = new Metadata({ state, proposer, time, gate, capacity, uses, ...creating });
   const locks = new MessageLocks();
   const fence = new QueueFence({ state, proposer, ...own });
   const onEvent = options.onSubscriptionEvent ?? (() => undefined);
@@ -449,6 +461,13 @@ function openContext(
   };
 }
 
+function retentionLimitsOf({ retention, retentionBounds }: BrokerOptions) {
+  return {
+    limits: retention ?? { ageMsMax: RETENTION.ageMsDefault, sizeBytesMax: null },
+    bounds: retentionBounds ?? NOTHING_MAY_GO,
+  };
+}
+
 function retentionOf(
   context: GroupContext,
   purger: TopicPurger,
@@ -457,8 +476,7 @@ function retentionOf(
   return new Retention(context, {
     carrier: new HoldCarrier(context),
     purger,
-    limits: options.retention ?? { ageMsMax: RETENTION.ageMsDefault, sizeBytesMax: null },
-    bounds: options.retentionBounds ?? NOTHING_MAY_GO,
+    ...retentionLimitsOf(options),
     periodMs: options.retentionPeriodMs ?? RETENTION.checkPeriodMs,
     queuesPerEntryMax: options.retentionQueuesPerEntryMax ?? RETENTION.queuesPerEntryMax,
   });

@@ -109,6 +109,7 @@ function allChecksOf({
   securityCheck,
   history,
   capacity,
+  retention,
   sites,
 }: CheckReport): readonly Check[] {
   return [
@@ -116,6 +117,7 @@ function allChecksOf({
     ...(sites?.checks ?? []),
     ...(history?.checks ?? []),
     ...consumerChecks,
+    ...(retention?.checks ?? []),
     ...(capacity?.checks ?? []),
     ...(securityCheck === undefined ? [] : [securityCheck]),
   ];

@@ -95,6 +95,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
     groupId,
     dataDir,
     namesrv,
+    keepsUnconsumed: options.production === true,
     origin: { members: voters, segmentSizeBytes: SEGMENT_SIZE_BYTES },
   }));
   const isDryRun = options.dryRun === true;

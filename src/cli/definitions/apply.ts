@@ -10,7 +10,7 @@ import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/me
 import { parseDelays } from '../group/group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
-import { parsePermission } from '../topic/topic.ts';
+import { parsePermission } from '../topic/topic-options.ts';
 import { durationMsOf, type Entry, NO_LIMITS, quotasOf, type Rule } from './model.ts';
 import { type Step, type StepIn, subjectOf } from './plan.ts';
 
@@ -161,6 +161,7 @@ function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): T
     ...(minRetention !== undefined && { minRetentionMs: durationMsOf(minRetention) }),
     ...(maxRetention !== undefined && { maxRetentionMs: durationMsOf(maxRetention) }),
     ...(liteExpiry !== undefined && { liteExpiryMs: durationMsOf(liteExpiry) }),
+    ...(entry.keepUnconsumed !== undefined && { keepsUnconsumed: entry.keepUnconsumed }),
   };
 }
 

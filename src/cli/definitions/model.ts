@@ -53,6 +53,7 @@ export function topicEntry(topic: TopicDescription) {
     minRetention: durationValue(topic.minRetentionMs),
     maxRetention: durationValue(topic.maxRetentionMs ?? 0),
     liteExpiry: durationValue(topic.liteExpiryMs ?? 0),
+    keepUnconsumed: topic.keepsUnconsumed === true,
   };
 }
 

@@ -18,7 +18,7 @@ import { parseCount } from '../invocation/invocation.ts';
 import { duplicateMemberIn } from '../invocation/json-duplicates.ts';
 import { API_VERSION } from '../output/json.ts';
 import { parseLimit } from '../quota/quota.ts';
-import { parsePermission } from '../topic/topic.ts';
+import { parsePermission } from '../topic/topic-options.ts';
 import { permissionText } from '../topic/topic-output.ts';
 import {
   backoffValue,
@@ -106,6 +106,7 @@ const topic = mapOf({
   minRetention: duration.exactOptional(),
   maxRetention: duration.exactOptional(),
   liteExpiry: duration.exactOptional(),
+  keepUnconsumed: flag.exactOptional(),
 });
 
 const group = mapOf({

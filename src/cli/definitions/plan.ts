@@ -151,6 +151,8 @@ export function lossOf(step: Step): string | null {
   if (step.section !== 'topics' || step.before === null) return null;
   const { before } = step;
   const after = { ...before, ...step.after };
+  if (before.keepUnconsumed === true && after.keepUnconsumed === false)
+    return 'older unconsumed messages';
   const isShorter = (field: 'maxRetention' | 'liteExpiry'): boolean =>
     (durationMsOf(after[field]) || Infinity) < (durationMsOf(before[field]) || Infinity);
   const isLessKept = durationMsOf(after.minRetention) < durationMsOf(before.minRetention);

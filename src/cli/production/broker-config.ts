@@ -18,6 +18,8 @@ export interface NewBroker extends Member, Location {
   /** Parent of the node's data directory. */
   readonly dataDir: string;
   readonly namesrv: readonly string[];
+  /** Only for the founders of a production group. Later members follow the group. */
+  readonly keepsUnconsumed?: boolean;
   readonly origin:
     | { readonly members: readonly Member[]; readonly segmentSizeBytes: number }
     | { readonly join: readonly string[]; readonly token: string };
@@ -59,8 +61,13 @@ ${'members' in origin ? segmentText(origin.segmentSizeBytes) : ''}
 # How long to keep messages; 0 means forever. Sends are refused when less than the reserve is free.
 retention-hours: 72
 # disk-reserve-bytes: 1073741824
-`;
+${broker.keepsUnconsumed === true ? KEEP_TEXT : ''}`;
 }
+
+const KEEP_TEXT = `
+# New topics keep unconsumed messages beyond that time, even if the disk then refuses sends.
+keep-unconsumed: true
+`;
 
 function originText({ origin }: NewBroker): string {
   if ('join' in origin) {

@@ -78,7 +78,11 @@ export function topicText(topic: TopicDescription, paint: Paint): string {
   const kept = retention === null ? '' : `, kept ${retention}`;
   const accepts = `, accepts ${typesText(topic)}`;
   const expiry = topic.liteExpiryMs === undefined ? '' : `, ${liteExpiryText(topic)}`;
-  const created = paint(`created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}`, 'dim');
+  const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
+  const created = paint(
+    `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${keeps}`,
+    'dim',
+  );
   const activity = [ratesText(topic), waitingText(topic)].filter((line) => line !== null);
   const head = [facts.join(', '), created, ...activity];
   return `${[...head, '', ...tableLines(columns, rows, paint)].join('\n')}\n`;
@@ -128,6 +132,12 @@ function ageText(ageMs: number): string {
     1,
   ];
   return plural(ageMs / unitMs, unit);
+}
+
+export function keepingText({ keepsUnconsumed }: TopicDescription): string {
+  return keepsUnconsumed === true
+    ? 'never expires unconsumed messages'
+    : 'lets unconsumed messages expire';
 }
 
 export function liteExpiryText({ liteExpiryMs }: TopicDescription): string {
@@ -189,6 +199,7 @@ function topicObject(topic: TopicDescription): object {
     messageTypes: topic.messageTypes.map(messageTypeName),
     createdAt: timeText(topic.createdAtMs),
     minRetentionMs: String(topic.minRetentionMs),
+    keepUnconsumed: topic.keepsUnconsumed === true,
     messageCount: String(messageCountOf(topic)),
     ...Object.fromEntries(OPTIONAL_NUMBERS.map((name) => [name, topic[name]?.toString()])),
     delayedCount: String(topic.delayedCount ?? 0),

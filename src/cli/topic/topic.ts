@@ -1,9 +1,7 @@
 /** `mq-raft topic create|set|list|describe|delete|purge|move`. */
 
 import { type Command, Option } from 'commander';
-import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
-import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
@@ -14,7 +12,16 @@ import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { plural } from '../output/text.ts';
 import { addTopicMove } from './topic-move.ts';
 import {
+  KEEP_OPTION,
+  NO_KEEP_OPTION,
+  PERMISSION_CHOICES,
+  parseKeptMs,
+  parsePermission,
+  typeOption,
+} from './topic-options.ts';
+import {
   contentText,
+  keepingText,
   liteExpiryText,
   permissionText,
   retentionText,
@@ -49,6 +56,8 @@ export function addTopicCommand(program: Command, run: Run): Command {
       'the queues are for the whole cluster: they can move, and keys keep their order',
     )
     .addOption(typeOption())
+    .option(...KEEP_OPTION)
+    .option(...NO_KEEP_OPTION)
     .option(...DRY_RUN_OPTION)
     .addHelpText('after', CREATE_HELP)
     .action((name: string, options: CreateOptions, command: Command) =>
@@ -110,7 +119,7 @@ function addTopicSet(topic: Command, run: Run): void {
     )
     .option(
       '--max-retention <duration>',
-      'purge older messages, consumed or not: 6h; 0 for no maximum',
+      'purge older messages, consumed or not, unless the topic keeps unconsumed ones: 6h; 0 for no maximum',
       parseKeptMs('--max-retention'),
     )
     .option(
@@ -124,6 +133,8 @@ function addTopicSet(topic: Command, run: Run): void {
       parseKeptMs('--lite-expiry'),
     )
     .addOption(typeOption())
+    .option(...KEEP_OPTION)
+    .option(...NO_KEEP_OPTION)
     .option(...DRY_RUN_OPTION)
     .addHelpText('after', SET_HELP)
     .action((name: string, options: SetOptions, command: Command) =>
@@ -166,12 +177,12 @@ async function deleteTopic(
 async function createTopic(
   invocation: Invocation,
   name: string,
-  { queues: queueCount, type: messageTypes, fixed }: CreateOptions,
+  { queues: queueCount, type: messageTypes, fixed, keepUnconsumed }: CreateOptions,
 ): Promise<CliExit> {
   const { signal, output } = invocation;
   const client = invocation.client();
   const { created, topic } =
-    messageTypes === undefined && fixed === undefined
+    messageTypes === undefined && fixed === undefined && keepUnconsumed === undefined
       ? {
           // The sequence of requests that 0.1.0 understands.
           created: await client.topicPut(name, queueCount, { signal }),
@@ -184,12 +195,14 @@ async function createTopic(
             queueCount,
             messageTypes: messageTypes ?? [],
             ...(fixed && { isFixed: true }),
+            ...(keepUnconsumed !== undefined && { keepsUnconsumed: keepUnconsumed }),
           },
           { signal },
         );
   const verb = created ? 'created' : 'exists already';
   const accepts = messageTypes === undefined ? '' : `, accepts ${typesText(topic)}`;
-  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}\n`;
+  const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
+  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${keeps}\n`;
   invocation.print(output === 'json' ? topicJson(topic, created) : text);
   return CLI_EXIT.ok;
 }
@@ -239,6 +252,7 @@ async function previewCreation(
 interface CreateOptions extends DryRunFlag {
   readonly queues: number;
   readonly fixed?: true;
+  readonly keepUnconsumed?: boolean;
   readonly type?: readonly number[];
 }
 
@@ -250,51 +264,8 @@ interface SetOptions {
   readonly maxRetention?: number;
   readonly dryRun?: boolean;
   readonly liteExpiry?: number;
+  readonly keepUnconsumed?: boolean;
   readonly type?: readonly number[];
-}
-
-const PERMISSION_CHOICES = 'read+write, read, write or none';
-/** RocketMQ's bits, by the names that people and other tools give them. */
-const PERMISSION_NAMES: ReadonlyMap<number, readonly string[]> = new Map([
-  [6, ['readwrite', 'writeread', 'rw', 'wr']],
-  [4, ['read', 'readonly', 'r', 'ro']],
-  [2, ['write', 'writeonly', 'w', 'wo']],
-  [0, ['none']],
-]);
-
-export function parsePermission(text: string): number {
-  const word = text.normalize('NFKC').trim().toLowerCase();
-  const name = word.replace(/[\s,+|/_-]/g, '');
-  for (const [bits, names] of PERMISSION_NAMES) {
-    if (word === String(bits) || names.includes(name)) return bits;
-  }
-  throw usageError(`'${text}' is not a permission`, `use ${PERMISSION_CHOICES}`);
-}
-
-const TYPE_WORDS = ['normal', 'fifo', 'delay', 'transaction', 'priority', 'lite'] as const;
-const ANY_WORDS: readonly string[] = ['mixed', 'any', 'all'];
-
-function typeOption(): Option {
-  const description = `messages that it accepts: ${TYPE_WORDS.join(', ')}, or mixed for all`;
-  return new Option('--type <types>', description).argParser(parseTypes);
-}
-
-/** Repeated options accumulate. */
-function parseTypes(text: string, before: readonly number[] = []): readonly number[] {
-  const words = text.toLowerCase().split(/[\s,+]+/);
-  const types = words
-    .filter((word) => word !== '')
-    .map((word) => {
-      if (ANY_WORDS.includes(word)) return ANY_TYPE;
-      const found = TYPE_WORDS.find((known) => known === word);
-      if (found !== undefined) return MESSAGE_TYPES[found];
-      throw usageError(
-        `--type '${word}' is not a message type`,
-        `${TYPE_WORDS.join(', ')}, or mixed`,
-      );
-    });
-  if (types.length > 0) return [...before, ...types];
-  throw usageError('--type is empty', `${TYPE_WORDS.join(', ')}, or mixed`);
 }
 
 const CREATE_HELP = `
@@ -311,30 +282,14 @@ Examples:
   mq-raft topic set orders --queues 16
   mq-raft topic set prices --retention 6h --dry-run
   mq-raft topic set orders --min-retention 30d
+  mq-raft topic set payments --keep-unconsumed
   mq-raft topic set chats --lite-expiry 24h
   mq-raft topic set orders --type fifo,delay
   mq-raft topic set orders --type mixed        # every type`;
 
-const DAY_MS = 86_400_000;
-/** A hundred years. */
-const RETENTION_MS_MAX = 36_525 * DAY_MS;
-
-function parseKeptMs(option: string): (text: string) => number {
-  return (text) => {
-    // A number without a unit is ambiguous, except for 0.
-    const ms = parseDuration(text, Number.NaN);
-    if (text.trim() === '0') return 0;
-    if (ms !== null && ms <= RETENTION_MS_MAX) return ms;
-    throw usageError(
-      `${option} '${text}' is not a valid duration`,
-      ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
-    );
-  };
-}
-
 /** Only the settings that were given. */
 function settingsOf(options: SetOptions) {
-  const { permission, queues, liteExpiry, type, retention } = options;
+  const { permission, queues, liteExpiry, type, retention, keepUnconsumed } = options;
   const { minRetention = retention, maxRetention = retention } = options;
   return {
     ...(permission !== undefined && { permission }),
@@ -343,6 +298,7 @@ function settingsOf(options: SetOptions) {
     ...(maxRetention !== undefined && { maxRetentionMs: maxRetention }),
     ...(liteExpiry !== undefined && { liteExpiryMs: liteExpiry }),
     ...(type !== undefined && { messageTypes: type }),
+    ...(keepUnconsumed !== undefined && { keepsUnconsumed: keepUnconsumed }),
   };
 }
 
@@ -357,7 +313,7 @@ async function setTopic(
   if (givenCount === 0) {
     throw usageError(
       'There is nothing to set',
-      'give --permission, --queues, --retention, --max-retention, --type, --min-retention or --lite-expiry',
+      'give --permission, --queues, --retention, --max-retention, --type, --min-retention, --keep-unconsumed or --lite-expiry',
     );
   }
   if (options.dryRun === true) return previewSettings(invocation, name, settings);
@@ -385,7 +341,8 @@ async function previewSettings(
   const before = await client.topicDescribe(name, { signal });
   const change = { topic: name, mayCreate: false, messageTypes: [], ...settings, isDryRun: true };
   const { topic } = await client.topicChange(change, { signal });
-  const { maxRetentionMs = 0 } = settings;
+  const isReleased = before.keepsUnconsumed === true && topic.keepsUnconsumed !== true;
+  const { maxRetentionMs = 0 } = isReleased ? topic : settings;
   const storedBeforeMs = Math.max(0, Math.floor(environment.clock.wallMs()) - maxRetentionMs);
   const plans =
     maxRetentionMs === 0
@@ -396,7 +353,11 @@ async function previewSettings(
     `topic ${name}: dry run, nothing was changed`,
     `  now    ${settingsText(before, settings)}`,
     `  after  ${settingsText(topic, settings)}`,
-    ...(expiredCount === 0 ? [] : [`  ${plural(expiredCount, 'older message')} would be purged`]),
+    ...(expiredCount === 0
+      ? []
+      : [
+          `  ${plural(expiredCount, 'older message')} would be purged${topic.keepsUnconsumed ? ' once consumed' : ''}`,
+        ]),
   ];
   invocation.print(
     output === 'json' ? topicPreviewJson({ before, topic, expiredCount }) : `${lines.join('\n')}\n`,
@@ -407,6 +368,7 @@ async function previewSettings(
 /** The topic's values of the given settings. */
 function settingsText(topic: TopicDescription, given: Settings): string {
   const hasRetention = 'minRetentionMs' in given || 'maxRetentionMs' in given;
+  const isOverruled = topic.keepsUnconsumed === true && (hasRetention || 'liteExpiryMs' in given);
   const kept = retentionText(topic) ?? 'for the retention time of the broker';
   return [
     ...('permission' in given ? [`has permission ${permissionText(topic.permission)}`] : []),
@@ -414,6 +376,7 @@ function settingsText(topic: TopicDescription, given: Settings): string {
     ...(hasRetention ? [`keeps messages ${kept}`] : []),
     ...('messageTypes' in given ? [`accepts ${typesText(topic)}`] : []),
     ...('liteExpiryMs' in given ? [liteExpiryText(topic)] : []),
+    ...('keepsUnconsumed' in given || isOverruled ? [keepingText(topic)] : []),
   ].join(', ');
 }
 

@@ -41,7 +41,13 @@ export interface NodeAdminOptions {
   readonly isServed: () => boolean;
   readonly broker: Pick<
     Broker,
-    'capacity' | 'catalogue' | 'mixedSubscriptions' | 'rejoin' | 'standbyReport' | 'time'
+    | 'capacity'
+    | 'catalogue'
+    | 'mixedSubscriptions'
+    | 'outlook'
+    | 'rejoin'
+    | 'standbyReport'
+    | 'time'
   >;
   readonly brokerGroups: BrokerGroups;
   readonly logger: Logger;
@@ -87,6 +93,7 @@ export function startAdmin(
     security: () => security.report(),
     adminFrom: options.access.adminFrom,
     tasks: { ...nodeTasks(replica, integrity), rejoin: () => rejoin(broker, told) },
+    outlook: () => broker.outlook.latest(),
     catalogueHealth: () => broker.catalogue.health(),
     standbyReport: () => broker.standbyReport(),
     capacityUsage: () => broker.capacity.usage(),

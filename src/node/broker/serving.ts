@@ -91,7 +91,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     fronts.update(update);
   });
   const linked = { ...link, local: copy };
-  const { bodies, capacity, counters, lags } = broker;
+  const { bodies, capacity, counters, lags, outlook } = broker;
   const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
   const doors = { clock, logger, door: tls.door, access, security };
 
@@ -115,7 +115,17 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     addresses: options.advertised,
     bodies,
     replica,
-    sources: { standbys, capacity, counters, meters, lags, messaging, diskRoom, integrity: report },
+    sources: {
+      standbys,
+      capacity,
+      counters,
+      meters,
+      lags,
+      outlook,
+      messaging,
+      diskRoom,
+      integrity: report,
+    },
     isDraining: () => isStopping,
   });
   late.metrics = http.metrics;
@@ -271,6 +281,7 @@ function brokerSettings(options: BrokerOptions, storeHost: string) {
     capacities,
     storeHost,
     retention,
+    keepsUnconsumed: options.settings['keep-unconsumed'],
     delays,
     transactions,
     followerReads,

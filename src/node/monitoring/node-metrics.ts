@@ -13,6 +13,7 @@ import {
 } from '../../broker/group/admin/view/node-report.ts';
 import type { Capacity } from '../../broker/group/metadata/capacity.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
+import type { RetentionOutlook } from '../../broker/group/retention/outlook.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
 import type { StandbyReport } from '../../protocol/requests/standby.ts';
 import type { Role } from '../../raft/effects.ts';
@@ -33,6 +34,7 @@ import {
   writeTransactions,
 } from './message-metrics.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
+import { writeOutlook } from './outlook-metrics.ts';
 import { writeQuotas } from './quota-metrics.ts';
 import { writeSites } from './site-metrics.ts';
 import { writeStandbys } from './standby-metrics.ts';
@@ -52,6 +54,7 @@ export interface MetricsSources {
   snapshots(): SnapshotMetrics | null;
   integrity(): IntegrityReport;
   readonly lags: Pick<LagWatch, 'topics'>;
+  readonly outlook?: Pick<RetentionOutlook, 'latest'>;
   /** Since 1970. */
   wallMs(): number;
   /** Memory of this process, in bytes. */
@@ -83,7 +86,9 @@ export class NodeMetrics {
 
   /** @param seriesMax most series in a family that has one for each topic or consumer group */
   async render(seriesMax: number): Promise<string> {
-    const lags = this.#replica.leadership() === null ? null : await this.#sources.lags.topics();
+    const isLeading = this.#replica.leadership() !== null;
+    const lags = isLeading ? await this.#sources.lags.topics() : null;
+    const outlook = isLeading ? await this.#sources.outlook?.latest() : undefined;
     const text = new MetricsText();
     const status = this.#replica.status();
     this.#writeRaft(text, status);
@@ -104,6 +109,7 @@ export class NodeMetrics {
     writeCalls(text, counters, messaging);
     writeDelayed(text, counters, this.#replica);
     if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);
+    if (outlook !== undefined) writeOutlook(text, outlook, seriesMax);
     writeCapacity(text, this.#sources.capacity.usage());
     writeQuotas(text, this.#sources.meters?.all() ?? [], seriesMax);
     this.#writeProcess(text, status);

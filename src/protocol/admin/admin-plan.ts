@@ -154,6 +154,9 @@ export const CHECK_IDS = [
   // About the settings `topics-max` and `consumer-groups-max`.
   'topicCount',
   'consumerGroupCount',
+  // About unconsumed messages.
+  'expiringMessages',
+  'heldLog',
   // About standbys.
   'locationValid',
   'standbyRegion',

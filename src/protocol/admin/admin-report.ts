@@ -174,6 +174,8 @@ export const checkReport = {
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent from older versions. */
   capacity: field(12, optional(message({ checks: field(1, list(checkFields)) }))),
+  /** Separate for the same reason; absent from older versions. */
+  retention: field(70, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent in a group without locations. */
   sites: field(50, optional(message({ checks: field(1, list(checkFields)) }))),
 };

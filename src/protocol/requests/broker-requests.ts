@@ -67,6 +67,7 @@ import {
 } from './metadata.ts';
 import { firstReceipts, idsKnown, outboundPass } from './moved-sends.ts';
 import { MOVE_REQUESTS } from './moves.ts';
+import { retentionOutlook } from './outlook.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
@@ -208,6 +209,7 @@ const REQUESTS = [
   topicLosses,
   lostCopies,
   groupLags,
+  retentionOutlook,
   lagHistory,
   nodeConsumers,
   frontRelays,

@@ -34,6 +34,7 @@ const topicSettings = {
   minRetentionMs: field(5, u64),
   maxRetentionMs: field(6, u64),
   liteExpiryMs: field(7, u64),
+  keepsUnconsumed: field(8, flag),
 };
 
 const groupSettings = {

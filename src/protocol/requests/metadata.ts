@@ -2,6 +2,8 @@
 
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
+  FIRST_LEVEL,
+  type FieldType,
   field,
   flag,
   list,
@@ -52,12 +54,14 @@ export const topic = {
   storedPerMinute: field(23, optional(u64)),
   /** A lite topic expires after this long without a message. Absent: only those without subscribers expire. */
   liteExpiryMs: field(24, optional(u64)),
-  /** Older messages are purged, consumed or not; absent if the topic has no such limit. */
+  /** Older messages are purged, consumed or not, unless `keepsUnconsumed`; absent if the topic has no such limit. */
   maxRetentionMs: field(25, optional(u64)),
   /** Like `storedPerMinute`. Deliveries are summed over all consumer groups. */
   storedBytesPerMinute: field(26, optional(u64)),
   deliveredPerMinute: field(27, optional(u64)),
   deliveredBytesPerMinute: field(28, optional(u64)),
+  /** No retention removes what a consumer group or an unread dead letter needs. */
+  keepsUnconsumed: field(70, optional(flag)),
   /** This broker group stores its ordered messages. Absent if not, and in answers of version 0.2.0. */
   hasOrder: field(115, optional(flag)),
   /** Classic producers may send every type, whatever `messageTypes` says. */
@@ -102,6 +106,13 @@ export const group = {
   deadLetters: field(8, orNull(message(deadLetterCounts))),
   /** Each lite topic has at most one subscriber in the group. */
   isExclusive: field(9, optional(flag)),
+};
+
+/** Only true needs level 3: an older broker that ignores false does what was asked. */
+const keepChoice: FieldType<boolean | undefined> = {
+  ...optional(flag),
+  levelMax: 3,
+  levelOf: (keeps) => (keeps === true ? 3 : FIRST_LEVEL),
 };
 
 const described = answerWith('topic', 17, 'topic', topic);
@@ -207,6 +218,7 @@ export const topicChange = defineRequest('topicChange', 42, {
     isClassicExempt: field(15, optional(flag), { since: 3 }),
     /** A new topic has `queueCount` queues in the whole cluster. An existing one must be fixed already. */
     isFixed: field(17, optional(flag), { since: 3 }),
+    keepsUnconsumed: field(25, keepChoice),
   },
   answer: answer('topicChanged', 42, {
     created: field(1, flag),

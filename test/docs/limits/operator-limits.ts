@@ -1,4 +1,6 @@
 /** The limits that operators meet. */
+
+import { OUTLOOK_LISTED_MAX } from '../../../src/protocol/requests/outlook.ts';
 import {
   access,
   admin,
@@ -240,6 +242,11 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'Log that the page reads for a trace',
         size(API.tracedBytesMax),
         '`mq-raft message trace` reads further',
+      ],
+      [
+        'Backlogs that expire soon or hold the log, in one answer',
+        `${count(OUTLOOK_LISTED_MAX)} of each, from each broker group`,
+        'the most urgent are listed, and the rest is counted',
       ],
       [
         'History of the lag',

@@ -8,6 +8,7 @@ import { DECISIONS } from './decisions.ts';
 import { FAULTS } from './faults.ts';
 import type { Feature } from './feature.ts';
 import { FOLLOWER_READS } from './follower-reads.ts';
+import { KEEPING } from './keeping.ts';
 import { MOVES, SWEEP } from './moves.ts';
 import { SENDS } from './sends.ts';
 import { CLUSTER_FEATURES, SEVERAL_GROUPS } from './several-groups.ts';
@@ -26,7 +27,7 @@ const OF_SEVERAL: readonly Feature[] = [
   SWEEP,
 ];
 
-export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL, disaster()];
+export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL, KEEPING, disaster()];
 
 export const NAMES = [...OF_ANY_RUN, ...CONSUMER_KINDS].map(({ name }) => name);
 export const CLUSTER_NAMES = [SEVERAL_GROUPS, ...OF_SEVERAL.map(({ name }) => name)];

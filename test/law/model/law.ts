@@ -3,6 +3,7 @@
  * letter, or a named decision took it. Where the order of a send and a decision is not known, the broker may choose.
  */
 import { type Decision, type Reader, type Send, SKEW_MS_MAX, type Span } from './facts.ts';
+import { isKept } from './keeping.ts';
 import type { Ledger } from './ledger.ts';
 
 export const FATES = [
@@ -151,8 +152,12 @@ function takes(ledger: Ledger, decision: Decision, reader: Reader, send: Send): 
     case 'groupDeletion':
       // Retries and dead letters go with its topics.
       return wasInQueue && decision.withTopics;
-    case 'expiry':
-      return queuedFromMs(send) + decision.ageMs <= decision.untilMs + SKEW_MS_MAX;
+    case 'expiry': {
+      const oldMs = queuedFromMs(send) + decision.ageMs - SKEW_MS_MAX;
+      const isSpared =
+        isKept(ledger, send, oldMs, decision.untilMs) && holdsBack(ledger, reader, send);
+      return oldMs <= decision.untilMs && !isSpared;
+    }
     case 'sizeLimit':
       return wasInQueue && !holdsBack(ledger, reader, send);
     case 'leftBehind':
@@ -222,6 +227,7 @@ export function judgeMessages(ledger: Ledger, listedMs: number): void {
         each.untilMs >= lastSeenMs &&
         ((each.kind === 'groupDeletion' && each.withTopics && each.group === reader.group) ||
           (['sizeLimit', 'leftBehind'].includes(each.kind) && isReplayed) ||
+          (each.kind === 'expiry' && isReplayed && ledger.keptFromMs.has(send.topic)) ||
           (each.kind === 'expiry' && each.topic === null && takes(ledger, each, reader, send)));
       if (lastSeenMs >= listedMs || isGivenUp || ledger.decisions.some(takesLetter)) continue;
       const what = `the letter of ${reader.name} for ${send.name}, last seen at ${lastSeenMs} ms, is gone`;

@@ -34,6 +34,8 @@ export interface Delivery {
 export class Ledger {
   readonly sends: Send[] = [];
   readonly readers: Reader[] = [];
+  /** By topic: since when it keeps what is unconsumed. */
+  readonly keptFromMs = new Map<string, number>();
   readonly decisions: Decision[] = [];
   readonly faults: Fault[] = [];
   readonly fixings: Fixing[] = [];

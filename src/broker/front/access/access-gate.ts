@@ -396,6 +396,7 @@ const TOLD = [
   'permission',
   'minRetentionMs',
   'maxRetentionMs',
+  'keepsUnconsumed',
   'beforeOffset',
   'quotas',
   'isDryRun',

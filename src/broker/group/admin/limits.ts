@@ -60,6 +60,8 @@ export const CATCHUP_SAMPLE_MS_MIN = 200;
 export const CATCHUP_SAMPLES_MAX = 64;
 /** Consumer groups named in one sentence of `check`. */
 export const MIXED_SUBSCRIPTIONS_TOLD_MAX = 3;
+/** Backlogs named in one sentence of `check`. */
+export const BACKLOGS_TOLD_MAX = 5;
 /** How often the leader checks whether all members support a higher feature level. */
 export const FEATURE_LOOK_PERIOD_MS = 5_000;
 /** The same period in a new group, whose first message may need the level. */

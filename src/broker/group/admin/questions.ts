@@ -21,6 +21,7 @@ import type { AdminOptions } from './admin-ports.ts';
 import type { JoinHandler } from './changes/join-handler.ts';
 import { examine } from './doctor.ts';
 import { isKnown } from './plan/desired-membership.ts';
+import { retentionChecks } from './plan/retention-checks.ts';
 import type { CatchupMeter } from './view/catchup-meter.ts';
 import type { GroupObserver } from './view/group-observer.ts';
 import type { GroupView } from './view/group-view.ts';
@@ -79,7 +80,7 @@ export function questionHandlers(
     },
     check: {
       answer: async () => {
-        const answers = await observer.answers();
+        const [answers, outlook] = await Promise.all([observer.answers(), options.outlook?.()]);
         const view = observer.viewWith(answers);
         const { parkedCount } = transactionCounts(replica);
         const trouble = {
@@ -91,7 +92,13 @@ export function questionHandlers(
           usages: options.capacityUsage(),
         };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
-        const report = examine(view, answers, own, trouble);
+        const isRoomShort = (options.diskRoom()?.level ?? 'ok') !== 'ok';
+        const report = {
+          ...examine(view, answers, own, trouble),
+          ...(outlook && {
+            retention: { checks: retentionChecks(outlook, own.nowMs, isRoomShort) },
+          }),
+        };
         return fresh(() => ({ kind: 'check', report }));
       },
     },

@@ -25,6 +25,7 @@ import type { Command } from '../../../store/state/features/commands.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits.ts';
 import { liteHomeOf } from '../../common/names.ts';
+import { keepsByDefault } from '../metadata/keep-default.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
 import { differenceOf } from './differences.ts';
 import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
@@ -140,7 +141,7 @@ function topicStep(
   if (wasAnother && occasion !== 'settle') {
     return step(STANDING.foreign, [], "it may be an earlier topic than the catalogue's");
   }
-  const isUnset = occasion !== 'first' && !isKnown && hasDefaultSettings(own.topic);
+  const isUnset = occasion !== 'first' && !isKnown && hasDefaultSettings(state, own.topic);
   // Queues never disappear.
   const mayTake = own.topic.queueCount <= item.topic.queueCount;
   const note = differenceOf(own, item, sealKey);
@@ -175,10 +176,14 @@ function wasUsed(state: DerivedState, topic: string): boolean {
   );
 }
 
-function hasDefaultSettings(topic: NonNullable<CatalogueItem['topic']>): boolean {
+function hasDefaultSettings(
+  state: DerivedState,
+  topic: NonNullable<CatalogueItem['topic']>,
+): boolean {
   const { permission, messageTypes, minRetentionMs, maxRetentionMs, liteExpiryMs } = topic;
   const isSet = messageTypes.length + minRetentionMs + maxRetentionMs + liteExpiryMs > 0;
-  return !isSet && permission === (PERMISSION.read | PERMISSION.write);
+  const isKeptByChoice = topic.keepsUnconsumed && !keepsByDefault(state);
+  return !isSet && !isKeptByChoice && permission === (PERMISSION.read | PERMISSION.write);
 }
 
 function isAutomaticGroup(state: DerivedState, { key, group }: CatalogueItem): boolean {

@@ -10,6 +10,7 @@ import { exclusiveGroups, liteExpiries } from '../../../store/state/features/lit
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { placementOf } from '../../../store/state/features/placement/placements.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
+import { keepsUnconsumed } from '../metadata/keep-default.ts';
 import { isClassicExempt } from '../produce/message-type.ts';
 
 type Contents = Omit<CatalogueItem, 'key' | 'id'>;
@@ -70,6 +71,7 @@ function topicOf(state: DerivedState, name: string): Contents | null {
     minRetentionMs,
     maxRetentionMs: state.rows(maxRetentions).get({ topicNumber })?.maxRetentionMs ?? 0,
     liteExpiryMs: state.rows(liteExpiries).get({ topicNumber })?.expiryMs ?? 0,
+    keepsUnconsumed: keepsUnconsumed(state, name),
   };
   const placement = placementOf(state.tables, name);
   return { createdAtMs, topic, ...(placement !== null && { placement }) };
@@ -154,6 +156,9 @@ function topicCommands(
   }
   if (maxRetentionMs !== (had?.maxRetentionMs ?? 0)) {
     commands.push({ kind: 'topicMaxRetentionPut', topic, maxRetentionMs });
+  }
+  if (wanted.keepsUnconsumed !== (had?.keepsUnconsumed ?? false)) {
+    commands.push({ kind: 'topicKeepPut', topic, keepsUnconsumed: wanted.keepsUnconsumed });
   }
   if (liteExpiryMs !== (had?.liteExpiryMs ?? 0)) {
     commands.push({ kind: 'topicExpiryPut', topic, expiryMs: liteExpiryMs });

@@ -15,6 +15,7 @@ import type {
   InFlight,
   TopicConfig,
 } from '../../../store/state/derived-state.ts';
+import { KEEP_LEVEL } from '../../../store/state/features/keeping/tables.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
@@ -107,6 +108,13 @@ export class DeadLetterMover {
     const { attempt: attempts, clientId } = inFlight;
     const death = { group, topic, queueId, queueOffset, attempts, reason, clientId };
     const when = accountTime(this.#context);
+    const note = {
+      kind: 'originalNote',
+      topic,
+      queueId,
+      queueOffset,
+      deadLetterTopic: target,
+    } as const;
     const { others } = await appender.append(target, 0, {
       term,
       messages: [(place) => deadLetterOf(message, death, target, place, storeHost)],
@@ -118,6 +126,7 @@ export class DeadLetterMover {
           deliveries: [{ queueId, queueOffset, deliveryId }],
           ...(when.atMs !== undefined && { ...when, isDead: true }),
         }),
+        ...(replica.state.featureLevel < KEEP_LEVEL ? [] : [commandRecord(note)]),
       ],
       sizeBytes: roughSizeOf(message),
       whenMoved: 'passOn',

@@ -7,6 +7,7 @@ import { BrokerError, type RoomReport } from '../../common/broker-api.ts';
 export class RoomGate {
   readonly #room: () => RoomReport | null;
   #also = (): void => undefined;
+  #explanation = (): string => '';
 
   /** @param room the state of this node's disk; null if unknown */
   constructor(room: () => RoomReport | null) {
@@ -16,6 +17,11 @@ export class RoomGate {
   /** Adds another reason to refuse new data. @param check throws BrokerError */
   alsoRequire(check: () => void): void {
     this.#also = check;
+  }
+
+  /** @param explanation sentences that follow the refusal, each after a blank */
+  explainFullDisk(explanation: () => string): void {
+    this.#explanation = explanation;
   }
 
   /** @throws BrokerError diskFull, busy */
@@ -28,7 +34,8 @@ export class RoomGate {
       'diskFull',
       `The disk of the leader is full: ${freeBytes} of ${totalBytes} bytes are free, and the last ` +
         `${reserveBytes} are kept for acknowledgements and the log itself. Nothing was stored. Free ` +
-        'space on its disk, or make it larger; sends are taken again within a second, without a restart.',
+        'space on its disk, or make it larger; sends are taken again within a second, without a restart.' +
+        this.#explanation(),
     );
   }
 }

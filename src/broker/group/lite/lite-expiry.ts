@@ -1,6 +1,6 @@
 /**
  * Expires idle lite topics: consumer groups skip their messages, so that retention by size can remove them. Without a
- * configured expiry, only lite topics without subscribers expire.
+ * configured expiry, or if the topic keeps what is unconsumed, only lite topics without subscribers expire.
  *
  * A lite topic with a message in flight does not expire.
  */
@@ -19,6 +19,7 @@ import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { reasonFields } from '../leader/reasons.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
+import { keepsUnconsumed } from '../metadata/keep-default.ts';
 
 export class LiteExpiry {
   readonly #context: GroupContext;
@@ -59,6 +60,7 @@ export class LiteExpiry {
   #movesOf(home: string, fromName: string, groups: readonly string[]): readonly Command[] {
     const { state } = this.#context;
     const { queueOffset, isChosen } = this.#quietFrom(home);
+    const sparesSubscribed = !isChosen || keepsUnconsumed(state, topicOfLiteHome(home) ?? '');
     const topicNumber = state.topicNumber(home);
     const why = reasonFields(this.#context, { cause: 'topicAge' });
     const moves: Command[] = [];
@@ -66,7 +68,7 @@ export class LiteExpiry {
     const rows = state.rows(liteTopics).rows({ topicNumber }, { topicNumber, liteTopic: fromName });
     for (const { liteTopic, orderKey, subscriberCount } of rows) {
       if (lookedAtCount++ === LIMITS.lookedAtPerSweepMax) break;
-      if (subscriberCount > 0 && !isChosen) continue;
+      if (subscriberCount > 0 && sparesSubscribed) continue;
       if (state.nextInOrder(home, LITE_QUEUE_ID, orderKey, queueOffset) !== null) continue;
       for (const group of groups) {
         if (!this.#isWaiting(group, home, orderKey)) continue;

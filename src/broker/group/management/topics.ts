@@ -20,6 +20,7 @@ import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { timeAndActor } from '../leader/reasons.ts';
+import { keepsUnconsumed } from '../metadata/keep-default.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { shownQueues } from '../metadata/shown-queues.ts';
 import { topicRoleOf } from '../metadata/topic-role.ts';
@@ -63,7 +64,11 @@ export class Topics {
         owners === null ? [] : [fixedPlacement(this.#context, topic, queueCount, owners)];
       const commands = [...this.#commandsFor(change, before), ...placing];
       if (commands.length === 0) return false;
-      gate.requireRoom();
+      // This change may be what frees a full disk.
+      const isRelease = commands.every(
+        (each) => each.kind === 'topicKeepPut' && !each.keepsUnconsumed,
+      );
+      if (!isRelease) gate.requireRoom();
       const [term, records] = [proposer.requireTerm(), commands.map(commandRecord)];
       await capacity.holding('topics-max', topic, () => proposer.propose(term, records));
       if (permission !== undefined && (permission & PERMISSION.read) === 0) {
@@ -83,6 +88,7 @@ export class Topics {
       liteExpiryMs: expiryNowMs,
       maxRetentionMs: maxNowMs,
       isClassicExempt: isExemptNow = false,
+      keepsUnconsumed: keepsNow = false,
       ...now
     } = this.describe(change.topic);
     const { permission = now.permission, minRetentionMs = now.minRetentionMs } = change;
@@ -98,6 +104,7 @@ export class Topics {
       ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
       ...(liteExpiryMs > 0 && { liteExpiryMs }),
       ...(maxRetentionMs > 0 && { maxRetentionMs }),
+      ...((change.keepsUnconsumed ?? keepsNow) && { keepsUnconsumed: true }),
     };
   }
 
@@ -118,7 +125,8 @@ export class Topics {
         : change.queueCount + (before?.priorityQueues.length ?? 0);
     if (change.permission !== undefined) checkPermission(change.permission);
     const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
-    const commands = put === null ? [] : [put];
+    const keeping = this.#context.metadata.keepDefault.commandsFor(topic, change.keepsUnconsumed);
+    const commands = [...(put === null ? [] : [put]), ...keeping];
     if (minRetentionMs !== undefined && minRetentionMs !== (before?.minRetentionMs ?? 0)) {
       commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
     }
@@ -276,6 +284,7 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
   const expiry = {
     ...(liteExpiryMs !== undefined && { liteExpiryMs }),
     ...(maxRetentionMs !== undefined && { maxRetentionMs }),
+    ...(keepsUnconsumed(state, config.topic) && { keepsUnconsumed: true }),
   };
   const hasOrder =
     state.orderedQueueCount(config.topic) !== null ||

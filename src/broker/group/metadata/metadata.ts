@@ -18,10 +18,11 @@ import {
 } from '../../common/limits.ts';
 import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
 import type { RoomGate } from '../leader/room-gate.ts';
 import type { Capacity } from './capacity.ts';
 import type { GroupUses } from './group-uses.ts';
+import type { KeepDefault } from './keep-default.ts';
 
 /** RocketMQ permission bits. */
 export const PERMISSION = { read: 4, write: 2 } as const;
@@ -36,9 +37,11 @@ export interface MetadataOptions {
   readonly capacity: Capacity;
   readonly uses: GroupUses;
   readonly autoCreateTopics: boolean;
+  readonly keepDefault: KeepDefault;
 }
 
 export class Metadata {
+  readonly keepDefault: KeepDefault;
   readonly #state: DerivedState;
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
@@ -50,6 +53,7 @@ export class Metadata {
   readonly #creating = new Map<string, Promise<void>>();
 
   constructor(options: MetadataOptions) {
+    this.keepDefault = options.keepDefault;
     this.#state = options.state;
     this.#proposer = options.proposer;
     this.#time = options.time;
@@ -153,7 +157,8 @@ export class Metadata {
   ): Promise<boolean> {
     const command = this.topicPut(topic, queueCount, undefined, reserveCount);
     if (command === null) return false;
-    return this.#capacity.holding('topics-max', topic, () => this.#put(term, command));
+    const keeping = this.keepDefault.commandsFor(topic, undefined);
+    return this.#capacity.holding('topics-max', topic, () => this.#put(term, command, ...keeping));
   }
 
   /**
@@ -202,9 +207,9 @@ export class Metadata {
     return { kind: 'groupPut', group, maxAttempts, fifo, atMs, ...origin };
   }
 
-  async #put(term: Term, command: Command): Promise<boolean> {
-    const result = await this.#proposer.proposeCommand(term, command);
-    assert(result.kind === 'topicPut' || result.kind === 'groupPut', 'a put has its own result');
+  async #put(term: Term, ...commands: readonly Command[]): Promise<boolean> {
+    const [result] = await this.#proposer.propose(term, commands.map(commandRecord));
+    assert(result?.kind === 'topicPut' || result?.kind === 'groupPut', 'a put has its own result');
     return result.created;
   }
 

@@ -9,6 +9,8 @@ export interface PacedScanOptions<Result> {
   readonly clock: Clock;
   /** The state may change wherever it yields. */
   readonly scan: () => Generator<void, Result>;
+  /** A caller waits for even a long scan if the last result has been outdated for longer. Default: no limit. */
+  readonly outdatedMsMax?: number;
   /** The result after `close`. */
   readonly empty: Result;
   /** A result is reused for as long as this stays the same. */
@@ -39,7 +41,7 @@ export class PacedScan<Result> {
   }
 
   latest(): Promise<Result> {
-    const { clock, version } = this.#options;
+    const { clock, outdatedMsMax = Number.POSITIVE_INFINITY, version } = this.#options;
     const known = this.#look;
     const isOfNow =
       known !== null && (known.version === version() || clock.monotonicMs() < known.untilMs);
@@ -48,7 +50,8 @@ export class PacedScan<Result> {
       this.#looking = null;
     });
     // A long scan goes on in the background, and the caller gets the result of the last one.
-    return known !== null && known.workMs > LIMITS.awaitedWorkMsMax
+    const isRecent = known !== null && clock.monotonicMs() - known.untilMs <= outdatedMsMax;
+    return isRecent && known.workMs > LIMITS.awaitedWorkMsMax
       ? Promise.resolve(known.result)
       : this.#looking;
   }

@@ -4,7 +4,7 @@
  * - everything removed is older than the age limit; or the rest is at least the size limit, and everything removed is
  *   consumed (unconsumed.ts);
  * - held messages there are rewritten first (holds/hold-carrier.ts); by size, only if that frees space;
- * - no topic loses a message within its own minimum retention;
+ * - no topic loses a message within its own minimum retention, or one that it keeps as unconsumed (keeping/needs.ts);
  * - the replica no longer needs the segments, for itself or for its peers (H17).
  *
  * Disk usage does not matter here, except that with a full disk the replica waits for no peer. A full disk refuses
@@ -18,6 +18,7 @@ import { firstWhere } from '../../../base/first-where.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { LogExtent, SegmentExtent } from '../../../replica/replica.ts';
 import type { Change, DerivedState } from '../../../store/state/derived-state.ts';
+import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RETENTION } from '../../common/limits.ts';
 import { liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
@@ -55,6 +56,26 @@ export type LateChange = Extract<Change, { readonly kind: 'rewind' } | { readonl
 /** @returns null when the log stays as it is */
 export async function decideLogStart(options: DecisionOptions): Promise<LogStartDecision | null> {
   const { state, extent, limits, nowMs, step } = options;
+  const { wanted, oldCount } = wantedStarts(state, extent, limits, nowMs);
+  const last = wanted.at(-1);
+  if (last === undefined) return null;
+  const topics = state.topics().map(({ topic }) => topic);
+  const old = await startsUpTo(protectedOffsets(options, topics, last), wanted, step);
+  const allowed = await startsUpTo(keptOffsets(state, last), old, step);
+
+  const bySize = await lastBySize(allowed.slice(oldCount), options);
+  if (bySize !== undefined) return { start: bySize, reason: 'size' };
+  const byAge = allowed.slice(0, oldCount).at(-1);
+  return byAge === undefined ? null : { start: byAge, reason: 'age' };
+}
+
+/** The starts that the limits of the log ask for, ascending. The first `oldCount` of them by age. */
+export function wantedStarts(
+  state: DerivedState,
+  extent: LogExtent,
+  limits: RetentionLimits,
+  nowMs: number,
+): { readonly wanted: readonly SegmentStart[]; readonly oldCount: number } {
   const starts = extent.segments.filter(({ firstIndex, physicalOffset }) => {
     const isAhead = physicalOffset > state.logStart.offset && firstIndex > state.logStart.index;
     return isAhead && firstIndex <= extent.removableBefore && firstIndex <= state.appliedIndex;
@@ -65,20 +86,12 @@ export async function decideLogStart(options: DecisionOptions): Promise<LogStart
   const wanted = starts.filter(({ physicalOffset }, at) => {
     return at < oldCount || extent.endOffset - physicalOffset >= keptBytesMin;
   });
-  const last = wanted.at(-1);
-  if (last === undefined) return null;
-  const topics = state.topics().map(({ topic }) => topic);
-  const allowed = await startsUpTo(protectedOffsets(options, topics, last), wanted, step);
-
-  const bySize = await lastBySize(allowed.slice(oldCount), options);
-  if (bySize !== undefined) return { start: bySize, reason: 'size' };
-  const byAge = allowed.slice(0, oldCount).at(-1);
-  return byAge === undefined ? null : { start: byAge, reason: 'age' };
+  return { wanted, oldCount };
 }
 
 /**
  * Whether the decision still holds after the changes: a minimum retention may have been set, or a consumer group created
- * or reset. Empties the map, including what is added meanwhile.
+ * or reset. Empties the map, including what is added meanwhile. What topics keep as unconsumed is checked by `apply`.
  */
 export async function confirmLogStart(
   { start, reason }: LogStartDecision,
@@ -150,6 +163,15 @@ function heldBytesBefore({ holds }: DerivedState, { physicalOffset }: SegmentSta
   const { delivery, transaction, parked } = HOLD_KIND;
   const count = holds.total(delivery) + holds.total(transaction) + holds.total(parked);
   return (sizeBytes / found.length) * count;
+}
+
+function* keptOffsets({ tables }: DerivedState, start: SegmentStart): Generator<number> {
+  const needs = new Needs(tables);
+  if (!needs.keepsAny) return;
+  for (const topic of tables.topics.all()) {
+    yield* needs.keptOffsetsIn(topic, start.physicalOffset);
+    yield Number.POSITIVE_INFINITY;
+  }
 }
 
 /** For each queue, the physical offset of the oldest message within its topic's minimum retention, or one after the start. */

@@ -89,7 +89,12 @@ export class Retention implements LeaderTask {
   }
 
   #check(pace: Pace): void {
-    const { clock, state, time } = this.#context;
+    const { clock, metadata, proposer, state, time } = this.#context;
+    const setting = metadata.keepDefault.unrecorded();
+    if (setting !== null)
+      runInBackground(
+        async () => void (await proposer.proposeCommand(proposer.requireTerm(), setting)),
+      );
     if (state.admin.paused.includes('deletion')) return;
     const nowMs = Math.min(time.nowMs(), Math.floor(this.#wallAheadMs + clock.monotonicMs()));
     this.#expire(nowMs, pace);

@@ -8,6 +8,7 @@ import { firstWhere } from '../../../base/first-where.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -186,6 +187,7 @@ async function* expiredCuts(
   pace: Pace,
 ): AsyncGenerator<readonly Cut[]> {
   const batches = new CutBatches(state, pace.queuesPerEntryMax);
+  const [needs, { topics }] = [new Needs(state.tables), state.tables];
   for (const { topic: parent } of state.topics()) {
     await pace.step();
     const row = state.rows(maxRetentions).get({ topicNumber: state.topicNumber(parent) });
@@ -195,7 +197,13 @@ async function* expiredCuts(
       prefixes.push(prefix);
       await pace.step();
     }
-    const beforeOffset = endOf(prefixes);
+    let beforeOffset = endOf(prefixes);
+    for (const topic of [parent, liteHomeOf(parent)].flatMap((name) => topics.get(name) ?? [])) {
+      for (const offset of needs.keptOffsetsIn(topic, beforeOffset)) {
+        beforeOffset = PhysicalOffset(Math.min(beforeOffset, offset));
+        await pace.step();
+      }
+    }
     const losing = prefixes.filter(({ span }) => span !== null && span.first < beforeOffset);
     for (const topic of new Set(losing.map(({ topic }) => topic))) {
       yield* batches.add({ topic, beforeOffset });

@@ -2,10 +2,9 @@
  * Retention by size keeps a message until at least one consumer group, and every consumer group of its topic, has
  * consumed it.
  */
-import { advance, type QueueOffset } from '../../../base/units.ts';
+import type { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
-import { DEAD_LETTERS } from '../../common/limits.ts';
+import { firstUnreplayed } from '../../../store/state/features/dead-letters/first-unreplayed.ts';
 import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
 
 /** For each queue and consumer group, the physical offset of the oldest such message; infinite where there is none. */
@@ -23,7 +22,9 @@ export function* unconsumedOffsets(state: DerivedState): Generator<number> {
   }
   for (const { topic } of topics) {
     if (withGroup.has(topic)) continue;
-    yield* offsetsIn(state, topic, (queueId) => firstNotReplayed(state, topic, queueId));
+    yield* offsetsIn(state, topic, (queueId) =>
+      firstUnreplayed(state.tables, state.topicNumber(topic), queueId),
+    );
   }
 }
 
@@ -48,16 +49,4 @@ export function* offsetsIn(
     const unit = min === next ? null : state.queueUnit(topic, queueId, choose(queueId));
     yield unit?.physicalOffset ?? Number.POSITIVE_INFINITY;
   }
-}
-
-/** A dead letter counts as consumed once it is replayed. In any other topic this is the first message. */
-function firstNotReplayed(state: DerivedState, topic: string, queueId: number): QueueOffset {
-  const { min } = state.queueRange(topic, queueId);
-  const queue = { topicNumber: state.topicNumber(topic), queueId };
-  let at = min;
-  for (const { queueOffset } of state.rows(replays).rows(queue, { ...queue, queueOffset: min })) {
-    if (queueOffset !== at || at - min === DEAD_LETTERS.countedReplaysMax) break;
-    at = advance(at, 1);
-  }
-  return at;
 }

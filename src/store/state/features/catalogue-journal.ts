@@ -30,6 +30,7 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
     case 'topicPut':
     case 'topicRetentionPut':
     case 'topicMaxRetentionPut':
+    case 'topicKeepPut':
     case 'topicExpiryPut':
     case 'topicTypesPut':
       return touch('changes', itemKey('topic', command.topic));

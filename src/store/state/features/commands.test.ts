@@ -202,6 +202,21 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record(
+    { kind: fc.constant('topicKeepPut' as const), topic: aName, keepsUnconsumed: fc.boolean() },
+    PLAIN,
+  ),
+  fc.record({ kind: fc.constant('keepDefaultPut' as const), keepsUnconsumed: fc.boolean() }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('originalNote' as const),
+      topic: aName,
+      queueId: fc.nat(),
+      queueOffset: aTimeMs.map(QueueOffset),
+      deadLetterTopic: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
     { kind: fc.constant('topicMaxRetentionPut' as const), topic: aName, maxRetentionMs: aTimeMs },
     PLAIN,
   ),

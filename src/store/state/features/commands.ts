@@ -32,6 +32,7 @@ import { groupDelete, groupPolicyPut, groupPut, groupUse } from './groups/comman
 import { hold, holdEnd, holdMove, holdPark, holdPostpone } from './holds/commands.ts';
 import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
 import { importAdvance } from './imports/import-progress.ts';
+import { keepDefaultPut, originalNote, topicKeepPut } from './keeping/commands.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
@@ -94,6 +95,9 @@ const DECLARATIONS = [
   topicExpiryPut,
   topicPurge,
   topicMaxRetentionPut,
+  topicKeepPut,
+  keepDefaultPut,
+  originalNote,
   quotaPut,
   importAdvance,
   standbyMarksPut,

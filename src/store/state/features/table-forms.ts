@@ -34,6 +34,7 @@ import { seats } from './forks/seats.ts';
 import { incarnationEnds, queueEnds } from './forks/tables.ts';
 import { inboundProgress } from './holds/outbound.ts';
 import { importProgress } from './imports/import-progress.ts';
+import { deadOriginals, keepingTopics } from './keeping/tables.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
 import { histories } from './placement/histories.ts';
@@ -270,6 +271,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   liteSubscriptions,
   liteClients,
   maxRetentions,
+  keepingTopics,
+  deadOriginals,
   quotaRows,
   importProgress,
   standbyMarks,

@@ -15,6 +15,7 @@ import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
 import { defineCommand } from '../define-command.ts';
+import { abandonTopicsOf } from '../keeping/needs.ts';
 import { exclusiveGroups } from '../lite/lite-choices.ts';
 import { spanReleases } from '../placement/span-releases.ts';
 
@@ -84,6 +85,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     const { group, withOffsets } = command;
     closeGroupBooks(tables, command, occasionOf(tables, command, 'groupDeleted', place));
     const existed = tables.groups.delete(group);
+    if (existed) abandonTopicsOf(tables, group, place.offset);
     tables.of(exclusiveGroups).delete({ group });
     tables.subscribers.deleteGroup(group);
     if (withOffsets) tables.of(formerQueues).clear({ group });

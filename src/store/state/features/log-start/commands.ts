@@ -12,6 +12,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { occasionOf, removeOldest } from '../account/leaving.ts';
 import { defineCommand } from '../define-command.ts';
+import { isAnyKeptBefore } from '../keeping/needs.ts';
 
 const advanceLogStartFormat = commandFormat('advanceLogStart', 8, {
   /** Offset of the header of the first retained entry: the start of a segment's entries. */
@@ -28,7 +29,7 @@ export interface LogStartAdvancedResult {
   readonly kind: 'logStartAdvanced';
   /**
    * False when it did not move the start forward, or beyond the command itself; or when a held message would be
-   * lost, which has to be carried forward first.
+   * lost, which has to be carried forward first; or an unconsumed message of a topic that keeps those.
    */
   readonly advanced: boolean;
   /** Messages that are gone from the queues of topics. */
@@ -47,7 +48,7 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
     const { physicalOffset: offset, firstIndex: index } = command;
     const isForward = offset > tables.logStart.offset && index > tables.logStart.index;
     const isThere = index <= place.index && offset <= place.offset;
-    if (!isForward || !isThere || holdsBefore(tables, offset)) {
+    if (!isForward || !isThere || holdsBefore(tables, offset) || isAnyKeptBefore(tables, offset)) {
       return { kind: 'logStartAdvanced', advanced: false, messageCount: 0, deliveryCount: 0 };
     }
     tables.logStart = { index, offset };

@@ -1,12 +1,18 @@
 /** A topic can lose its oldest messages before the log does: by a purge, or by a maximum retention of its own. */
 import { optional } from '../../../../protocol/requests/call-fields.ts';
-import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
+import { field,
+  physicalOffset,
+  text,
+  u32,
+  u64,
+} from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { traceTimeField } from '../../tables/consumers/formats.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
 import { occasionOf, removeOldest } from '../account/leaving.ts';
 import { actorField, causeField } from '../account/reason.ts';
 import { defineCommand } from '../define-command.ts';
+import { Needs } from '../keeping/needs.ts';
 
 export const PURGE_LEVEL = 2;
 /** From this feature level on, a purge can be limited to some queues. */
@@ -23,7 +29,7 @@ const topicPurgeFormat = commandFormat(
     fromQueueId: field(4, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
     /** This queue and those with a higher id keep their messages. */
     toQueueId: field(5, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
-    /** Absent: `purge`. */
+    /** Absent: `purge`. With any other, the command does nothing if the topic keeps one of the messages. */
     cause: causeField(6),
     actor: actorField(7),
   },
@@ -48,7 +54,10 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
       fromQueueId: from = 0,
       toQueueId: to = topic.config.queueCount,
     } = command;
-    const occasion = occasionOf(tables, command, command.cause ?? 'purge', place);
+    const { cause = 'purge' } = command;
+    if (cause !== 'purge' && new Needs(tables).isKeptBefore(topic, beforeOffset, { from, to }))
+      return { kind: 'topicPurged', messageCount: 0, deliveryCount: 0 };
+    const occasion = occasionOf(tables, command, cause, place);
     const removed = removeOldest(tables, topic, { beforeOffset, ids: { from, to } }, occasion);
     return { kind: 'topicPurged', ...removed };
   },

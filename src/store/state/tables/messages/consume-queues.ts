@@ -114,6 +114,15 @@ export class ConsumeQueues {
     return chunk === null ? null : readQueueUnit(chunk, unitPlace(at));
   }
 
+  /** Whether the queue has a message before the physical offset. Mostly needs no read. */
+  hasBefore(topicNumber: number, queueId: number, physicalOffset: number): boolean {
+    if ((this.#keptFrom.get(topicNumber) ?? 0) >= physicalOffset) return false;
+    const queue = this.#topics.get(topicNumber)?.get(queueId);
+    if (queue === undefined || queue.min === queue.next) return false;
+    queue.firstPhysicalOffset ||= this.unit(topicNumber, queueId, queue.min)?.physicalOffset ?? 0;
+    return queue.firstPhysicalOffset < physicalOffset;
+  }
+
   /** Reads only the order key; 0 if the message has none or does not exist. */
   orderKey(topicNumber: number, queueId: number, at: QueueOffset): number {
     const chunk = this.#chunkWith(topicNumber, queueId, at);

@@ -1,0 +1,64 @@
+/**
+ * Whether new topics keep what is unconsumed. A leader that has the setting `keep-unconsumed` writes it into the log,
+ * so that members without it, such as those that joined later, do the same.
+ */
+import { isReservedKind } from '../../../protocol/reserved-topics.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import {
+  KEEP_LEVEL,
+  keepingTopics,
+  NEW_TOPICS,
+} from '../../../store/state/features/keeping/tables.ts';
+
+/** Clients write their traces there, and usually nobody consumes them. */
+const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
+
+export class KeepDefault {
+  readonly #state: DerivedState;
+  readonly #setting: boolean | null;
+
+  /** @param setting null: as the log says */
+  constructor(state: DerivedState, setting: boolean | null) {
+    this.#state = state;
+    this.#setting = setting;
+  }
+
+  /**
+   * The commands that follow the topic's `topicPut`, if it needs one.
+   * @param wanted absent: a new topic gets the default, and another one stays as it is
+   */
+  commandsFor(topic: string, wanted: boolean | undefined): readonly Command[] {
+    const had = keepsUnconsumed(this.#state, topic);
+    const isNew = this.#state.topic(topic) === null;
+    const keeps = wanted ?? (isNew ? this.#appliesTo(topic) : had);
+    return keeps === had ? [] : [{ kind: 'topicKeepPut', topic, keepsUnconsumed: keeps }];
+  }
+
+  /** null: the log has this node's setting, or there is none. */
+  unrecorded(): Command | null {
+    const keepsUnconsumed = this.#setting;
+    if (keepsUnconsumed === null || this.#state.featureLevel < KEEP_LEVEL) return null;
+    return keepsUnconsumed === keepsByDefault(this.#state)
+      ? null
+      : { kind: 'keepDefaultPut', keepsUnconsumed };
+  }
+
+  /** Reserved topics follow the topics that they serve (keeping/needs.ts). */
+  #appliesTo(topic: string): boolean {
+    const isPossible = this.#state.featureLevel >= KEEP_LEVEL;
+    const isExempt = isReservedKind(topic) || topic === TRACE_TOPIC;
+    return isPossible && !isExempt && (this.#setting ?? keepsByDefault(this.#state));
+  }
+}
+
+/** As the log says. */
+export function keepsByDefault(state: DerivedState): boolean {
+  return state.rows(keepingTopics).get(NEW_TOPICS) !== null;
+}
+
+/** The topic's own setting. */
+export function keepsUnconsumed(state: DerivedState, topic: string): boolean {
+  const topicNumber = state.topicNumber(topic);
+  return topicNumber > 0 && state.rows(keepingTopics).get({ topicNumber }) !== null;
+}

@@ -1,0 +1,78 @@
+/** The leader's outlook of retention: one scan for `check`, the metrics, the page and the refusal of a full disk. */
+import { holderText, wayOutText } from '../../../protocol/outlook-text.ts';
+import { OUTLOOK_LISTED_MAX } from '../../../protocol/requests/outlook.ts';
+import { Needs } from '../../../store/state/features/keeping/needs.ts';
+import { LAG_WATCH, RETENTION } from '../../common/limits.ts';
+import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { PacedScan } from '../query/paced-scan.ts';
+import { scanOutlook, type WholeOutlook } from './outlook-scan.ts';
+import type { RetentionOptions } from './retention.ts';
+
+type Limits = Pick<RetentionOptions, 'bounds' | 'limits'>;
+
+export class RetentionOutlook {
+  readonly #context: GroupContext;
+  readonly #scan: PacedScan<WholeOutlook>;
+
+  constructor(context: GroupContext, options: Limits) {
+    const { clock, state } = context;
+    this.#context = context;
+    this.#scan = new PacedScan({
+      clock,
+      scan: () => this.#steps(options),
+      empty: { expiring: [], holders: [] },
+      outdatedMsMax: RETENTION.outlookOutdatedMsMax,
+      // Time alone changes the result.
+      version: () =>
+        `${state.appliedIndex} ${Math.floor(clock.monotonicMs() / LAG_WATCH.ageMsMin)}`,
+    });
+    context.gate.explainFullDisk(() => this.#holderSentence());
+  }
+
+  handlers(): Handlers<'retentionOutlook'> {
+    return {
+      retentionOutlook: read(async ({ topic }) => {
+        const whole = await this.latest();
+        const isAsked = (each: { readonly topic: string }) => (topic ?? each.topic) === each.topic;
+        const [expiring, holders] = [whole.expiring.filter(isAsked), whole.holders.filter(isAsked)];
+        return {
+          kind: 'retentionOutlook',
+          expiring: expiring.slice(0, OUTLOOK_LISTED_MAX),
+          expiringCount: expiring.length,
+          holders: holders.slice(0, OUTLOOK_LISTED_MAX),
+          holderCount: holders.length,
+        };
+      }),
+    };
+  }
+
+  latest(): Promise<WholeOutlook> {
+    return this.#scan.latest();
+  }
+
+  close(): void {
+    this.#scan.close();
+  }
+
+  #steps({ bounds, limits }: Limits): Generator<void, WholeOutlook> {
+    const { consumersOf, state, time } = this.#context;
+    const hasConsumers = (group: string) => consumersOf(group).length > 0;
+    return scanOutlook({ state, extent: bounds(), limits, nowMs: time.nowMs(), hasConsumers });
+  }
+
+  /** Empty if nobody holds the log, and in a large broker group until the first scan has ended. */
+  #holderSentence(): string {
+    if (!new Needs(this.#context.state.tables).keepsAny) return '';
+    runInBackground(async () => void (await this.latest()));
+    const { holders = [] } = this.#scan.known ?? {};
+    const [first] = holders;
+    if (first === undefined) return '';
+    const more = holders.length > 1 ? ` \`mq-raft check\` names others.` : '';
+    const age = first.isOverdue
+      ? ''
+      : ' The broker retention (retention-hours) keeps that part too.';
+    return ` Unconsumed messages are kept: ${holderText(first)}; ${wayOutText(first)}.${age}${more}`;
+  }
+}

@@ -1,0 +1,72 @@
+/** The options of `topic create` and `topic set`, and how their values are read. */
+import { Option } from 'commander';
+import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
+import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+import { usageError } from '../invocation/cli-error.ts';
+
+export const KEEP_OPTION = [
+  '--keep-unconsumed',
+  'never expire what a consumer group or an unread dead letter needs; a full disk then refuses sends',
+] as const;
+export const NO_KEEP_OPTION = ['--no-keep-unconsumed', 'let unconsumed messages expire'] as const;
+
+export const PERMISSION_CHOICES = 'read+write, read, write or none';
+/** RocketMQ's bits, by the names that people and other tools give them. */
+const PERMISSION_NAMES: ReadonlyMap<number, readonly string[]> = new Map([
+  [6, ['readwrite', 'writeread', 'rw', 'wr']],
+  [4, ['read', 'readonly', 'r', 'ro']],
+  [2, ['write', 'writeonly', 'w', 'wo']],
+  [0, ['none']],
+]);
+
+export function parsePermission(text: string): number {
+  const word = text.normalize('NFKC').trim().toLowerCase();
+  const name = word.replace(/[\s,+|/_-]/g, '');
+  for (const [bits, names] of PERMISSION_NAMES) {
+    if (word === String(bits) || names.includes(name)) return bits;
+  }
+  throw usageError(`'${text}' is not a permission`, `use ${PERMISSION_CHOICES}`);
+}
+
+const TYPE_WORDS = ['normal', 'fifo', 'delay', 'transaction', 'priority', 'lite'] as const;
+const ANY_WORDS: readonly string[] = ['mixed', 'any', 'all'];
+
+export function typeOption(): Option {
+  const description = `messages that it accepts: ${TYPE_WORDS.join(', ')}, or mixed for all`;
+  return new Option('--type <types>', description).argParser(parseTypes);
+}
+
+/** Repeated options accumulate. */
+function parseTypes(text: string, before: readonly number[] = []): readonly number[] {
+  const words = text.toLowerCase().split(/[\s,+]+/);
+  const types = words
+    .filter((word) => word !== '')
+    .map((word) => {
+      if (ANY_WORDS.includes(word)) return ANY_TYPE;
+      const found = TYPE_WORDS.find((known) => known === word);
+      if (found !== undefined) return MESSAGE_TYPES[found];
+      throw usageError(
+        `--type '${word}' is not a message type`,
+        `${TYPE_WORDS.join(', ')}, or mixed`,
+      );
+    });
+  if (types.length > 0) return [...before, ...types];
+  throw usageError('--type is empty', `${TYPE_WORDS.join(', ')}, or mixed`);
+}
+
+const DAY_MS = 86_400_000;
+/** A hundred years. */
+const RETENTION_MS_MAX = 36_525 * DAY_MS;
+
+export function parseKeptMs(option: string): (text: string) => number {
+  return (text) => {
+    // A number without a unit is ambiguous, except for 0.
+    const ms = parseDuration(text, Number.NaN);
+    if (text.trim() === '0') return 0;
+    if (ms !== null && ms <= RETENTION_MS_MAX) return ms;
+    throw usageError(
+      `${option} '${text}' is not a valid duration`,
+      ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
+    );
+  };
+}

@@ -1,0 +1,92 @@
+/** What retention will soon take from consumer groups, and who keeps it from taking more. */
+import { onCluster, onTopic } from '../security/access.ts';
+import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import { optional, word } from './call-fields.ts';
+import { type AnswerOf, answer, defineRequest } from './define-request.ts';
+
+/** Entries of each list in the answer of one broker group. */
+export const OUTLOOK_LISTED_MAX = 100;
+
+const backlog = {
+  topic: field(1, text),
+  /** Of dead letters, the group that has failed them. Empty: the topic has no consumer group. */
+  group: field(2, text),
+  of: field(3, word(['messages', 'deadLetters'] as const)),
+  messageCount: field(4, u64),
+};
+
+/** The count is of all that expire within the time of warning. */
+const expiring = {
+  ...backlog,
+  /** When the first of them may be removed. */
+  firstAtMs: field(5, u64),
+};
+
+/** Unconsumed messages of a topic that keeps them. */
+const holder = {
+  ...backlog,
+  /** Store time of the oldest. */
+  oldestMs: field(5, u64),
+  /** The log from the oldest on, with the messages of all topics. */
+  heldBytes: field(6, u64),
+  /** The retention of the log would have removed the oldest by now. */
+  isOverdue: field(7, flag),
+};
+
+export const retentionOutlook = defineRequest('retentionOutlook', 1028, {
+  needs: ({ topic }) => [topic === undefined ? onCluster('list') : onTopic(topic, 'get')],
+  since: 3,
+  fields: { topic: field(1, optional(text)) },
+  answer: answer('retentionOutlook', 1028, {
+    /** The soonest first. */
+    expiring: field(1, list(expiring)),
+    /** With those that are not listed. */
+    expiringCount: field(2, u32),
+    /** The largest first. */
+    holders: field(3, list(holder)),
+    holderCount: field(4, u32),
+  }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => {
+    const [allExpiring, allHolders] = [
+      [...a.expiring, ...b.expiring],
+      [...a.holders, ...b.holders],
+    ];
+    const expiring = summed(allExpiring, (x, y) => x.firstAtMs - y.firstAtMs);
+    const holders = summed(
+      allHolders,
+      (x, y) => rankOf(y) - rankOf(x) || y.heldBytes - x.heldBytes,
+    );
+    return {
+      ...a,
+      expiring,
+      expiringCount: a.expiringCount + b.expiringCount - (allExpiring.length - expiring.length),
+      holders,
+      holderCount: a.holderCount + b.holderCount - (allHolders.length - holders.length),
+    };
+  },
+});
+
+function rankOf({ isOverdue }: Holder): number {
+  return isOverdue ? 1 : 0;
+}
+
+/** One entry for each backlog: the first in the order, with the messages of all. */
+function summed<Each extends Backlog>(
+  all: readonly Each[],
+  order: (a: Each, b: Each) => number,
+): readonly Each[] {
+  const byKey = new Map<string, Each>();
+  for (const each of all.toSorted(order)) {
+    const key = `${each.of} ${each.group} ${each.topic}`;
+    const first = byKey.get(key);
+    const messageCount = (first?.messageCount ?? 0) + each.messageCount;
+    byKey.set(key, { ...(first ?? each), messageCount });
+  }
+  return [...byKey.values()];
+}
+
+export type Backlog = ValueOf<typeof backlog>;
+export type Expiring = ValueOf<typeof expiring>;
+export type Holder = ValueOf<typeof holder>;
+export type Outlook = Omit<AnswerOf<typeof retentionOutlook>, 'kind'>;

@@ -1,0 +1,181 @@
+/**
+ * Who still needs which messages, and which topics keep those. The leader plans retention by these rules, and `apply`
+ * checks each removal by them again: a reset or a new consumer group may lie between the plan and its command.
+ *
+ * A message is needed until every consumer group of its topic has finished it. Groups that broadcast do not count, since
+ * only their members know the offsets. Without any group, it is needed until one comes or, as a dead letter, until it is
+ * replayed. The deletion of a group gives up what was stored until then.
+ */
+import { firstWhere } from '../../../../base/first-where.ts';
+import { QueueOffset } from '../../../../base/units.ts';
+import {
+  deadLetterTopicOf,
+  groupOfRetryTopic,
+  topicOfLiteHome,
+} from '../../../../protocol/reserved-topics.ts';
+import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
+import type { QueueIds } from '../../tables/messages/consume-queues.ts';
+import type { Tables } from '../../tables/tables.ts';
+import type { Topic } from '../../tables/topics/topic-table.ts';
+import { firstUnreplayed } from '../dead-letters/first-unreplayed.ts';
+import { deadOriginals, keepingTopics } from './tables.ts';
+
+/** A consumer group; null stands for whoever will read a topic that has none. */
+export type Reader = string | null;
+
+const NOTHING = Number.POSITIVE_INFINITY;
+const EVERY_QUEUE: QueueIds = { from: 0, to: Number.POSITIVE_INFINITY };
+
+/** Remembers which groups write to which dead-letter topic, so make a new one for each pass. */
+export class Needs {
+  readonly #tables: Tables;
+  /** Whether any topic has the setting. */
+  readonly keepsAny: boolean;
+  #writers: Map<string, string[]> | null = null;
+
+  constructor(tables: Tables) {
+    const [row] = tables.of(keepingTopics).rows({}, { topicNumber: 1 });
+    this.#tables = tables;
+    this.keepsAny = row !== undefined;
+  }
+
+  /** By its own setting, or because it has lite topics, retries or dead letters of a topic with that setting. */
+  keeps(topic: string): boolean {
+    if (!this.keepsAny) return false;
+    if (this.#isSet(topic)) return true;
+    const retrying = groupOfRetryTopic(topic);
+    const owners = retrying === null ? this.writersOf(topic) : [retrying];
+    return owners.some((group) => this.#readsKept(group));
+  }
+
+  /** The consumer groups whose dead letters go to the topic. */
+  writersOf(topic: string): readonly string[] {
+    if (this.#writers === null) {
+      this.#writers = new Map();
+      for (const config of this.#tables.groups.all()) {
+        const groups = this.#writers.get(deadLetterTopicOf(config)) ?? [];
+        groups.push(config.group);
+        this.#writers.set(deadLetterTopicOf(config), groups);
+      }
+    }
+    return this.#writers.get(topic) ?? [];
+  }
+
+  readersOf({ config: { topic }, number }: Topic): readonly Reader[] {
+    const { consumerOffsets, groups, subscribers } = this.#tables;
+    const names = new Set([...consumerOffsets.groupsOf(number), ...subscribers.groupsOf(topic)]);
+    const retrying = groupOfRetryTopic(topic);
+    if (retrying !== null) names.add(retrying);
+    const existing = [...names].filter((group) => groups.get(group) !== null);
+    // Nobody else will read the retries of a deleted group.
+    if (existing.length === 0) return retrying === null ? [null] : [];
+    const subscriptions = this.#tables.of(subscribedTopics);
+    return existing.filter((group) => !subscriptions.get({ group, topic })?.isBroadcasting);
+  }
+
+  /** The first message of the queue that the reader has not finished; its end if there is none. */
+  firstOf(group: Reader, topicNumber: number, queueId: number): QueueOffset {
+    const { consumerOffsets, queues, topics } = this.#tables;
+    const { min, next } = queues.range(topicNumber, queueId);
+    if (group !== null)
+      return consumerOffsets.progress({ group, topicNumber, queueId }, min).consumerOffset;
+    const from = firstUnreplayed(this.#tables, topicNumber, queueId);
+    const name = topics.byNumber(topicNumber)?.config.topic ?? '';
+    const { abandonedBefore = 0 } = this.#rowOf(topicOfLiteHome(name) ?? name) ?? {};
+    const isLater = (at: number) =>
+      (queues.unit(topicNumber, queueId, QueueOffset(at))?.physicalOffset ?? 0) >= abandonedBefore;
+    return abandonedBefore === 0 ? from : QueueOffset(firstWhere(from, next, isLater));
+  }
+
+  /**
+   * Physical offsets of the messages that the topic keeps. The lowest is among them if it lies before `beforeOffset`. Yields after each
+   * look, if only infinity, so that the caller can pause.
+   */
+  *keptOffsetsIn(topic: Topic, beforeOffset: number, ids = EVERY_QUEUE): Generator<number> {
+    const { queues } = this.#tables;
+    if (!this.keepsAny) return;
+    let readers: readonly Reader[] | null = null;
+    for (let queueId = ids.from; queueId < Math.min(ids.to, topic.config.queueCount); queueId++) {
+      if (!queues.hasBefore(topic.number, queueId, beforeOffset)) continue;
+      if (readers === null && !this.keeps(topic.config.topic)) return;
+      readers ??= this.readersOf(topic);
+      for (const reader of readers) {
+        const first = this.firstOf(reader, topic.number, queueId);
+        yield queues.unit(topic.number, queueId, first)?.physicalOffset ?? NOTHING;
+      }
+      yield this.#firstOriginal(topic.number, queueId, beforeOffset);
+    }
+  }
+
+  /** Whether the topic keeps a message that lies before the offset. */
+  isKeptBefore(topic: Topic, beforeOffset: number, ids = EVERY_QUEUE): boolean {
+    for (const offset of this.keptOffsetsIn(topic, beforeOffset, ids)) {
+      if (offset < beforeOffset) return true;
+    }
+    return false;
+  }
+
+  /** Letters after the first unread one of their topic count as unread. */
+  #firstOriginal(topicNumber: number, queueId: number, beforeOffset: number): number {
+    const { queues } = this.#tables;
+    const queue = { topicNumber, queueId };
+    const { min } = queues.range(topicNumber, queueId);
+    const from = { ...queue, queueOffset: min, letterTopicNumber: 0 };
+    const firstUnread = new Map<number, number>();
+    for (const row of this.#tables.of(deadOriginals).rows(queue, from)) {
+      const unit = queues.unit(topicNumber, queueId, QueueOffset(row.queueOffset));
+      if (unit === null || unit.physicalOffset >= beforeOffset) break;
+      const { letterOffset, letterTopicNumber: number } = row;
+      const first = firstUnread.get(number) ?? this.#firstUnreadLetter(number);
+      if (letterOffset >= first) return unit.physicalOffset;
+      firstUnread.set(number, first);
+    }
+    return NOTHING;
+  }
+
+  #firstUnreadLetter(topicNumber: number): number {
+    const topic = this.#tables.topics.byNumber(topicNumber);
+    if (topic === null || !this.keeps(topic.config.topic)) return NOTHING;
+    const firsts = this.readersOf(topic).map((reader) => this.firstOf(reader, topicNumber, 0));
+    return firsts.reduce<number>((lowest, first) => Math.min(lowest, first), NOTHING);
+  }
+
+  #rowOf(topic: string) {
+    const topicNumber = this.#tables.topics.get(topic)?.number;
+    return topicNumber === undefined ? null : this.#tables.of(keepingTopics).get({ topicNumber });
+  }
+
+  #isSet(topic: string): boolean {
+    return this.#rowOf(topicOfLiteHome(topic) ?? topic) !== null;
+  }
+
+  #readsKept(group: string): boolean {
+    return topicsReadBy(this.#tables, group).some((topic) => this.#isSet(topic));
+  }
+}
+
+/** Whether retention must leave the log before the offset alone. */
+export function isAnyKeptBefore(tables: Tables, beforeOffset: number): boolean {
+  const needs = new Needs(tables);
+  return (
+    needs.keepsAny && tables.topics.all().some((each) => needs.isKeptBefore(each, beforeOffset))
+  );
+}
+
+/** For the deletion of a consumer group, before its offsets and subscriptions go. */
+export function abandonTopicsOf(tables: Tables, group: string, abandonedBefore: number): void {
+  const table = tables.of(keepingTopics);
+  for (const topic of topicsReadBy(tables, group)) {
+    const topicNumber = tables.topics.get(topicOfLiteHome(topic) ?? topic)?.number;
+    if (topicNumber !== undefined && table.get({ topicNumber }) !== null)
+      table.put({ topicNumber, abandonedBefore });
+  }
+}
+
+/** A topic may be there twice. */
+function topicsReadBy(tables: Tables, group: string): readonly string[] {
+  const { consumerOffsets, topics } = tables;
+  const subscribed = [...tables.of(subscribedTopics).rows({ group })];
+  const read = consumerOffsets.topicNumbersOf(group).flatMap((each) => topics.byNumber(each) ?? []);
+  return [...subscribed, ...read.map(({ config }) => config)].map(({ topic }) => topic);
+}

@@ -1,0 +1,32 @@
+/** Topics that keep what is unconsumed, and what their dead letters need. needs.ts says what follows from them. */
+import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
+
+export const KEEP_LEVEL = 3;
+
+/** No topic has this number. Its row says that new topics keep what is unconsumed. */
+export const NEW_TOPICS = { topicNumber: 0 } as const;
+
+/** `abandonedBefore`: where in the log one of its consumer groups was last deleted; 0 if none was. */
+export const keepingTopics = defineTable({
+  letter: 'w',
+  name: 'topics that keep unconsumed messages',
+  since: KEEP_LEVEL,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column },
+  valueColumns: { abandonedBefore: u64Column },
+});
+
+/** A replay gives the original to its group again. Written for every topic, since any may begin to keep later. */
+export const deadOriginals = defineTable({
+  letter: ':',
+  name: 'originals of dead letters',
+  since: KEEP_LEVEL,
+  topicAt: 'first',
+  keyColumns: {
+    topicNumber: u32Column,
+    queueId: u32Column,
+    queueOffset: u64Column,
+    letterTopicNumber: u32Column,
+  },
+  valueColumns: { letterOffset: u64Column },
+});
