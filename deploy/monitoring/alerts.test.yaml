@@ -75,7 +75,26 @@ tests:
         values: "0+15000x160"
       - series: mqraft_dead_letters_total{instance="n1"}
         values: "0x20 3x140"
+      - series: mqraft_expiring_messages{instance="n1",consumer_group="billing",topic="orders"}
+        values: "3120x160"
+      - series: mqraft_held_log_bytes{instance="n1",consumer_group="audit",topic="payments"}
+        values: "2147483648x160"
     alert_rule_test:
+      - { eval_time: 1m, alertname: MqRaftMessagesExpire }
+      - eval_time: 5m
+        alertname: MqRaftMessagesExpire
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1, consumer_group: billing, topic: orders }
+            exp_annotations:
+              summary: Group billing has 3120 unconsumed message(s) in orders that expire within a day
+              description: "`mq-raft check` says when. `mq-raft topic set orders --keep-unconsumed` keeps them."
+      - eval_time: 20m
+        alertname: MqRaftLogHeld
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, consumer_group: audit, topic: payments }
+            exp_annotations:
+              summary: Unconsumed messages in payments hold 2GiB of log beyond the retention time
+              description: "`mq-raft check` names the consumer group and the way out. A full disk refuses sends."
       - { eval_time: 10m, alertname: MqRaftConsumerBehind }
       - eval_time: 25m
         alertname: MqRaftConsumerBehind

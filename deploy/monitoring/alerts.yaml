@@ -81,6 +81,20 @@ groups:
         annotations:
           summary: Group {{ $labels.consumer_group }} has not consumed a message of {{ $labels.topic }} for over 15 minutes
           description: "`mq-raft group describe {{ $labels.consumer_group }}` shows its members and what they hold."
+      - alert: MqRaftMessagesExpire
+        expr: mqraft_expiring_messages > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Group {{ $labels.consumer_group }} has {{ $value }} unconsumed message(s) in {{ $labels.topic }} that expire within a day
+          description: "`mq-raft check` says when. `mq-raft topic set {{ $labels.topic }} --keep-unconsumed` keeps them."
+      - alert: MqRaftLogHeld
+        expr: mqraft_held_log_bytes > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Unconsumed messages in {{ $labels.topic }} hold {{ $value | humanize1024 }}B of log beyond the retention time
+          description: "`mq-raft check` names the consumer group and the way out. A full disk refuses sends."
       - alert: MqRaftDeadLetters
         expr: increase(mqraft_dead_letters_total[15m]) > 0
         labels: { severity: warning }

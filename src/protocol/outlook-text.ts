@@ -31,7 +31,7 @@ export function wayOutText({ group, of, topic }: Backlog): string {
   return `run its consumers, or skip them: \`mq-raft group reset-offset ${groupWord} --topic ${topicWord} --to latest\``;
 }
 
-/** Of the characters of a name, only `|` means something to a shell. */
+/** `|` is the only character of a name that means something to a shell. */
 function argumentOf(name: string): string {
   return name.includes('|') ? `'${name}'` : name;
 }

@@ -5,10 +5,11 @@ import { linkFront, wholeCopyOf } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
+import type { Meters } from '../../broker/common/quota-meters.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
 import type { StateCopy } from '../../broker/front/state-copy.ts';
-import { createBroker } from '../../broker/group/broker.ts';
+import { type Broker, createBroker } from '../../broker/group/broker.ts';
 import type { SurvivorPort } from '../../broker/group/fail-over/survivor.ts';
 import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
@@ -91,8 +92,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     fronts.update(update);
   });
   const linked = { ...link, local: copy };
-  const { bodies, capacity, counters, lags, outlook } = broker;
-  const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
+  const { bodies, lags } = broker;
   const doors = { clock, logger, door: tls.door, access, security };
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
@@ -106,7 +106,6 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   late.departure = () => messaging.departure();
   let isStopping = false;
   lags.record();
-  const standbys = () => broker.standbyReport();
   const http = serveHttpPort(tools.http, options, {
     ...services.clusterAccess,
     clock,
@@ -115,17 +114,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     addresses: options.advertised,
     bodies,
     replica,
-    sources: {
-      standbys,
-      capacity,
-      counters,
-      meters,
-      lags,
-      outlook,
-      messaging,
-      diskRoom,
-      integrity: report,
-    },
+    sources: { ...metricSourcesOf(broker, front), messaging, diskRoom, integrity: report },
     isDraining: () => isStopping,
   });
   late.metrics = http.metrics;
@@ -221,6 +210,12 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     forwards.close();
   };
   return { admin, broker, ...fronts, gateway, clusterAccess, integrity, diskRoom, report, close };
+}
+
+function metricSourcesOf(broker: Broker, front: { readonly meters: Meters }) {
+  const { capacity, counters, lags, outlook } = broker;
+  const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
+  return { capacity, counters, lags, outlook, meters, standbys: () => broker.standbyReport() };
 }
 
 function registerAt(

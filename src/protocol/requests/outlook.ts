@@ -9,7 +9,7 @@ export const OUTLOOK_LISTED_MAX = 100;
 
 const backlog = {
   topic: field(1, text),
-  /** Of dead letters, the group that has failed them. Empty: the topic has no consumer group. */
+  /** For dead letters, the group that has failed them. Empty: the topic has no consumer group. */
   group: field(2, text),
   of: field(3, word(['messages', 'deadLetters'] as const)),
   messageCount: field(4, u64),

@@ -3,6 +3,7 @@ import { holderText, wayOutText } from '../../../protocol/outlook-text.ts';
 import { OUTLOOK_LISTED_MAX } from '../../../protocol/requests/outlook.ts';
 import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { LAG_WATCH, RETENTION } from '../../common/limits.ts';
+import type { Poller } from '../activity/merge-members.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
@@ -16,12 +17,12 @@ export class RetentionOutlook {
   readonly #context: GroupContext;
   readonly #scan: PacedScan<WholeOutlook>;
 
-  constructor(context: GroupContext, options: Limits) {
+  constructor(context: GroupContext, options: Limits, pollers: () => readonly Poller[]) {
     const { clock, state } = context;
     this.#context = context;
     this.#scan = new PacedScan({
       clock,
-      scan: () => this.#steps(options),
+      scan: () => this.#steps(options, pollers()),
       empty: { expiring: [], holders: [] },
       outdatedMsMax: RETENTION.outlookOutdatedMsMax,
       // Time alone changes the result.
@@ -56,9 +57,10 @@ export class RetentionOutlook {
     this.#scan.close();
   }
 
-  #steps({ bounds, limits }: Limits): Generator<void, WholeOutlook> {
+  #steps({ bounds, limits }: Limits, pollers: readonly Poller[]): Generator<void, WholeOutlook> {
     const { consumersOf, state, time } = this.#context;
-    const hasConsumers = (group: string) => consumersOf(group).length > 0;
+    const polling = new Set(pollers.map(({ group }) => group));
+    const hasConsumers = (group: string) => polling.has(group) || consumersOf(group).length > 0;
     return scanOutlook({ state, extent: bounds(), limits, nowMs: time.nowMs(), hasConsumers });
   }
 

@@ -20,7 +20,7 @@ import type { Topic } from '../../tables/topics/topic-table.ts';
 import { firstUnreplayed } from '../dead-letters/first-unreplayed.ts';
 import { deadOriginals, keepingTopics } from './tables.ts';
 
-/** A consumer group; null stands for whoever will read a topic that has none. */
+/** A consumer group; null stands for the first reader of a topic that has none. */
 export type Reader = string | null;
 
 const NOTHING = Number.POSITIVE_INFINITY;

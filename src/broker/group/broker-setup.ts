@@ -1,0 +1,200 @@
+/** The options of a broker, and the context and leader tasks that are made from them. */
+
+import type { Clock } from '../../io/clock.ts';
+import { type Capacities, DEFAULT_CAPACITIES } from '../../protocol/capacity.ts';
+import type { ClusterKeys } from '../../protocol/security/signature.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { awaitsRejoin } from '../../store/state/features/placement/histories.ts';
+import type { LiveNode, RoomReport } from '../common/broker-api.ts';
+import { type BrokerGroups, NO_BROKER_GROUPS } from '../common/broker-groups.ts';
+import type { BrokerCounters } from '../common/counters.ts';
+import type { ForwardTransport } from '../common/forward-transport.ts';
+import type { AskFront } from '../common/front-requests.ts';
+import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
+import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
+import type { ActivitySources } from './activity/handlers.ts';
+import type { IntegrityReport } from './admin/view/node-report.ts';
+import type { Surroundings } from './catalogue/head.ts';
+import { ClientTable } from './consume/clients.ts';
+import { Subscribers } from './consume/subscribers.ts';
+import { type SubscriptionEvent, Subscriptions } from './consume/subscriptions.ts';
+import type {
+  FollowerReadSettings,
+  GroupContext,
+  LeaderTask,
+  WaitingConsumers,
+} from './context.ts';
+import type { SurvivorPort } from './fail-over/survivor.ts';
+import { HoldCarrier } from './holds/hold-carrier.ts';
+import type { Holding } from './holds/holding.ts';
+import { GroupNodes } from './leader/group-nodes.ts';
+import { LeaderTime } from './leader/leader-time.ts';
+import { MessageLocks } from './leader/message-locks.ts';
+import { Proposer } from './leader/proposer.ts';
+import { QueueAppender } from './leader/queue-appender.ts';
+import { QueueFence } from './leader/queue-fence.ts';
+import { RoomGate } from './leader/room-gate.ts';
+import type { LiteTopics } from './lite/lite-topics.ts';
+import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
+import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
+import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
+import { GroupUses } from './metadata/group-uses.ts';
+import { KeepDefault } from './metadata/keep-default.ts';
+import { Metadata } from './metadata/metadata.ts';
+import type { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
+import { TermRecorder } from './reconcile/term-history.ts';
+import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
+import type { RetentionLimits } from './retention/retention-decision.ts';
+import type { TopicPurger } from './retention/topic-purger.ts';
+import { StandbyLag } from './standby/standby-lag.ts';
+import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
+
+export interface BrokerOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly autoCreateTopics: boolean;
+  /** The `ip:port` written into stored messages. */
+  readonly storeHost: string;
+  readonly askFront: AskFront;
+  /** Default: no broker group can be reached. */
+  readonly brokerGroups?: () => BrokerGroups;
+  /** Its leader looks for the cluster's catalogue and copies it. Default: it does not. */
+  readonly joinsCatalogue?: boolean;
+  /** Default: the leader tells the other broker groups that it stays where it is. */
+  readonly spreadsLeaders?: boolean;
+  /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
+  readonly keys?: ClusterKeys | null;
+  /** Default: the disk is never full. */
+  readonly diskRoom?: () => RoomReport;
+  /** Default: no scrub or checkpoint is reported. */
+  readonly integrity?: () => IntegrityReport;
+  readonly retention?: RetentionLimits;
+  /** For new topics. Default: as the log says. */
+  readonly keepsUnconsumed?: boolean | null;
+  /** Default: no segment may be removed, whatever the limits say. */
+  readonly retentionBounds?: RetentionBounds;
+  readonly retentionPeriodMs?: number;
+  /** For simulations, which have few queues. */
+  readonly retentionQueuesPerEntryMax?: number;
+  readonly bodySizeBytesMax?: number;
+  readonly capacities?: Capacities;
+  readonly delays?: DelayLimits;
+  readonly transactions?: TransactionSettings;
+  /** Default: no consumer is sent to a follower, and no read is served without a leader. */
+  readonly followerReads?: FollowerReadSettings;
+  /** Reaches clients that are connected to other nodes. Default: only those at this node. */
+  readonly transport?: ForwardTransport;
+  /** Default: bodies are decompressed on this thread. */
+  readonly expander?: Expander;
+  /** Default: the node refuses to fail over. */
+  readonly survivor?: SurvivorPort;
+  /** Files for a support bundle. */
+  readonly diagnostics?: ActivitySources['diagnostics'];
+  /** The nodes of this broker group that accept clients. */
+  readonly liveNodes?: () => readonly LiveNode[];
+  readonly onCapacityRefusal?: (refusal: CapacityRefusal) => void;
+  readonly onTransactionParked?: (parked: TransactionParked) => void;
+  readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
+}
+
+export function openContext(
+  options: BrokerOptions,
+  counters: BrokerCounters,
+  waiting: WaitingConsumers,
+): Surroundings {
+  const { replica, clock, autoCreateTopics } = options;
+  const { state } = replica;
+  const identity = replica.status();
+  const own = { groupId: identity.groupId, awaitsRejoin: () => awaitsRejoin(state, identity) };
+  const time = new LeaderTime(clock);
+  const proposer = new Proposer(replica);
+  const gate = new RoomGate(options.diskRoom ?? (() => null));
+  const { capacities = DEFAULT_CAPACITIES, onCapacityRefusal = () => undefined } = options;
+  const capacity = new Capacity({ state, clock, capacities, onRefusal: onCapacityRefusal });
+  const uses = new GroupUses({ state, clock, time, proposer });
+  const creating = {
+    autoCreateTopics,
+    keepDefault: new KeepDefault(state, options.keepsUnconsumed ?? null),
+  };
+  const metadata = new Metadata({ state, proposer, time, gate, capacity, uses, ...creating });
+  const locks = new MessageLocks();
+  const fence = new QueueFence({ state, proposer, ...own });
+  const onEvent = options.onSubscriptionEvent ?? (() => undefined);
+  return {
+    replica,
+    groupId: replica.status().groupId,
+    state,
+    clock,
+    time,
+    proposer,
+    appender: new QueueAppender(state, proposer, time, fence),
+    fence,
+    metadata,
+    capacity,
+    uses,
+    gate,
+    standbys: new StandbyLag({ replica, clock, time, proposer }),
+    locks,
+    clients: new ClientTable(clock),
+    subscribers: new Subscribers({ state, clock, time, proposer, metadata, locks }),
+    subscriptions: new Subscriptions({ clock, counters, onEvent }),
+    nodes: new GroupNodes(replica, options.transport ?? null),
+    askFront: options.askFront,
+    awaitsRejoin: own.awaitsRejoin,
+    brokerGroups: options.brokerGroups ?? (() => NO_BROKER_GROUPS),
+    bodies: new ReadableBodies(options.expander),
+    counters,
+    liveNodes: options.liveNodes ?? (() => []),
+    storeHost: options.storeHost,
+    bodySizeBytesMax: options.bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
+    delays: options.delays ?? DELAY_LIMITS,
+    transactions: options.transactions ?? TRANSACTION_SETTINGS,
+    followerReads: options.followerReads ?? { behindBytesMin: null, unconfirmedMsMax: 0 },
+    ...waiting,
+  };
+}
+
+export function retentionLimitsOf({ retention, retentionBounds }: BrokerOptions) {
+  return {
+    limits: retention ?? { ageMsMax: RETENTION.ageMsDefault, sizeBytesMax: null },
+    bounds: retentionBounds ?? NOTHING_MAY_GO,
+  };
+}
+
+function retentionOf(
+  context: GroupContext,
+  purger: TopicPurger,
+  options: BrokerOptions,
+): Retention {
+  return new Retention(context, {
+    carrier: new HoldCarrier(context),
+    purger,
+    ...retentionLimitsOf(options),
+    periodMs: options.retentionPeriodMs ?? RETENTION.checkPeriodMs,
+    queuesPerEntryMax: options.retentionQueuesPerEntryMax ?? RETENTION.queuesPerEntryMax,
+  });
+}
+
+interface Services {
+  readonly renewer: InvisibilityRenewer;
+  readonly purger: TopicPurger;
+  readonly holding: Holding;
+  readonly lite: LiteTopics;
+}
+
+/** The leader tasks that need no other broker group. */
+export function ownTasks(
+  context: GroupContext,
+  options: BrokerOptions,
+  { renewer, purger, holding, lite }: Services,
+): readonly LeaderTask[] {
+  return [
+    context.standbys,
+    new TermRecorder(context),
+    renewer,
+    retentionOf(context, purger, options),
+    holding,
+    new TransactionChecker(context, options.onTransactionParked ?? (() => undefined)),
+    lite,
+  ];
+}
