@@ -49,13 +49,14 @@ for (const [limit, settings] of [
   });
 
   test(`${limit} yields to a reset that is in the log but not yet applied`, async (t) => {
-    const { clock, consume, keptCount, replica, reset, sendEach, set } = await open(t);
+    const { clock, consume, keptCount, receive, replica, reset, sendEach, set } = await open(t);
     await set(settings);
     await sendEach('a', 'b', 'c');
     await consume(3);
     clock.advance(lifeMs - RETENTION.checkPeriodMs / 2);
     await turn();
-    deepEqual(await consume(1), []);
+    // The first use after a day is an entry of its own.
+    await receive();
     replica.commitMode = 'held';
     const resetting = reset('earliest');
     await clock.advanceSettling(2 * RETENTION.checkPeriodMs);

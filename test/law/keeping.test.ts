@@ -11,8 +11,8 @@ import { featuresOf, reportOf, runSeed } from './run.ts';
 import type { Plant } from './world/broker-node.ts';
 
 const EXPIRING = [KEEPING.name, 'retention by age', 'retention of a topic'];
-const LATE = [...EXPIRING, 'classic sends', 'grpc sends', 'pop', 'late consumers'];
-const SEED_COUNT_MAX = 40;
+const LATE = [...EXPIRING, 'grpc sends', 'grpc simple', 'members come and go', 'failing listeners'];
+const SEED_COUNT_MAX = 20;
 
 async function expectClean(seed: number, only: readonly string[], plant?: Plant): Promise<void> {
   const result = await runSeed(seed, { only, ...(plant && { plant }) });

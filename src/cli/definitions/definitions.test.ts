@@ -7,7 +7,7 @@ import { failed } from '../../../test/cli/memory-environment.ts';
 
 const FILE = `
 topics:
-  - { name: orders, queues: "4", permission: RW, types: [FIFO, normal], minRetention: 1h30m, maxRetention: 48h }
+  - { name: orders, queues: "4", permission: RW, types: [FIFO, normal], minRetention: 1h30m, maxRetention: 48h, keepUnconsumed: yes }
   - { name: 007, permission: none, liteExpiry: 1h }
 groups:
   - { name: billing, attempts: 5, backoff: 10s .. 600s, deadLetterTopic: failed, liteModel: exclusive }
@@ -65,6 +65,7 @@ test('an export, applied to an empty cluster, exports the same', async () => {
     types: 'normal,fifo',
     minRetention: '90m',
     maxRetention: '2d',
+    keepUnconsumed: true,
     liteExpiry: 'none',
   });
   doesNotMatch(yaml, /secret/);

@@ -1,11 +1,6 @@
 /** A topic can lose its oldest messages before the log does: by a purge, or by a maximum retention of its own. */
 import { optional } from '../../../../protocol/requests/call-fields.ts';
-import { field,
-  physicalOffset,
-  text,
-  u32,
-  u64,
-} from '../../../../protocol/wire/record-fields.ts';
+import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { traceTimeField } from '../../tables/consumers/formats.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
