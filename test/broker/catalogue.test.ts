@@ -245,6 +245,22 @@ test('a fixed topic begins in every group, but hides no messages of an automatic
   match((await differencesOf(c))[`topic ${TOPIC}`] ?? '', /has messages here/);
 });
 
+test('a group that keeps its own settings for a topic still gets all its fixed queues', async (t) => {
+  const { a, c, settle } = await aCluster(t);
+  await c.commit({
+    kind: 'topicPut',
+    topic: TOPIC,
+    queueCount: 1,
+    permission: 4,
+    messageTypes: [],
+    atMs: 1,
+  });
+  await a.call({ ...CREATE, queueCount: 3, isFixed: true });
+  await settle();
+  equal(c.replica.state.topic(TOPIC)?.queueCount, 3);
+  deepEqual(await differencesOf(c), { [`topic ${TOPIC}`]: 'permission 4 (catalogue: 6)' });
+});
+
 test('a new group has the requirement before it serves; an older one takes it as a change', async (t) => {
   const { groups, a, b, settle } = await aCluster(t);
   const said = { actor: 'me', action: 'require', phase: 'done', planHash: '', details: '' };

@@ -1,9 +1,12 @@
 /** Failed messages while topics move and broker groups retire. */
-import { equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { PhysicalOffset } from '../../src/base/units.ts';
+import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
 import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
+import { PullingMember, RETRY_MS } from './pulling-member.ts';
 
 test('a dead-letter topic cannot become fixed, nor a fixed topic take dead letters', async (t) => {
   const { ask, create, plan } = await aCluster(t);
@@ -30,4 +33,66 @@ test('a retired broker group refuses the copy of a failed message', async (t) =>
   } as const;
   await rejects(ask(request, c), /is leaving/);
   equal((await ask(request, b)).isDead, false);
+});
+
+/** A pop consumer gives up the one message of the broker group. */
+async function bury(at: BrokerGroup): Promise<void> {
+  const [dying] = await at.receive();
+  ok(dying);
+  const { handle, messageId } = dying;
+  await at.call({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId });
+}
+
+test('a replay says so if the original was left behind when its topic became fixed', async (t) => {
+  const { a, b, carryOut, consume, create, placement, send } = await aCluster(t);
+  await create(1, false);
+  for (const at of [a, b]) {
+    await send(at);
+    await bury(at);
+  }
+  const replays = async () => Promise.all([a, b].map((at) => new PullingMember(at).replay(0)));
+  equal(await carryOut(moveTo('broker-b', { makesFixed: true })), null);
+  equal(placement()?.home, 'broker-a');
+  deepEqual(await replays(), [['replayed'], ['originalGone']]);
+  deepEqual([await consume(a), await consume(b)], [1, 0]);
+});
+
+test('a retry whose original was left behind becomes a dead letter when pop consumers take over', async (t) => {
+  const { a, b, carryOut, clock, create, run, send } = await aCluster(t);
+  await create(1, false);
+  for (const at of [a, a, b]) await send(at);
+  const member = new PullingMember(b);
+  await member.fail(await member.takeOne(TOPIC));
+  equal(await carryOut(moveTo('broker-a', { makesFixed: true })), null);
+  await clock.advanceSettling(PULL_LIMITS.silenceMsMax + RETRY_MS);
+  for (const _ of ['gives the queues back', 'hands the retry over']) {
+    deepEqual(await b.receive(), []);
+    await run(500);
+  }
+  equal((await member.letters()).length, 1);
+});
+
+test('a dead letter that a member has sent to a group without its original is replayed there', async (t) => {
+  const { a, b, create, send } = await aCluster(t);
+  await create(1, false);
+  await send(a);
+  const message = await new PullingMember(a).takeOne(TOPIC);
+  const member = new PullingMember(b);
+  await b.serve({ kind: 'topicPut', topic: member.retryTopic, queueCount: 1 }, 'topicPut');
+  deepEqual(await member.take(member.retryTopic), []);
+  equal(await member.fail(message, { copy: outgoing({}), reconsumeTimes: 1 }), true);
+  deepEqual(await member.replay(0), ['replayed']);
+  equal((await member.take(member.retryTopic)).length, 1);
+});
+
+test('a leaving group replays a dead letter once, since its retirement waits only for that', async (t) => {
+  const { b, carryOut, consume, create, send } = await aCluster(t);
+  await create(1, false);
+  await send(b);
+  await bury(b);
+  ok(await carryOut(retire(b.groupId)));
+  deepEqual(await new PullingMember(b).replay(0), ['replayed']);
+  equal(await consume(b), 1);
+  const again = { offsets: [QueueOffset(0)], runId: 'again', isRepeated: true, copyTo: null };
+  await rejects(b.call({ kind: 'deadLetterReplay', group: GROUP, ...again }), /is leaving/);
 });

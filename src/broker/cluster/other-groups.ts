@@ -2,6 +2,7 @@
  * The cluster's other broker groups, found through the name servers: their names, their routes for a topic, and calls
  * to them. A group that stops answering is remembered, so that an outage changes neither handles nor order homes.
  */
+import { setMaxListeners } from 'node:events';
 import { clusterNameOf } from '../../base/cluster-name.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
@@ -113,6 +114,8 @@ export class OtherGroups {
   ): Promise<AnswerTo<R>> {
     const { client, clock } = this.#options;
     const timeoutMs = Math.max(0, deadlineAtMonotonicMs - clock.monotonicMs());
+    // One signal may stand for a call to each of many groups, and each call listens to it while it runs.
+    setMaxListeners(0, signal);
     try {
       const ask = () => client.askGroup(group, request, { timeoutMs, signal });
       return await this.#bodies.during(request, ask);

@@ -65,9 +65,10 @@ export class ClassicPulling {
     program.every(PERSIST_MS, async () => {
       for (const queue of this.#queues.values()) {
         // The real client repeats an unchanged offset for ever. That matters only while decisions are made.
-        const { calmMs, cluster, troubleMs } = program.world;
-        // The crashes of a move may go on in the calm.
-        const lastMs = Math.max(calmMs, (cluster.hasSeveral && troubleMs.get('brokers')) || 0);
+        const { calmMs, cluster, ledger, troubleMs } = program.world;
+        // A conversion, and the crashes of a move, may come in the calm.
+        const late = [troubleMs.get('brokers'), ledger.decisions.at(-1)?.untilMs];
+        const lastMs = Math.max(calmMs, ...late.map((atMs) => (cluster.hasSeveral && atMs) || 0));
         if (program.nowMs < lastMs + REPEATING_MS || queue.saved !== consumedOf(queue))
           this.#persist(queue);
       }
@@ -232,8 +233,11 @@ export class ClassicPulling {
     const isStale = wasLagging || brokers?.lagging?.node.nodeId === to;
     const isFromLeader = !isStale && (answer.code === CODE.success || brokers?.leader !== null);
     if (isFromLeader) queue.link = wire.linkToMaster(brokerName);
-    if (isFromLeader && fields.queueOffset <= Number(answer.fields.get('minOffset')))
+    if (isFromLeader && fields.queueOffset <= Number(answer.fields.get('minOffset'))) {
       this.#member.rewoundMs.set(keyOf(queue), program.nowMs);
+      // Else its file could keep an offset of a deleted topic, which the application takes for a new one.
+      this.#member.localOffsets.set(keyOf(queue), fields.queueOffset);
+    }
     if (answer.code === CODE.pullOffsetMoved) {
       program.world.saw('offset moved');
       program.world.ledger.tell(

@@ -62,9 +62,9 @@ function fateOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   );
 }
 
-/** A reset or a replay does not bring back what a conversion or a retirement leaves behind. */
+/** A reset does not bring back what a conversion or a retirement leaves behind. A replay has to say so. */
 function isOutOfReach(ledger: Ledger, send: Send, owed: Span): boolean {
-  const isReopened = owed.fromMs > send.firstTryMs;
+  const isReopened = owed.fromMs > send.firstTryMs && 'kind' in owed;
   return ledger.decisions.some(
     (each) =>
       each.kind === 'leftBehind' &&

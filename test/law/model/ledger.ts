@@ -253,10 +253,12 @@ export class Ledger {
     )
       return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
+    // A try that got no answer may still be on its way when a later one has its OK.
+    const lateMs = Math.max(untilMs, ...send.failures.map(({ fromMs }) => fromMs + ANSWER_MS_MAX));
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.
       const takesNew = ['purge', 'topicDeletion', 'sizeLimit', 'leftBehind'].includes(each.kind);
-      return takesNew && each.untilMs >= firstTryMs && each.fromMs <= untilMs;
+      return takesNew && each.untilMs >= firstTryMs && each.fromMs <= lateMs;
     });
   }
 

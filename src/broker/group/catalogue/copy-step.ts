@@ -144,9 +144,12 @@ function topicStep(
   const isUnset = occasion !== 'first' && !isKnown && hasDefaultSettings(state, own.topic);
   // Queues never disappear.
   const mayTake = own.topic.queueCount <= item.topic.queueCount;
-  const note = differenceOf(own, item, sealKey);
+  // Any fixed queue may come here, so their number is not a setting that a group can keep.
+  const queueCount = Math.max(own.topic.queueCount, placement?.fixedCount ?? 0);
+  const kept = { ...own, topic: { ...own.topic, queueCount } };
+  const note = differenceOf(kept, item, sealKey);
   if (note === '' || (mayTake && (isUnset || occasion === 'settle'))) return taken;
-  return step(STANDING.kept, placing, note);
+  return step(STANDING.kept, [...settingCommands(state, kept), ...placing], note);
 }
 
 /** Why the catalogue's placement would hide messages of this group's topic; null if it would not. */

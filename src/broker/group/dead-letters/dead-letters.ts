@@ -15,6 +15,7 @@ import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.t
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import {
   type AnswerTo,
   BrokerError,
@@ -27,7 +28,7 @@ import {
 import { type DeathInGroup, parseDeath } from '../../common/death.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { contentsOf, isOrderedType } from '../../common/message-contents.ts';
-import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic } from '../../common/names.ts';
+import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
@@ -37,7 +38,7 @@ import { shownOffsetOf } from '../messages/shown-message.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
-import { consumedTopicOf, formatDescent, originalOf } from '../pull/retry-copy.ts';
+import { consumedTopicOf, descentOf, formatDescent, isLeftBehind, originalOf } from '../pull/retry-copy.ts';
 
 /** Dead letters are stored in the first queue of their topic. */
 const QUEUE_ID = 0;
@@ -118,13 +119,18 @@ export class DeadLetters {
     offset: QueueOffset,
     order: DeadLetterReplayRequest,
   ): Promise<ReplayOutcome> {
-    const { proposer, time } = this.#context;
+    const { groupId, proposer, state, time } = this.#context;
     const term = proposer.requireTerm();
     const letter = await this.#read(topic, order.group, offset);
     if (letter === null) return 'gone';
     const before = this.#replayOf(topic, offset);
     if (before?.runId === order.runId) return 'replayed';
     if (before !== null && !order.isRepeated) return 'before';
+    // A retirement does not wait for a letter that was replayed, and may have looked for the last time.
+    if (before !== null && state.rows(brokerGroups).get({ brokerGroup: groupId })?.isLeaving) {
+      const sentence = `Broker group ${groupId} is leaving, and replays no dead letter a second time. \`mq-raft dlq export\` saves them.`;
+      throw new BrokerError('forbidden', sentence);
+    }
     const note = {
       deadLetterTopic: topic,
       letterQueueId: QUEUE_ID,
@@ -165,7 +171,11 @@ export class DeadLetters {
     const { proposer, replica, wake } = this.#context;
     const topic = topicOfDeath(letter);
     const original = await this.#originalOf(letter, group, topic);
-    if (replica.state.pulling.queues(group, topic).size > 0) {
+    const isPulled = (each: string) => replica.state.pulling.queues(group, each).size > 0;
+    // A member sends a copy of its own to any broker group, also to one in which nobody pulls the topic.
+    const isStray =
+      original === null && letter.death?.clientId === '' && !descentOf(letter.message)?.original;
+    if (isPulled(topic) || (isStray && isPulled(retryTopicOf(group)))) {
       await this.#sendAgain(term, replayedOf(letter.message, topic, original), group, note);
       return 'replayed';
     }
@@ -211,7 +221,8 @@ export class DeadLetters {
     if (death?.topic === topic) {
       const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
       const found = unit === null ? null : await readMessage(replica.log, unit);
-      if (found !== null && isOriginal(found, message)) return found;
+      if (found !== null && isOriginal(found, message))
+        return isLeftBehind(this.#context, found) ? null : found;
       // A pop consumer had the message at exactly that position. Others with the same id and body are different
       // messages.
       if (death.clientId !== '') return null;

@@ -5,6 +5,7 @@
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
@@ -17,6 +18,7 @@ export type OriginalPlace = Pick<StoredMessage, 'queueId' | 'queueOffset' | 'phy
 interface Sources {
   readonly replica: Pick<Replica, 'log' | 'state'>;
   readonly bodies: ReadableBodies;
+  readonly groupId: string;
 }
 
 export interface Descent {
@@ -83,13 +85,24 @@ export async function originalsOf(
   return bornAlike.length > 0 ? bornAlike : found;
 }
 
+/** When a spread topic becomes fixed, only the queues of its home go on. No poll reaches what the others have stored. */
+export function isLeftBehind(
+  { groupId, replica }: Sources,
+  { topic, queueId, queueOffset }: Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>,
+): boolean {
+  const layout = replica.state.layout(topic);
+  if (!isFixed(layout)) return (layout?.placement.home || groupId) !== groupId;
+  return queueOffset < (layout.queues[queueId]?.own[0]?.localFirst ?? Number.POSITIVE_INFINITY);
+}
+
 /** Among equal messages, prefers one that the consumer group has finished: a retry would merge with an unfinished one. */
 export async function originalOf(
   sources: Sources,
   { group, topic }: { readonly group: string; readonly topic: string },
   copy: StoredMessage,
 ): Promise<StoredMessage | null> {
-  const found = await originalsOf(sources, topic, copy);
+  const all = await originalsOf(sources, topic, copy);
+  const found = all.filter((each) => !isLeftBehind(sources, each));
   const isDone = ({ queueId, queueOffset }: StoredMessage): boolean => {
     const { deliveries, nextOffset } = sources.replica.state.inFlightOf(group, topic, queueId);
     return queueOffset < nextOffset && deliveries.at(queueOffset) === null;
