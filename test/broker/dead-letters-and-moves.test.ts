@@ -1,5 +1,5 @@
 /** Failed messages while topics move and broker groups retire. */
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
@@ -95,4 +95,13 @@ test('a leaving group replays a dead letter once, since its retirement waits onl
   equal(await consume(b), 1);
   const again = { offsets: [QueueOffset(0)], runId: 'again', isRepeated: true, copyTo: null };
   await rejects(b.call({ kind: 'deadLetterReplay', group: GROUP, ...again }), /is leaving/);
+});
+
+test('a retirement calls the messages of a chosen dead-letter topic dead letters', async (t) => {
+  const { ask, b, carryOut, create, send } = await aCluster(t);
+  await create(1, false);
+  await ask({ kind: 'groupChange', group: GROUP, mayCreate: true, deadLetterTopic: 'graves' });
+  await send(b);
+  await bury(b);
+  match((await carryOut(retire(b.groupId))) ?? '', /1 dead letter in topic graves in broker-b/);
 });

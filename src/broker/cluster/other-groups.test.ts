@@ -1,4 +1,5 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { getMaxListeners } from 'node:events';
 import { test } from 'node:test';
 import { aGroupRoute, MemoryCluster, MemoryNameServer } from '../../../test/cli/memory-cluster.ts';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
@@ -78,5 +79,14 @@ test('what a group had is remembered while it does not answer', async () => {
     signal: new AbortController().signal,
   };
   await rejects(others.ask('z', { kind: 'topicList' }, context), { code: 'timeout' });
+  others.close();
+});
+
+test('calls to many groups can share a signal without a warning about a leak', async () => {
+  const { clock, others } = await aView();
+  const { signal } = new AbortController();
+  const context = { deadlineAtMonotonicMs: clock.monotonicMs() + 1_000, signal };
+  await others.ask('b', { kind: 'topicRoute', topic: TOPIC }, context);
+  equal(getMaxListeners(signal), Number.POSITIVE_INFINITY);
   others.close();
 });

@@ -115,7 +115,7 @@ export class OtherGroups {
     const { client, clock } = this.#options;
     const timeoutMs = Math.max(0, deadlineAtMonotonicMs - clock.monotonicMs());
     // One signal may stand for a call to each of many groups, and each call listens to it while it runs.
-    setMaxListeners(0, signal);
+    setMaxListeners(Number.POSITIVE_INFINITY, signal);
     try {
       const ask = () => client.askGroup(group, request, { timeoutMs, signal });
       return await this.#bodies.during(request, ask);

@@ -131,7 +131,7 @@ async function receiveOnce(
       receiptHandle,
     };
     program.world.spawn(() =>
-      settle(member, wire, delivery, named, style === 'simple' ? null : isLast),
+      settle(member, wire, delivery, { named, nodeId }, style === 'simple' ? null : isLast),
     );
   }
   return messages !== null;
@@ -142,18 +142,27 @@ async function settle(
   member: Member,
   wire: GrpcWire,
   delivery: Delivery,
-  named: object,
+  {
+    named,
+    nodeId,
+  }: { readonly named: { readonly receiptHandle: string | null }; readonly nodeId: NodeId },
   isLast: boolean | null,
 ) {
-  const { ledger } = member.program.world;
+  const { cluster, ledger } = member.program.world;
+  // Official clients answer at the node that delivered. Any will do, unless the cluster has grown from one group since.
+  const isOfLoneGroup =
+    !named.receiptHandle?.includes('.') && cluster.groups.length === cluster.everStarted.length;
+  const next = () =>
+    isOfLoneGroup
+      ? wire.among(nodeIdsOf(groupOfNode(nodeId)))
+      : wire.next(delivery.send.topic, 'read');
   const isConsumed = await consume(member, delivery);
   if (!isConsumed && isLast === null) return;
   const failure = isLast ? 'forwardMessageToDeadLetterQueue' : 'changeInvisibleDuration';
   const method = isConsumed ? 'ackMessage' : failure;
   const request = { ...named, entries: [named], invisibleDuration: { seconds: 1 } };
   for (;;) {
-    const code = (await wire.call(method, request, wire.next(delivery.send.topic, 'read')))?.status
-      .code;
+    const code = (await wire.call(method, request, next()))?.status.code;
     if (code !== OK) ledger.tell(delivery.send, `${member.reader.name} asks ${method}: ${code}`);
     if (code === OK && isConsumed) ledger.acknowledged(delivery);
     if (code === OK || code === CODE.invalidReceiptHandle || isLast === null) return;

@@ -38,6 +38,8 @@ export class Operator {
   readonly fixedIds = new Set<string>();
   readonly #world: World;
   readonly #client: MqClient;
+  /** By broker group and consumer group: the letters of the last listing, and all since while the group is made anew. */
+  readonly listed = new Map<string, readonly KnownLetter[]>();
   readonly #queueCounts = new Map<string, number>();
 
   constructor(world: World) {
@@ -168,7 +170,15 @@ export class Operator {
     return known;
   }
 
-  async lettersIn(brokerGroup: string, { name: group, reader }: ConsumerGroup) {
+  async lettersIn(brokerGroup: string, group: ConsumerGroup) {
+    const [key, wasClosed] = [`${brokerGroup} ${group.name}`, group.isClosed];
+    const letters = await this.#readLetters(brokerGroup, group);
+    const hidden = wasClosed || group.isClosed ? (this.listed.get(key) ?? []) : [];
+    this.listed.set(key, [...hidden, ...letters]);
+    return letters;
+  }
+
+  async #readLetters(brokerGroup: string, { name: group, reader }: ConsumerGroup) {
     const { has, ledger, timeline } = this.#world;
     const asked = { group, countMax: 256, ...(has('follower reads') && { allowsFollower: true }) };
     const known: KnownLetter[] = [];

@@ -58,7 +58,9 @@ async function giveUp(stage: Stage, topic: string, brokerGroup: string): Promise
   if (plan === undefined) return;
   for (const group of groups) {
     if ((group.deadLetterTopic || `%DLQ%${group.name}`) !== topic) continue;
-    for (const { seen } of await operator.lettersIn(brokerGroup, group)) seen.isGivenUp = true;
+    await operator.lettersIn(brokerGroup, group);
+    for (const { seen } of operator.listed.get(`${brokerGroup} ${group.name}`) ?? [])
+      seen.isGivenUp = true;
   }
   const { beforeOffset } = plan;
   await operator.ask({ kind: 'topicPurge', topic, beforeOffset, withDelayed: false }, brokerGroup);

@@ -38,6 +38,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     this.#forming = new Forming(context, this.head);
     this.#tools = tools;
     context.gate.alsoRequire(() => this.#requireCurrent());
+    context.metadata.beforeFirstCreation(async () => {
+      const { home } = this;
+      await this.seekIfNew();
+      if (this.head.row.joining === 'new' || this.home !== home) throw this.#incomplete();
+    });
   }
 
   get home(): string | null {
@@ -114,16 +119,19 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
 
   /** Before a change in a group that knows no catalogue. @throws BrokerError */
   async seekIfNew(): Promise<void> {
-    if (this.#run !== null) await this.#forming.seekIfNew();
+    if (this.#run !== null && this.home === null) await this.#forming.seekIfNew();
   }
 
   /** Lets a request wait while this group is new and lacks the catalogue. @throws BrokerError busy */
   async untilComplete({ remainingMs, signal }: ServeContext): Promise<void> {
     const waitMs = Math.min(remainingMs, CATALOGUE.questionMs);
     await this.head.until(({ joining }) => joining !== 'new', waitMs, signal);
-    if (this.head.row.joining !== 'new') return;
+    if (this.head.row.joining === 'new') throw this.#incomplete();
+  }
+
+  #incomplete(): BrokerError {
     const sentence = `Broker group ${this.#context.groupId} is new, and serves once it has the catalogue from ${this.head.row.home}. ${this.#trouble}`;
-    throw new BrokerError('busy', sentence.trim());
+    return new BrokerError('busy', sentence.trim());
   }
 
   health() {

@@ -78,8 +78,10 @@ export class Changes {
       return this.#catalogue.untilComplete(call).then(() => this.answer(request, call));
     }
     const keys = keysOf(request);
-    if (home === null)
-      return keys === null ? this.#here(request, call) : this.#alone(request, call);
+    if (home === null) {
+      const mayCreate = keys !== null || request.kind === 'topicPut';
+      return mayCreate ? this.#alone(request, call) : this.#here(request, call);
+    }
     // A name that is too long for a key is refused by the request's own checks.
     if (keys?.every((key) => Buffer.byteLength(key) <= CATALOGUE.keyLengthMax)) {
       return isHere ? this.#atHome(request, call) : this.#elsewhere(home, request, keys, call);

@@ -28,7 +28,12 @@ import {
 import { type DeathInGroup, parseDeath } from '../../common/death.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { contentsOf, isOrderedType } from '../../common/message-contents.ts';
-import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic, retryTopicOf } from '../../common/names.ts';
+import {
+  checkGroupName,
+  deadLetterTopicOf,
+  groupOfReservedTopic,
+  retryTopicOf,
+} from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
@@ -38,7 +43,13 @@ import { shownOffsetOf } from '../messages/shown-message.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
-import { consumedTopicOf, descentOf, formatDescent, isLeftBehind, originalOf } from '../pull/retry-copy.ts';
+import {
+  consumedTopicOf,
+  descentOf,
+  formatDescent,
+  isLeftBehind,
+  originalOf,
+} from '../pull/retry-copy.ts';
 
 /** Dead letters are stored in the first queue of their topic. */
 const QUEUE_ID = 0;

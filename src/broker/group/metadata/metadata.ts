@@ -51,6 +51,7 @@ export class Metadata {
   readonly #autoCreateTopics: boolean;
   /** Creations in progress, keyed by a letter for their kind and the name. */
   readonly #creating = new Map<string, Promise<void>>();
+  #beforeFirst: (() => Promise<void>) | null = null;
 
   constructor(options: MetadataOptions) {
     this.keepDefault = options.keepDefault;
@@ -61,6 +62,11 @@ export class Metadata {
     this.#capacity = options.capacity;
     this.#uses = options.uses;
     this.#autoCreateTopics = options.autoCreateTopics;
+  }
+
+  /** Runs `check` before a client's request creates the first topic or consumer group. It may throw BrokerError. */
+  beforeFirstCreation(check: () => Promise<void>): void {
+    this.#beforeFirst = check;
   }
 
   /** @throws BrokerError topicNotFound, unless it may be created */
@@ -217,7 +223,8 @@ export class Metadata {
     const term = this.#proposer.requireTerm();
     const running = this.#creating.get(key);
     if (running !== undefined) return running;
-    const creation = create(term).then(() => {});
+    const check = this.#state.topicCount() + this.#state.groupCount() === 0 && this.#beforeFirst;
+    const creation = (check ? check().then(() => create(term)) : create(term)).then(() => {});
     this.#creating.set(key, creation);
     try {
       await creation;

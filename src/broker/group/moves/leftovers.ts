@@ -49,6 +49,11 @@ function backlogIn(
     const what = `${counted(count, 'dead letter')} of ${owner} in ${brokerGroup}`;
     return [{ what, remedy: `${replay}, or give them up: ${purge}` }];
   }
+  if (here.takesDeadLetters) {
+    const what = `${counted(count, 'dead letter')} in topic ${topic} in ${brokerGroup}`;
+    const replay = `mq-raft dlq replay CONSUMER_GROUP --all --group ${brokerGroup}`;
+    return [{ what, remedy: `${replay}, or give them up: ${purge}` }];
+  }
   const what = `${counted(count, 'message')} of ${topic} in ${brokerGroup} that no consumer group reads`;
   return [{ what, remedy: `consume them, or give them up: ${purge}` }];
 }
