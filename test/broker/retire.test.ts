@@ -1,10 +1,17 @@
 /** A broker group retires only when nothing is left in it. */
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, fail, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterGateway } from '../../src/broker/cluster/cluster-gateway.ts';
+import { OtherGroups } from '../../src/broker/cluster/other-groups.ts';
+import { ask as askAt } from '../../src/broker/common/broker-api.ts';
+import { NEVER } from '../../src/broker/common/call-scope.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { MqClient } from '../../src/client/mq-client.ts';
+import { NodeDirectory } from '../../src/client/node-directory.ts';
 import { brokerGroups } from '../../src/store/state/features/placement/broker-groups.ts';
+import { listedGroups } from '../../src/store/state/features/placement/listed-groups.ts';
 import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
-import { GROUP, TOPIC } from './broker-fixture.ts';
+import { GROUP, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { pullAt } from './follower-scene.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { finished, keyOfQueue } from './moved-scene.ts';
@@ -157,4 +164,35 @@ test('it can be cancelled, waits for a silent group, and is refused for the cata
   await run();
   equal((await progress(B)).heir, 'broker-a');
   await rejects(cancel(B), /retired already/);
+});
+
+test('the last group names itself in handles, since clients may answer at a retired one', async (t) => {
+  const { a, ask, b, carryOut, clock, create, send } = await aCluster(t);
+  await create(1, false);
+  for (const name of ['broker-b', 'broker-c']) equal(await carryOut(retire(name)), null);
+  await send(a);
+  const directory = new NodeDirectory({ nameServers: [], endpoints: [], clock });
+  const client = new MqClient({
+    directory,
+    connect: () => fail('nobody is left to ask'),
+    clock,
+    timeoutMs: 1_000,
+  });
+  const here = { groupId: a.groupId, clock };
+  const listed = listedGroups(a.replica.state);
+  const others = new OtherGroups({
+    ...here,
+    clusterId: 'c',
+    client,
+    hasNameServers: false,
+    listed,
+  });
+  const gateway = new ClusterGateway({ ...here, own: a.ownGateway, others });
+  const context = { deadlineAtMonotonicMs: clock.monotonicMs() + 5_000, signal: NEVER };
+  const { messages } = await askAt(gateway, receiveRequest({}), context);
+  await ask(
+    { kind: 'ack', group: GROUP, topic: TOPIC, handles: messages.map(({ handle }) => handle) },
+    b,
+  );
+  deepEqual([others.names, a.replica.state.progress(GROUP, TOPIC, 0).consumerOffset], [[], 1]);
 });

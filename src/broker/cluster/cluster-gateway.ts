@@ -34,7 +34,8 @@ export interface ClusterGatewayOptions extends Pick<SendRouterOptions, 'soon' | 
   readonly others: Pick<
     OtherGroups,
     'names' | 'ask' | 'routes' | 'forget' | 'close' | 'isKnown' | 'refresh'
-  >;
+  > &
+    Partial<Pick<OtherGroups, 'hasHadAny'>>;
   readonly clock: Clock;
 }
 
@@ -140,6 +141,8 @@ export class ClusterGateway implements Gateway {
       this.#isAlone &&
       !this.#mayBeElsewhere(request) &&
       !hasNamedHandle(request) &&
+      // Routes may still list a retired group. It would take a bare handle for its own, and call the message acknowledged.
+      !(request.kind === 'receive' && this.#options.others.hasHadAny) &&
       !goesByQueue(this.#options.own, request)
     );
   }

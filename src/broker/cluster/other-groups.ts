@@ -90,6 +90,11 @@ export class OtherGroups {
     return this.#names.names;
   }
 
+  /** Whether the catalogue lists another group, also a retired one. */
+  get hasHadAny(): boolean {
+    return (this.#options.listed?.().length ?? 0) > 1;
+  }
+
   /** false: no name server has listed any group yet, so `names` may lack some. */
   get isKnown(): boolean {
     return this.#isKnown;
