@@ -201,6 +201,18 @@ test('the span of a retired group is never asked, and a pull in it is sent on', 
   deepEqual([await get(), groups.calls], [5, []]);
 });
 
+test('a new consumer group that is sent past a retired span finds the offset that it has saved', async (t) => {
+  const { groups, a, b, get, pull, store } = await openQueue(t);
+  await store(a, 'A0');
+  await groups.move(0, b);
+  await store(b, 'B1');
+  const row = { brokerGroup: a.groupId, number: 1, isLeaving: true, heir: b.groupId };
+  await b.commit({ kind: 'brokerGroupPut', ...row });
+  equal(await pull(0, {}, b), 'moved 1');
+  await b.call({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(1) });
+  equal(await get(b), 1);
+});
+
 test('a consumer group that was stopped during a move keeps its offset when the earlier owner retires', async (t) => {
   const { groups, a, b, get, pull, put, store } = await openQueue(t);
   await store(a, 'A0');

@@ -61,6 +61,9 @@ export async function putAtSpans(
     }
     turns.note(request);
     await turns.begin(request, queueOffset);
+  } else if (queueOffset === min) {
+    // A member that was sent here from before the span asks for this offset next, and a plain save would write nothing.
+    await expectMembers(context, turns, request);
   }
   await offsets.put(local);
   await subscribers.savesOffset(request);
