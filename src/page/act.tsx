@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Changes } from './api.ts';
 import { AskFailed, change } from './ask.ts';
-import { plainText } from './format.ts';
+import { troubleText } from './format.ts';
 import { useWords } from './language.ts';
 import { Dialog } from './parts.tsx';
 import { useSession } from './session.ts';
@@ -23,7 +23,7 @@ export interface Act {
 
 export function useAct(): Act {
   const token = useSession()?.token ?? null;
-  const { common } = useWords();
+  const words = useWords();
   const [isBusy, setBusy] = useState(false);
   const [trouble, setTrouble] = useState<string | null>(null);
   return {
@@ -38,7 +38,7 @@ export function useAct(): Act {
         return await change(token, name, order);
       } catch (error) {
         if (!(error instanceof AskFailed)) throw error;
-        setTrouble(error.message === '' ? common.outcomeUnknown : error.message);
+        setTrouble(troubleText(error, words) || words.common.outcomeUnknown);
         return null;
       } finally {
         setBusy(false);
@@ -48,10 +48,28 @@ export function useAct(): Act {
 }
 
 export function ActTrouble({ act }: { readonly act: Act }): VNode {
+  return <div role="alert">{act.trouble !== null && <p class="notice bad">{act.trouble}</p>}</div>;
+}
+
+/** A button for sessions that may make changes. It opens a dialog, which is made anew each time. */
+export function Action({
+  children,
+  look = '',
+  text,
+}: {
+  readonly text: string;
+  readonly look?: string;
+  readonly children: (close: () => void) => ComponentChildren;
+}): VNode | null {
+  const [isOpen, setOpen] = useState(false);
+  if (!useAct().mayChange) return null;
   return (
-    <div role="alert">
-      {act.trouble !== null && <p class="notice bad">{plainText(act.trouble)}</p>}
-    </div>
+    <>
+      <button type="button" class={look} onClick={() => setOpen(true)}>
+        {text}
+      </button>
+      {isOpen && children(() => setOpen(false))}
+    </>
   );
 }
 

@@ -26,10 +26,18 @@ import type {
   RoomReport,
   TopicDescription,
 } from '../protocol/broker-api.ts';
-import type { FailureDomain, Lift } from '../protocol/requests/sites.ts';
+import type { FailureDomain, Lift, SitesReport } from '../protocol/requests/sites.ts';
+import type { StandbyReport } from '../protocol/requests/standby.ts';
+import type {
+  ClusterChanges,
+  ClusterQuestions,
+  Incomplete,
+  ListQuery,
+  Paged,
+} from './api-cluster.ts';
 
 /** The URL parameters and the answer of each query, by name. */
-export interface Questions {
+export interface Questions extends ClusterQuestions {
   /** Requested first: identifies the node and the session's permissions. */
   session: { asks: Nothing; answer: Session };
   overview: { asks: Nothing; answer: Overview };
@@ -40,13 +48,15 @@ export interface Questions {
   find: { asks: { readonly id: string; readonly topic?: string }; answer: MessagePage };
   trace: { asks: TraceQuery; answer: MessageTrace };
   browse: { asks: BrowseQuery; answer: MessagePage };
+  search: { asks: SearchQuery; answer: SearchStep };
   letters: { asks: LetterQuery; answer: LetterPage };
   waiting: { asks: Nothing; answer: Waiting };
   operations: { asks: { readonly group: string }; answer: Operations };
   audit: { asks: { readonly find?: string; readonly only?: string }; answer: ClusterAudit };
 }
 
-export interface Changes {
+export interface Changes extends ClusterChanges {
+  send: { asks: TestMessage; answer: { readonly messageId: string } };
   /** Called with `dryRun` for the plan and its checks, then with the hash of that plan. */
   operate: { asks: Operation; answer: AdminResponse };
   replay: { asks: ReplayOrder; answer: { readonly outcomes: readonly ReplayOutcome[] } };
@@ -57,14 +67,6 @@ export interface Changes {
 }
 
 type Nothing = Readonly<Record<string, never>>;
-
-/** Numbers are strings, because they are URL parameters. */
-interface ListQuery {
-  /** Part of the name. */
-  readonly find?: string;
-  readonly sort?: string;
-  readonly from?: string;
-}
 
 export interface Session {
   readonly nodeId: string;
@@ -81,17 +83,7 @@ export interface Session {
   readonly maySignOut: boolean;
 }
 
-export interface SilentGroup {
-  readonly group: string;
-  readonly why: string;
-}
-
-/** A part of the cluster may not have answered. */
-interface Partial {
-  readonly silent: readonly SilentGroup[];
-}
-
-export interface Overview {
+export interface Overview extends Incomplete {
   readonly groups: readonly BrokerGroupView[];
   readonly nameServers: ClusterStatus['nameServers'];
   readonly atMs: number;
@@ -99,15 +91,22 @@ export interface Overview {
   readonly messaging: {
     readonly topicCount: number;
     readonly messageCount: number;
-    /** Cumulative; two samples give a rate. */
-    readonly storedCount: number;
     readonly delayedCount: number;
+    /** Undecided transactions. */
+    readonly openCount: number;
+    /** Those about which no producer is asked any more. */
     readonly parkedCount: number;
+    /** At least so many have no producer to ask. */
+    readonly strandedCount: number;
     readonly groupCount: number;
     readonly lag: number;
+    /** Those that were not replayed. */
     readonly deadLetterCount: number;
     /** The consumer groups with the largest lag. */
     readonly behind: readonly GroupRow[];
+    /** The consumer groups with the newest of those dead letters. */
+    readonly failing: readonly GroupRow[];
+    readonly failingCount: number;
   } | null;
 }
 
@@ -126,6 +125,11 @@ export interface BrokerGroupView {
   readonly underWay: { readonly action: string; readonly owner: string } | null;
   /** null if the group has no locations. */
   readonly sites: SitesView | null;
+  /** null without standbys, or without a leader. */
+  readonly standby: StandbyReport | null;
+  /** What waits for `mq-raft resume`, in words. */
+  readonly paused: string | null;
+  readonly nameConflict: string | null;
   readonly nodes: readonly NodeRow[];
 }
 
@@ -136,6 +140,9 @@ export interface SitesView {
   /** The rule of two sites stops writes. */
   readonly isStalled: boolean;
   readonly lifted: Lift | null;
+  readonly policy: SitesReport['policy'];
+  /** null until the first fail-over. */
+  readonly incarnation: number | null;
 }
 
 export interface NodeRow {
@@ -176,18 +183,14 @@ export interface TopicRow {
   readonly storedCount: number;
 }
 
-export interface TopicPage extends Partial {
-  readonly rows: readonly TopicRow[];
-  /** Number of matches. */
-  readonly count: number;
-  readonly from: number;
+export interface TopicPage extends Paged<TopicRow> {
   readonly atMs: number;
 }
 
-export interface TopicView extends Partial {
+export interface TopicView extends Incomplete {
   readonly topic: TopicDescription;
   /** The consumer groups with the largest lag. */
-  readonly groups: readonly GroupLag[];
+  readonly groups: readonly GroupRow[];
   /** Total, including the groups not listed. */
   readonly groupCount: number;
 }
@@ -195,23 +198,15 @@ export interface TopicView extends Partial {
 export interface GroupRow extends GroupLag {
   readonly maxAttempts: number;
   readonly deadLetters: GroupDescription['deadLetters'];
+  readonly deadLetterTopic: string | null;
 }
 
-export interface GroupPage extends Partial {
-  readonly rows: readonly GroupRow[];
-  readonly count: number;
-  readonly from: number;
+export interface GroupPage extends Paged<GroupRow> {
   readonly atMs: number;
 }
 
-export interface LagSample {
-  readonly atMs: number;
-  readonly lag: number;
-}
-
-export interface GroupView extends Partial {
+export interface GroupView extends Incomplete {
   readonly group: GroupDescription;
-  readonly history: readonly LagSample[];
 }
 
 /** The decompressed body as text, truncated if long; null for a binary body. */
@@ -228,8 +223,39 @@ export type MessageView = Omit<FoundMessage['message'], 'body' | 'bodyEncoding' 
 
 export type FoundView = Located<Omit<FoundMessage, 'message'>> & { readonly message: MessageView };
 
-export interface MessagePage extends Partial {
+export interface MessagePage extends Incomplete {
   readonly messages: readonly FoundView[];
+  /** Queues with messages in the range that were not read. */
+  readonly unreadQueueCount?: number;
+}
+
+export interface SearchQuery extends BrowseQuery {
+  /** Looked for in the body, the keys, the tag and the values of properties. Case matters. */
+  readonly text: string;
+  /** From the step before. */
+  readonly cursor?: string;
+}
+
+/** Messages and bytes are those of this step; queues count from the first step. */
+export interface SearchStep extends MessagePage {
+  readonly readCount: number;
+  readonly readBytes: number;
+  readonly doneQueueCount: number;
+  readonly queueCount: number;
+  /** null: the search is complete. */
+  readonly cursor: string | null;
+}
+
+/** The browser chooses id and time, so that a repeated request is recognised as a retry. */
+export interface TestMessage {
+  readonly topic: string;
+  readonly messageId: string;
+  readonly bornAtMs: number;
+  readonly body: string;
+  /** Empty: none, like the message group. */
+  readonly tag: string;
+  readonly keys: readonly string[];
+  readonly messageGroup: string;
 }
 
 /** Host and time of birth distinguish messages with the same id. */
@@ -267,7 +293,7 @@ export interface LetterView {
   readonly body: BodyView;
 }
 
-export interface LetterPage extends Partial {
+export interface LetterPage extends Incomplete {
   /** Empty: all of several. */
   readonly brokerGroup: string;
   /** All broker groups of the cluster. */
@@ -277,7 +303,7 @@ export interface LetterPage extends Partial {
   readonly before: number | string | null;
 }
 
-export interface Waiting extends Partial {
+export interface Waiting extends Incomplete {
   /** Topics with delayed messages; only those that are delivered next are listed. */
   readonly delayedTopicCount: number;
   readonly delayed: readonly {
@@ -341,4 +367,6 @@ export interface DecisionOrder {
 /** Body of a response with a status other than 200. */
 export interface Trouble {
   readonly error: string;
+  /** The code of a BrokerError or an AdminError. */
+  readonly code?: string;
 }

@@ -12,6 +12,13 @@ type Name = keyof Questions;
 /** The broker refused the request or did not answer. `message` is shown to the user. */
 export class AskFailed extends Error {
   override readonly name = 'AskFailed';
+  /** The server's; empty if there is none. */
+  readonly code: string;
+
+  constructor({ code = '', error }: Trouble, options?: ErrorOptions) {
+    super(error, options);
+    this.code = code;
+  }
 }
 
 export class Unauthenticated extends AskFailed {}
@@ -26,17 +33,38 @@ export function ask<N extends Name>(
   return fetched(`/api/${name}${query === '' ? '' : `?${query}`}`, { signal: signal ?? null });
 }
 
-export function change<N extends keyof Changes>(
+/** Fired on the window after a change, so that every view asks again. */
+const CHANGED = 'mq-raft-changed';
+
+export async function change<N extends keyof Changes>(
   token: string,
   name: N,
   order: Changes[N]['asks'],
 ): Promise<Changes[N]['answer']> {
   const headers = { 'content-type': 'application/json', 'x-mq-raft-token': token };
-  return fetched(`/api/${name}`, { method: 'POST', headers, body: JSON.stringify(order) });
+  const init = { method: 'POST', headers, body: JSON.stringify(order) };
+  const answer = await fetched<Changes[N]['answer']>(`/api/${name}`, init);
+  // These two are repeated while a plan is shown.
+  if (name !== 'operate' && name !== 'planReset') dispatchEvent(new Event(CHANGED));
+  return answer;
 }
 
 /** Fired on the window when the session may have begun or ended. */
 export const SESSION_CHANGED = 'mq-raft-session';
+
+let isHeld = false;
+
+/**
+ * Stops all polling until the returned function is called. Users who replace their own secret are signed out, and the
+ * sign-in form must not replace the dialog that shows the new one.
+ */
+export function holdSession(): () => void {
+  isHeld = true;
+  return () => {
+    isHeld = false;
+    dispatchEvent(new Event(CHANGED));
+  };
+}
 
 /** @param secret the user's secret, or a token */
 export async function signIn(user: string, secret: string): Promise<void> {
@@ -56,21 +84,21 @@ async function fetched<Answer>(path: string, init: RequestInit): Promise<Answer>
     const response = await fetch(path, { ...init, signal });
     const answer = (await response.json()) as Answer | Trouble;
     if (response.ok) return answer as Answer;
-    if (response.status !== 401) throw new AskFailed((answer as Trouble).error);
+    if (response.status !== 401) throw new AskFailed(answer as Trouble);
     dispatchEvent(new Event(SESSION_CHANGED));
-    throw new Unauthenticated((answer as Trouble).error);
+    throw new Unauthenticated(answer as Trouble);
   } catch (error) {
     if (error instanceof AskFailed || init.signal?.aborted) throw error;
     // The browser's message for a network error would not help the user.
-    throw new AskFailed('', { cause: error });
+    throw new AskFailed({ error: '' }, { cause: error });
   }
 }
 
 export interface Live<Answer> {
   /** The latest answer; null before the first. */
   readonly answer: Answer | null;
-  /** Why the latest request failed, possibly empty; null if it succeeded. */
-  readonly trouble: string | null;
+  /** Why the latest request failed; null if it succeeded. */
+  readonly trouble: AskFailed | null;
   readonly refresh: () => void;
 }
 
@@ -81,7 +109,7 @@ export function useAnswer<N extends Name>(
   periodMs: number = PERIOD_MS,
 ): Live<Questions[N]['answer']> {
   const [answer, setAnswer] = useState<Questions[N]['answer'] | null>(null);
-  const [trouble, setTrouble] = useState<string | null>(null);
+  const [trouble, setTrouble] = useState<AskFailed | null>(null);
   const askNow = useRef(() => {});
   const key = JSON.stringify([name, asks]);
   // The key covers the name and the parameters.
@@ -95,7 +123,7 @@ export function useAnswer<N extends Name>(
       clearTimeout(timer);
       // A refresh during a request: the answer in flight may predate the change.
       isOutdated = isAsking;
-      if (isAsking || leaving.signal.aborted) return;
+      if (isAsking || isHeld || leaving.signal.aborted) return;
       isAsking = true;
       try {
         const next = await ask(name, asks, leaving.signal);
@@ -105,7 +133,7 @@ export function useAnswer<N extends Name>(
       } catch (error) {
         if (leaving.signal.aborted) return;
         if (!(error instanceof AskFailed)) throw error;
-        setTrouble(error.message);
+        setTrouble(error);
         pauseMs = Math.min(pauseMs * 2, PERIOD_MS_MAX);
       } finally {
         isAsking = false;
@@ -115,10 +143,12 @@ export function useAnswer<N extends Name>(
     const onVisible = (): void => void (document.hidden || again());
     askNow.current = () => void again();
     document.addEventListener('visibilitychange', onVisible);
+    addEventListener(CHANGED, onVisible);
     void again();
     return () => {
       leaving.abort();
       clearTimeout(timer);
+      removeEventListener(CHANGED, onVisible);
       document.removeEventListener('visibilitychange', onVisible);
     };
   }, [key, periodMs]);

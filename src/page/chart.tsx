@@ -2,36 +2,38 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { countText } from './format.ts';
+import type { HistoryPoint } from './api-cluster.ts';
+import { rateText, timeText } from './format.ts';
 import { useWords } from './language.ts';
 import { Table, Time } from './parts.tsx';
+import type { Words } from './words.ts';
 
-export interface Point {
-  readonly atMs: number;
-  readonly value: number;
+export type Series = Exclude<keyof HistoryPoint, 'atMs'>;
+
+interface Lines {
+  readonly label: string;
+  readonly points: readonly HistoryPoint[];
+  /** One or two. */
+  readonly series: readonly Series[];
 }
 
 const HEIGHT = 200;
 /** Keeps the first few points from being stretched across the chart. */
-const SPAN_S_MIN = 60;
-/** Rows of the table, the latest ones first. */
-const ROWS_MAX = 60;
+const SPAN_S_MIN = 300;
 
-export function Chart({
-  label,
-  points,
-}: {
-  readonly label: string;
-  readonly points: readonly Point[];
-}): VNode {
+export function Chart({ label, points, series }: Lines): VNode {
   const words = useWords();
   const [isTable, setTable] = useState(false);
   const columns = [
-    { title: words.common.time, cell: ({ atMs }: Point) => <Time atMs={atMs} /> },
-    { title: label, isNumber: true, cell: ({ value }: Point) => countText(value, words) },
+    { title: words.common.time, cell: ({ atMs }: HistoryPoint) => <Time atMs={atMs} /> },
+    ...series.map((name) => ({
+      title: words.history[name],
+      isNumber: true,
+      cell: (point: HistoryPoint) => valueText(point[name], words),
+    })),
   ];
   return (
-    <figure class="chart">
+    <figure class="chart card">
       <figcaption>
         <h2>{label}</h2>
         <button type="button" class="plain" onClick={() => setTable(!isTable)}>
@@ -42,27 +44,39 @@ export function Chart({
         <Table
           label={label}
           columns={columns}
-          rows={points.toReversed().slice(0, ROWS_MAX)}
+          rows={points.toReversed()}
           keyOf={({ atMs }) => String(atMs)}
         />
       ) : (
-        <Line label={label} points={points} />
+        <Line label={label} points={points} series={series} />
       )}
     </figure>
   );
 }
 
-function Line({ label, points }: { readonly label: string; readonly points: readonly Point[] }) {
+function valueText(value: number | null | undefined, words: Words): string {
+  return value === null || value === undefined ? words.common.unknown : rateText(value, words);
+}
+
+function Line({ label, points, series }: Lines): VNode {
   const words = useWords();
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
+  const [pointedAt, setPointedAt] = useState<number | null>(null);
+  const data = useRef<uPlot.AlignedData>([[]]);
+  data.current = [
+    points.map(({ atMs }) => atMs / 1_000),
+    ...series.map((name) => points.map((point) => point[name])),
+  ];
   // New points update the existing chart, in the effect below.
   useEffect(() => {
     const { current: element } = box;
     if (element === null) return;
+    const hooks = { setCursor: [({ cursor }: uPlot) => setPointedAt(cursor.idx ?? null)] };
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new uPlot(optionsOf(element, label, words.locale), dataOf(points), element);
+      const options = { ...optionsOf(element, series.length, words.locale), hooks };
+      plot.current = new uPlot(options, data.current, element);
     };
     draw();
     const scheme = matchMedia('(prefers-color-scheme: dark)');
@@ -77,19 +91,25 @@ function Line({ label, points }: { readonly label: string; readonly points: read
       plot.current?.destroy();
       plot.current = null;
     };
-  }, [label, words]);
-  useEffect(() => plot.current?.setData(dataOf(points)), [points]);
-  const last = points.at(-1)?.value ?? 0;
+  }, [words]);
+  useEffect(() => plot.current?.setData(data.current), [points]);
+  const shown = points.at(pointedAt ?? -1);
   return (
-    <div ref={box} class="line" role="img" aria-label={`${label}: ${countText(last, words)}`} />
+    <>
+      <p class="legend">
+        {series.map((name) => (
+          <span class="series" key={name}>
+            {words.history[name]} <b>{valueText(shown?.[name], words)}</b>
+          </span>
+        ))}
+        {shown !== undefined && <span>{timeText(shown.atMs).split(' ')[1]}</span>}
+      </p>
+      <div ref={box} class="line" role="img" aria-label={label} />
+    </>
   );
 }
 
-function dataOf(points: readonly Point[]): uPlot.AlignedData {
-  return [points.map(({ atMs }) => atMs / 1_000), points.map(({ value }) => value)];
-}
-
-function optionsOf(element: HTMLElement, label: string, locale: string): uPlot.Options {
+function optionsOf(element: HTMLElement, lineCount: number, locale: string): uPlot.Options {
   const style = getComputedStyle(element);
   const colour = (name: string): string => style.getPropertyValue(name).trim();
   const axis = {
@@ -98,6 +118,7 @@ function optionsOf(element: HTMLElement, label: string, locale: string): uPlot.O
     ticks: { show: false },
     font: `12px ${style.fontFamily}`,
   };
+  const line = { width: 2, points: { show: false } };
   const short = new Intl.NumberFormat(locale, { notation: 'compact', maximumFractionDigits: 1 });
   return {
     width: element.clientWidth,
@@ -106,7 +127,7 @@ function optionsOf(element: HTMLElement, label: string, locale: string): uPlot.O
     legend: { show: false },
     scales: {
       x: { range: (_plot, min, max) => [Math.min(min, max - SPAN_S_MIN), max] },
-      y: { range: (_plot, _min, max) => [0, Math.max(1, max * 1.1)] },
+      y: { range: (_plot, _min, max) => [0, Math.max(1, (max ?? 0) * 1.1)] },
     },
     axes: [
       {
@@ -115,18 +136,13 @@ function optionsOf(element: HTMLElement, label: string, locale: string): uPlot.O
         space: 80,
         values: (_plot, ticks) => ticks.map((tick) => clockText(tick)),
       },
-      { ...axis, size: 56, values: (_plot, ticks) => ticks.map((tick) => short.format(tick)) },
+      { ...axis, size: 48, values: (_plot, ticks) => ticks.map((tick) => short.format(tick)) },
     ],
     series: [
       {},
-      {
-        label,
-        stroke: colour('--accent'),
-        fill: colour('--accent-faint'),
-        width: 2,
-        points: { show: false },
-      },
-    ],
+      { ...line, stroke: colour('--accent'), fill: colour('--accent-faint') },
+      { ...line, stroke: colour('--second'), dash: [6, 4] },
+    ].slice(0, 1 + lineCount),
   };
 }
 

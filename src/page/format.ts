@@ -1,6 +1,6 @@
 /** Numbers and times as people read them. */
 import { sizeText } from '../base/size-text.ts';
-import type { Words } from './words-en.ts';
+import type { Words } from './words.ts';
 
 export { sizeText };
 
@@ -38,6 +38,21 @@ export function timeText(atMs: number): string {
   const at = new Date(atMs);
   const day = `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
   return `${day} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
+}
+
+/** In the page's language; empty if the server gave no answer. A sentence without a translation is explained by its code. */
+export function troubleText(
+  { code, message }: { readonly code: string; readonly message: string },
+  { codes, said }: Words,
+): string {
+  const [text, title] = [said(message), codes.errors[code]];
+  return plainText(text === message && title !== undefined ? `${title}：${text}` : text);
+}
+
+/** 32 hexadecimal digits. `crypto.randomUUID` is missing on a page without HTTPS. */
+export function newId(): string {
+  const bytes = [...crypto.getRandomValues(new Uint8Array(16))];
+  return bytes.map((byte) => byte.toString(16).padStart(2, '0').toUpperCase()).join('');
 }
 
 /** Makes control characters and bidirectional marks visible. */

@@ -1,8 +1,7 @@
 /** The language of this browser, or the one that was chosen last. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { en, type Words } from './words-en.ts';
-import { zh } from './words-zh.ts';
+import { en, type Words, zh } from './words.ts';
 
 const LANGUAGES = { en, zh } as const;
 export type Language = keyof typeof LANGUAGES;

@@ -18,13 +18,19 @@ import { linkTo, type Place, usePlace } from './place.ts';
 import { SessionContext } from './session.ts';
 import { VIEWS } from './view-names.ts';
 import { Audit } from './views/audit.tsx';
+import { Clients } from './views/clients.tsx';
 import { Group, Groups } from './views/groups.tsx';
 import { Letters, LettersOf } from './views/letters.tsx';
 import { Messages } from './views/messages.tsx';
 import { Operations } from './views/operations.tsx';
+import { Placement } from './views/placement.tsx';
+import { Quotas } from './views/quotas.tsx';
 import { Safety } from './views/safety.tsx';
 import { Account, SignIn } from './views/sign-in.tsx';
-import { Topic, Topics } from './views/topics.tsx';
+import { Sites } from './views/sites.tsx';
+import { Topic } from './views/topic.tsx';
+import { Topics } from './views/topics.tsx';
+import { Users } from './views/users.tsx';
 import { Waiting } from './views/waiting.tsx';
 
 /** A restarted broker has a new token. */
@@ -152,6 +158,16 @@ function Shown({ place }: { readonly place: Place }): VNode {
       return name === '' ? <Letters /> : <LettersOf key={name} place={place} />;
     case 'waiting':
       return <Waiting />;
+    case 'clients':
+      return <Clients place={place} />;
+    case 'placement':
+      return <Placement place={place} />;
+    case 'sites':
+      return <Sites />;
+    case 'users':
+      return <Users place={place} />;
+    case 'quotas':
+      return <Quotas place={place} />;
     case 'operations':
       return <Operations place={place} />;
     case 'audit':

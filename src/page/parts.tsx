@@ -1,14 +1,21 @@
 /** Components shared by the views. User-supplied text goes through `Foreign`, and is never treated as markup. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { SilentGroup } from './api.ts';
+import type { Paged, SilentGroup } from './api-cluster.ts';
 import type { Live } from './ask.ts';
-import { countText, durationText, plainText, timeText } from './format.ts';
+import { countText, durationText, plainText, timeText, troubleText } from './format.ts';
 import { useWords } from './language.ts';
+import { linkTo, type Place, stayWith } from './place.ts';
+import type { View } from './view-names.ts';
 
 /** User-supplied text such as names, keys and bodies, with its text direction isolated. */
 export function Foreign({ text }: { readonly text: string }): VNode {
   return <bdi class="foreign">{plainText(text)}</bdi>;
+}
+
+/** A sentence of the server, in the page's language. It may quote users' text. */
+export function Said({ text }: { readonly text: string }): VNode {
+  return <Foreign text={useWords().said(text)} />;
 }
 
 export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
@@ -101,7 +108,33 @@ export function Table<Row>({ columns, keyOf, label, rows }: TableProps<Row>): VN
 export function Rest({ count, shown }: { readonly count: number; readonly shown: number }) {
   const words = useWords();
   if (count <= shown) return null;
-  return <p class="quiet">{words.groups.more(count - shown)}</p>;
+  return <p class="quiet">{words.common.more(count - shown)}</p>;
+}
+
+export function NameLink({ name, view }: { readonly name: string; readonly view: View }): VNode {
+  return (
+    <a href={linkTo(view, name)}>
+      <Foreign text={name} />
+    </a>
+  );
+}
+
+/** The headline of a view, with its buttons. */
+export function Head({
+  children,
+  title,
+}: {
+  readonly title: string;
+  readonly children: ComponentChildren;
+}): VNode {
+  return (
+    <div class="head">
+      <h1 tabIndex={-1}>
+        <Foreign text={title} />
+      </h1>
+      <div class="buttons start">{children}</div>
+    </div>
+  );
 }
 
 export function Empty({ children }: { readonly children: ComponentChildren }): VNode {
@@ -119,24 +152,25 @@ export function Answered<Answer>({
   live,
   silent = [],
 }: {
-  readonly live: Live<Answer>;
+  readonly live: Pick<Live<Answer>, 'answer' | 'trouble'>;
   readonly silent?: readonly SilentGroup[];
   readonly children: (answer: Answer) => ComponentChildren;
 }): VNode {
-  const { common } = useWords();
+  const words = useWords();
+  const { common } = words;
   const { answer, trouble } = live;
   return (
     <>
-      <div role="status">
+      <div role="status" data-stale={trouble !== null || undefined}>
         {trouble !== null && (
           <p class="notice bad">
-            {trouble === '' ? common.noAnswer : plainText(trouble)}
+            {troubleText(trouble, words) || common.noAnswer}
             {answer !== null && ` ${common.oldAnswer}`}
           </p>
         )}
         {silent.map(({ group, why }) => (
           <p class="notice warn" key={group}>
-            {common.silent(group)}: {plainText(why)}
+            {common.silent(group)}: <Said text={why} />
           </p>
         ))}
         {answer === null && trouble === null && <p class="loading">{common.loading}</p>}
@@ -147,17 +181,15 @@ export function Answered<Answer>({
 }
 
 export function Pager({
-  count,
-  from,
-  onTurn,
-  shown,
+  page,
+  place,
 }: {
-  readonly from: number;
-  readonly shown: number;
-  readonly count: number;
-  readonly onTurn: (from: number) => void;
+  readonly page: Paged<unknown>;
+  readonly place: Place;
 }): VNode | null {
   const { common } = useWords();
+  const [{ count, from }, shown] = [page, page.rows.length];
+  const onTurn = (next: number): void => stayWith(place, { from: String(Math.max(0, next)) });
   if (count === 0) return null;
   const size = 100;
   return (

@@ -3,10 +3,15 @@ export const VIEWS = [
   'safety',
   'topics',
   'groups',
+  'clients',
   'messages',
   'letters',
   'waiting',
+  'placement',
+  'sites',
   'operations',
+  'users',
+  'quotas',
   'audit',
 ] as const;
 export type View = (typeof VIEWS)[number];

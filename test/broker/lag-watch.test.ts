@@ -97,7 +97,7 @@ test('the lag is remembered for an hour, and a closed watch sets no timer', asyn
   const { broker, clock, send, serve } = await openBroker();
   await send({ topic: 't1' }, { topic: 't1' });
   await serve(receiveRequest({ group: 'g1', topic: 't1', batchSize: 1 }), 'received');
-  broker.lags.record();
+  broker.history.record();
   for (let i = 0; i < 250; i++) await clock.advanceSettling(15_000);
   const { samples } = await serve({ kind: 'lagHistory', group: 'g1' }, 'lagHistory');
   equal(samples.length, 240);
@@ -105,7 +105,7 @@ test('the lag is remembered for an hour, and a closed watch sets no timer', asyn
   ok(samples.every(({ atMs }, i) => i === 0 || atMs > (samples[i - 1]?.atMs ?? 0)));
   broker.close();
   const before = clock.timerCount;
-  broker.lags.record();
+  broker.history.record();
   deepEqual([clock.timerCount, before], [before, before]);
 });
 

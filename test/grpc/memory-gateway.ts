@@ -229,6 +229,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'lagHistory':
       case 'topicAccount':
       case 'topicLosses':
+      case 'trafficHistory':
+      case 'clientList':
       case 'importProgress':
       case 'userChange':
       case 'userDelete':

@@ -16,8 +16,11 @@ export type FrontKind =
   | 'auditSearch'
   | 'accessReport';
 
-/** To `quotaList` the front answers with its own meters, which count connections. */
-export type FrontRequest = Extract<BrokerRequest, { readonly kind: FrontKind | 'quotaList' }>;
+/** To `quotaList` and `clientList` the front answers with its own part: the meters of connections, and the sessions. */
+export type FrontRequest = Extract<
+  BrokerRequest,
+  { readonly kind: FrontKind | 'quotaList' | 'clientList' }
+>;
 
 export type ReceiptHeard = Extract<FrontRequest, { readonly kind: 'receiptHeard' }>;
 

@@ -531,9 +531,18 @@ export const LAG_WATCH = {
   samplePeriodMs: 15_000,
   /** One hour. */
   samplesMax: 240,
-  /** History is kept for the consumer groups with the largest lag. */
-  sampledGroupsMax: 500,
+  /** For each figure, a sample keeps the topics and the consumer groups with the largest values. */
+  sampledNamesMax: 500,
   namedTopicsMax: 3,
+} as const;
+
+/** Bounds for the list of connected clients. */
+export const CLIENT_LIST = {
+  perNodeMax: 1_000,
+  perBrokerGroupMax: 3_000,
+  /** Named for one client. */
+  topicsMax: 3,
+  textLengthMax: 255,
 } as const;
 
 /** Bounds of expanding compressed bodies. */

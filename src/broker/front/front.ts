@@ -12,6 +12,7 @@ import {
   type BrokerResponse,
   type ReplyRequest,
 } from '../common/broker-api.ts';
+import { clientListOf } from '../common/client-list.ts';
 import type { AskFront, FrontRequest, OtherNodes } from '../common/front-requests.ts';
 import { MESSAGE_LIMITS } from '../common/limits.ts';
 import { Meters } from '../common/quota-meters.ts';
@@ -71,6 +72,8 @@ export class Front {
           consumers: request.group === null ? [] : consumers.describe(request.group),
           groups: request.group === null ? consumers.memberships() : [],
         };
+      case 'clientList':
+        return clientListOf(consumers.clients(), request);
       case 'liteLost':
         return { kind: 'liteLossTold', isTold: liteLosses.notify(request) };
       case 'frontRelays':

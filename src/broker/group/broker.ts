@@ -20,6 +20,7 @@ import { Meters } from '../common/quota-meters.ts';
 import type { ReadableBodies } from '../common/readable-bodies.ts';
 import { accountHandlers } from './account/handlers.ts';
 import { activityHandlers } from './activity/handlers.ts';
+import { TrafficHistory } from './activity/traffic-history.ts';
 import { spreadHandlers } from './admin/spread/leader-standing.ts';
 import { nodeReport } from './admin/view/node-report.ts';
 import { type BrokerOptions, openContext, ownTasks, retentionLimitsOf } from './broker-setup.ts';
@@ -87,6 +88,7 @@ export class Broker {
   /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
+  readonly history: TrafficHistory;
   readonly outlook: RetentionOutlook;
   readonly capacity: Capacity;
   readonly catalogue: Pick<Catalogue, 'health'>;
@@ -115,6 +117,7 @@ export class Broker {
     this.catalogue = catalogue;
     this.time = context.time;
     this.lags = new LagWatch(context);
+    this.history = new TrafficHistory(context, this.lags);
     this.outlook = new RetentionOutlook(context, retentionLimitsOf(options), this.#pollers);
     this.capacity = context.capacity;
     this.meters = new Meters(context.state);
@@ -194,6 +197,7 @@ export class Broker {
       nodeReport(replica, diskRoom?.() ?? null, integrity?.(), this.standbyReport());
     return {
       ...lags.handlers(),
+      ...this.history.handlers(),
       ...accountHandlers(this.#context),
       ...this.outlook.handlers(),
       ...activityHandlers(this.#context, { lags, pollers: this.#pollers, diagnostics }),
@@ -268,6 +272,7 @@ export class Broker {
     if (this.#closed) return;
     this.#closed = true;
     this.lags.close();
+    this.history.close();
     this.outlook.close();
     this.#followerReads.close();
     this.#context.nodes.close();

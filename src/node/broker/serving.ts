@@ -92,7 +92,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     fronts.update(update);
   });
   const linked = { ...link, local: copy };
-  const { bodies, lags } = broker;
+  const { bodies } = broker;
   const doors = { clock, logger, door: tls.door, access, security };
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
@@ -105,9 +105,10 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   const { messaging, remoting } = await openEndpoints(options, endpointParts);
   late.departure = () => messaging.departure();
   let isStopping = false;
-  lags.record();
+  broker.history.record();
   const http = serveHttpPort(tools.http, options, {
     ...services.clusterAccess,
+    gateway,
     clock,
     security,
     admin,

@@ -5,7 +5,7 @@ import type { ClusterAudit } from '../../client/cluster-audit.ts';
 import type { NodeName } from '../../client/every-node.ts';
 import { useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
-import { Answered, Empty, Foreign, Mark, Time } from '../parts.tsx';
+import { Answered, Empty, Foreign, Mark, Said, Time } from '../parts.tsx';
 import { type Place, stayWith } from '../place.ts';
 import { useSession } from '../session.ts';
 
@@ -55,7 +55,7 @@ function Records({ hasOlder, problems, records }: ClusterAudit): VNode {
     <>
       {problems.map((problem) => (
         <p class="notice warn" key={labelOf(problem)}>
-          {audit.incomplete(labelOf(problem))} <Foreign text={problem.why} />
+          {audit.incomplete(labelOf(problem))} <Said text={problem.why} />
         </p>
       ))}
       {records.length === 0 ? (
@@ -110,7 +110,7 @@ function Entry(record: ClusterAudit['records'][number]): VNode {
         {kind === 'tolerated' && <Mark tone="warn" text={audit.kinds.tolerated} />}
         {!isDone && (
           <span class="detail">
-            <Foreign text={sentence} />
+            <Said text={sentence} />
           </span>
         )}
       </div>

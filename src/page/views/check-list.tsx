@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import type { Check } from '../../protocol/admin/admin-plan.ts';
 import { useWords } from '../language.ts';
-import { Foreign, Mark, type Tone } from '../parts.tsx';
+import { Mark, Said, type Tone } from '../parts.tsx';
 
 const TONES: Readonly<Record<Check['verdict'], Tone>> = {
   ok: 'good',
@@ -11,24 +11,27 @@ const TONES: Readonly<Record<Check['verdict'], Tone>> = {
 };
 
 export function CheckList({ checks }: { readonly checks: readonly Check[] }): VNode {
-  const { operations } = useWords();
+  const { codes, operations } = useWords();
   return (
     <ul class="checks" aria-label={operations.checks}>
       {checks.map(({ id, limit, observed, remedy, subject, verdict }) => (
         <li key={`${id} ${subject} ${observed}`}>
-          <Mark tone={TONES[verdict]} text={`${operations.verdicts[verdict]}: ${id}`} />
+          <Mark
+            tone={TONES[verdict]}
+            text={`${operations.verdicts[verdict]}: ${codes.checks[id] ?? id}`}
+          />
           {subject !== null && ` · ${subject}`}
           <p>
-            <Foreign text={observed} />
+            <Said text={observed} />
           </p>
           {limit !== '' && (
             <p class="quiet">
-              {operations.limit}: <Foreign text={limit} />
+              {operations.limit}: <Said text={limit} />
             </p>
           )}
           {remedy !== '' && (
             <p class="quiet">
-              {operations.remedy}: <Foreign text={remedy} />
+              {operations.remedy}: <Said text={remedy} />
             </p>
           )}
         </li>

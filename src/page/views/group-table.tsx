@@ -1,40 +1,33 @@
 /** Consumer groups and how far they are behind. */
 import type { VNode } from 'preact';
-import type { GroupLag } from '../../protocol/broker-api.ts';
+import { unreplayedOf } from '../../protocol/unreplayed.ts';
 import type { GroupRow } from '../api.ts';
 import { countText, durationText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { type Column, Foreign, Table } from '../parts.tsx';
+import { type Column, Mark, NameLink, Table } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 
 export function GroupTable({
-  isShort = false,
   nowMs,
   rows,
 }: {
-  readonly rows: readonly (GroupRow | GroupLag)[];
+  readonly rows: readonly GroupRow[];
   readonly nowMs: number;
-  readonly isShort?: boolean;
 }): VNode {
   const words = useWords();
   const { groups } = words;
-  const columns: readonly Column<GroupRow | GroupLag>[] = [
+  const columns: readonly Column<GroupRow>[] = [
     {
       title: groups.group,
-      cell: ({ group }) => (
-        <a href={linkTo('groups', group)}>
-          <Foreign text={group} />
-        </a>
-      ),
+      cell: ({ group }) => <NameLink view="groups" name={group} />,
     },
     { title: groups.lag, isNumber: true, cell: ({ lag }) => countText(lag, words) },
     {
       title: groups.oldest,
+      isExtra: true,
       isNumber: true,
       cell: ({ oldestMs }) => (oldestMs === null ? '–' : durationText(nowMs - oldestMs, words)),
     },
-  ];
-  const more: readonly Column<GroupRow | GroupLag>[] = [
     {
       title: groups.inFlight,
       isNumber: true,
@@ -44,42 +37,48 @@ export function GroupTable({
     {
       title: groups.letters,
       isNumber: true,
-      isExtra: true,
       cell: (row) => <LetterCount row={row} />,
     },
     { title: groups.topics, isExtra: true, cell: (row) => <TopicNames row={row} /> },
   ];
+  return <Table label={groups.title} columns={columns} rows={rows} keyOf={({ group }) => group} />;
+}
+
+export function LetterCount({
+  row,
+}: {
+  readonly row: Pick<GroupRow, 'group' | 'deadLetters'>;
+}): VNode | string {
+  const { groups } = useWords();
+  if (row.deadLetters === null) return '0';
+  const count = unreplayedOf(row);
   return (
-    <Table
-      label={groups.title}
-      columns={isShort ? columns : [...columns, ...more]}
-      rows={rows}
-      keyOf={({ group }) => group}
-    />
+    <a href={linkTo('letters', row.group)}>
+      {count === 0 ? (
+        groups.allReplayed(row.deadLetters.messageCount)
+      ) : (
+        <Mark tone="bad" text={groups.unreplayed(count)} />
+      )}
+    </a>
   );
 }
 
-function LetterCount({ row }: { readonly row: GroupRow | GroupLag }): VNode | string {
-  const words = useWords();
-  const count = 'deadLetters' in row ? (row.deadLetters?.messageCount ?? 0) : 0;
-  const text = countText(count, words);
-  return count === 0 ? text : <a href={linkTo('letters', row.group)}>{text}</a>;
-}
-
-function TopicNames({ row }: { readonly row: GroupLag }): VNode {
-  const { groups } = useWords();
+export function TopicNames({
+  row,
+}: {
+  readonly row: Pick<GroupRow, 'topics' | 'topicCount'>;
+}): VNode {
+  const { common } = useWords();
   const { topicCount, topics } = row;
   return (
     <>
       {topics.map((topic, i) => (
         <span key={topic}>
           {i > 0 && ', '}
-          <a href={linkTo('topics', topic)}>
-            <Foreign text={topic} />
-          </a>
+          <NameLink view="topics" name={topic} />
         </span>
       ))}
-      {topicCount > topics.length && ` ${groups.more(topicCount - topics.length)}`}
+      {topicCount > topics.length && ` ${common.more(topicCount - topics.length)}`}
     </>
   );
 }

@@ -1,17 +1,28 @@
 /** All consumer groups, the furthest behind first, and one of them with its queues. */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
-import { useAct } from '../act.tsx';
+import { Action } from '../act.tsx';
 import type { GroupView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
-import { Chart } from '../chart.tsx';
 import { countText, durationText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, type Column, Command, Empty, Facts, Foreign, Pager, Table } from '../parts.tsx';
-import { linkTo, type Place, stayWith } from '../place.ts';
-import type { Words } from '../words-en.ts';
+import {
+  Answered,
+  type Column,
+  Command,
+  Empty,
+  Facts,
+  Foreign,
+  Head,
+  NameLink,
+  Pager,
+  Table,
+} from '../parts.tsx';
+import { linkTo, type Place } from '../place.ts';
+import type { Words } from '../words.ts';
+import { ClientsOf } from './clients.tsx';
 import { Finder } from './finder.tsx';
-import { GroupTable } from './group-table.tsx';
+import { GroupTable, LetterCount } from './group-table.tsx';
+import { LastHour, useHistory } from './last-hour.tsx';
 import { ResetOffset } from './reset-offset.tsx';
 
 export function Groups({ place }: { readonly place: Place }): VNode {
@@ -32,12 +43,7 @@ export function Groups({ place }: { readonly place: Place }): VNode {
           ) : (
             <>
               <GroupTable rows={page.rows} nowMs={page.atMs} />
-              <Pager
-                from={page.from}
-                shown={page.rows.length}
-                count={page.count}
-                onTurn={(next) => stayWith(place, { from: String(Math.max(0, next)) })}
-              />
+              <Pager page={page} place={place} />
             </>
           )
         }
@@ -49,14 +55,19 @@ export function Groups({ place }: { readonly place: Place }): VNode {
 export function Group({ name }: { readonly name: string }): VNode {
   const live = useAnswer('group', { name });
   const { groups: groupWords } = useWords();
+  const topics = [...new Set(live.answer?.group.queues.map(({ topic }) => topic))].sort();
   return (
     <>
       <p class="back">
         <a href={linkTo('groups')}>{groupWords.title}</a>
       </p>
-      <h1 tabIndex={-1}>
-        <Foreign text={name} />
-      </h1>
+      <Head title={name}>
+        {topics.length > 0 && (
+          <Action text={groupWords.reset}>
+            {(close) => <ResetOffset group={name} topics={topics} onClose={close} />}
+          </Action>
+        )}
+      </Head>
       <Answered live={live} silent={live.answer?.silent ?? []}>
         {(view) => <GroupDetails view={view} />}
       </Answered>
@@ -72,25 +83,15 @@ const QUEUES_MAX = 100;
 function GroupDetails({ view }: { readonly view: GroupView }): VNode {
   const words = useWords();
   const { groups: groupWords } = words;
-  const { group: consumerGroup, history } = view;
+  const { group: consumerGroup } = view;
+  const subject = { group: consumerGroup.group };
+  const history = useHistory(subject);
   const queues = (consumerGroup.queues as readonly Queue[]).toSorted((a, b) => b.lag - a.lag);
   return (
     <>
       <GroupFacts queues={queues} view={view} />
-      <ResetButton group={consumerGroup.group} queues={queues} />
-      <section class="card">
-        {history.length > 1 ? (
-          <Chart
-            label={groupWords.lagTitle}
-            points={history.map(({ atMs, lag }) => ({ atMs, value: lag }))}
-          />
-        ) : (
-          <>
-            <h2>{groupWords.lagTitle}</h2>
-            <p class="quiet">{groupWords.lagShort}</p>
-          </>
-        )}
-      </section>
+      <LastHour live={history} rates={['delivered']} />
+      <ClientsOf subject={subject} isNeeded={queues.some(({ lag }) => lag > 0)} />
       <section class="card">
         <h2>
           {queues.length > QUEUES_MAX ? groupWords.firstQueues(QUEUES_MAX) : words.topics.queues}
@@ -119,52 +120,23 @@ function GroupFacts({
 }): VNode {
   const words = useWords();
   const { groups: groupWords } = words;
-  const { deadLetters, deadLetterTopic, group: consumerGroup, maxAttempts } = view.group;
+  const { deadLetterTopic, maxAttempts } = view.group;
   const sumText = (of: (queue: Queue) => number): string =>
     countText(
       queues.reduce((total, queue) => total + of(queue), 0),
       words,
     );
-  const letterCount = deadLetters?.messageCount ?? 0;
-  const letters = countText(letterCount, words);
   return (
     <Facts
       facts={[
         [groupWords.lag, sumText(({ lag }) => lag)],
         [groupWords.inFlight, sumText(({ inFlightCount }) => inFlightCount)],
-        [
-          groupWords.letters,
-          letterCount === 0 ? letters : <a href={linkTo('letters', consumerGroup)}>{letters}</a>,
-        ],
+        [groupWords.letters, <LetterCount key="letters" row={view.group} />],
         [groupWords.attempts, countText(maxAttempts, words)],
         [groupWords.backoff, backoffText(view, words)],
         [groupWords.deadTo, <Foreign key="dead" text={deadLetterTopic ?? ''} />],
       ]}
     />
-  );
-}
-
-function ResetButton({
-  group: consumerGroup,
-  queues,
-}: {
-  readonly group: string;
-  readonly queues: readonly Queue[];
-}): VNode | null {
-  const { groups: groupWords } = useWords();
-  const { mayChange } = useAct();
-  const [isOpen, setOpen] = useState(false);
-  const topics = [...new Set(queues.map(({ topic }) => topic))].sort();
-  if (!mayChange || topics.length === 0) return null;
-  return (
-    <div class="buttons start">
-      <button type="button" onClick={() => setOpen(true)}>
-        {groupWords.reset}
-      </button>
-      {isOpen && (
-        <ResetOffset group={consumerGroup} topics={topics} onClose={() => setOpen(false)} />
-      )}
-    </div>
   );
 }
 
@@ -185,11 +157,7 @@ function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Q
   return [
     {
       title: topics.topic,
-      cell: ({ topic }) => (
-        <a href={linkTo('topics', topic)}>
-          <Foreign text={topic} />
-        </a>
-      ),
+      cell: ({ topic }) => <NameLink view="topics" name={topic} />,
     },
     ...(inGroups.size > 1 ? [where] : []),
     { title: groupWords.queue, cell: ({ queueId }) => queueId },

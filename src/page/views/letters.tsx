@@ -5,11 +5,11 @@ import type { ReplayOutcome } from '../../protocol/broker-api.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { LetterPage, LetterView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
-import { countText } from '../format.ts';
+import { countText, newId } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, Empty, Foreign, Table, Time } from '../parts.tsx';
+import { Answered, Empty, Foreign, NameLink, Table, Time } from '../parts.tsx';
 import { linkTo, type Place, stayWith } from '../place.ts';
-import type { Words } from '../words-en.ts';
+import type { Words } from '../words.ts';
 import { Body } from './message-card.tsx';
 
 export function Letters(): VNode {
@@ -33,9 +33,7 @@ export function Letters(): VNode {
                 {
                   title: words.groups.group,
                   cell: ({ group: consumerGroup }) => (
-                    <a href={linkTo('letters', consumerGroup)}>
-                      <Foreign text={consumerGroup} />
-                    </a>
+                    <NameLink view="letters" name={consumerGroup} />
                   ),
                 },
                 {
@@ -191,7 +189,7 @@ function Replay({
           type="button"
           class="primary"
           disabled={chosen.size === 0}
-          onClick={() => setRunId(crypto.randomUUID())}
+          onClick={() => setRunId(newId())}
         >
           {words.replay(chosen.size)}
         </button>
@@ -300,7 +298,7 @@ function Letter({
           </span>
         )}
       </p>
-      <Body body={body} />
+      <Body body={body} isCompact />
     </article>
   );
 }

@@ -1,28 +1,98 @@
 /** One message: its contents and its delivery state. */
 
 import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
 import type { BodyView, FoundView } from '../api.ts';
-import { sizeText } from '../format.ts';
+import { plainText, sizeText } from '../format.ts';
+import { formattedJson, type JsonPiece } from '../json-text.ts';
 import { useWords } from '../language.ts';
-import { Facts, Foreign } from '../parts.tsx';
+import { Facts, Foreign, Time } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Trace } from './message-trace.tsx';
 
-export function Body({ body }: { readonly body: BodyView }): VNode {
+/** Beyond this a body is indented without colours, which cost an element each. */
+const COLOURED_PIECES_MAX = 2_000;
+
+/** @param isCompact begins with the text as it is stored, as lists do */
+export function Body({
+  body,
+  isCompact = false,
+}: {
+  readonly body: BodyView;
+  readonly isCompact?: boolean;
+}): VNode {
   const { messages } = useWords();
   const { hex, isCut, sizeBytes, text } = body;
+  const [isRaw, setRaw] = useState(isCompact);
+  const json = useMemo(() => (text === null || isCut ? null : formattedJson(text)), [text, isCut]);
   const size = sizeText(sizeBytes);
   const note = text === null ? messages.noText(size) : isCut ? messages.cut(size) : '';
   if (sizeBytes === 0) return <p class="quiet">{messages.empty}</p>;
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll a long body
-    <section class="body" tabIndex={0} aria-label={messages.body}>
-      <pre>
-        <Foreign text={text ?? (hex ?? '').replace(/(..)/g, '$1 ')} />
+    <section class="body" aria-label={messages.body}>
+      {json !== null && (
+        <button type="button" class="plain" onClick={() => setRaw(!isRaw)}>
+          {isRaw ? messages.formatted : messages.asStored}
+        </button>
+      )}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll a long body */}
+      <pre tabIndex={0}>
+        {json === null || isRaw ? (
+          <Foreign text={text ?? (hex ?? '').replace(/(..)/g, '$1 ')} />
+        ) : (
+          <Json pieces={json} />
+        )}
       </pre>
       {note !== '' && <p class="quiet">{note}</p>}
     </section>
   );
+}
+
+function Json({ pieces }: { readonly pieces: readonly JsonPiece[] }): VNode {
+  if (pieces.length > COLOURED_PIECES_MAX) {
+    return <Foreign text={pieces.map(({ text }) => text).join('')} />;
+  }
+  return (
+    <bdi class="foreign" dir="ltr">
+      {pieces.map(({ kind, text }, at) =>
+        kind === 'plain' ? (
+          plainText(text)
+        ) : (
+          <span key={at} class={`json-${kind}`}>
+            {plainText(text)}
+          </span>
+        ),
+      )}
+    </bdi>
+  );
+}
+
+/** One row of a result list; it links to the message's details. */
+export function Entry({ found }: { readonly found: FoundView }): VNode {
+  const { body, keys, messageId, queueId, queueOffset, storeTimestampMs, tag } = found.message;
+  const { messages } = useWords();
+  return (
+    <article>
+      <header>
+        <h2>
+          <a href={linkTo('messages', '', { id: messageId })}>
+            <Foreign text={keys.length === 0 ? messageId : keys.join(' ')} />
+          </a>{' '}
+          <span class="quiet">
+            {tag !== null && <Foreign text={`${tag} · `} />}
+            {messages.placeOf(queueId, queueOffset)}
+          </span>
+        </h2>
+        <Time atMs={storeTimestampMs} />
+      </header>
+      <Body body={body} isCompact />
+    </article>
+  );
+}
+
+export function placeOf({ brokerGroup, message }: FoundView): string {
+  const { messageId, queueId, queueOffset, topic } = message;
+  return [brokerGroup, topic, queueId, queueOffset, messageId].join(' ');
 }
 
 export function MessageCard({

@@ -7,6 +7,7 @@ import { useAnswer } from '../ask.ts';
 import { timeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, Foreign, Rest, Time } from '../parts.tsx';
+import type { Words } from '../words.ts';
 
 /** A trace makes the leader read its log, so it is repeated rarely unless the message changes state. */
 const PERIOD_MS = 60_000;
@@ -33,12 +34,13 @@ export function Trace({
 }): VNode {
   const { messages, trace } = useWords();
   const [isAsked, setAsked] = useState(isOpen);
+  const [events, setEvents] = useState<readonly TraceEvent[]>([]);
   const { groups: consumerGroups, heldUntilMs, message } = found;
   return (
     <section>
       <h3>{trace.history}</h3>
       {isAsked ? (
-        <History found={found} />
+        <History found={found} onRead={setEvents} />
       ) : (
         <button type="button" onClick={() => setAsked(true)}>
           {trace.load}
@@ -59,7 +61,7 @@ export function Trace({
           </li>
         )}
         {consumerGroups.slice(0, ROWS_MAX).map((each) => (
-          <GroupState key={each.group} {...each} />
+          <GroupState key={each.group} {...each} fate={fateOf(events, each.group)} />
         ))}
         {consumerGroups.length === 0 && heldUntilMs === null && (
           <li class="open">{messages.nobody}</li>
@@ -70,7 +72,14 @@ export function Trace({
   );
 }
 
-function History({ found }: { readonly found: FoundView }): VNode {
+function History({
+  found,
+  onRead,
+}: {
+  readonly found: FoundView;
+  /** Gets the events if they are all. */
+  readonly onRead: (events: readonly TraceEvent[]) => void;
+}): VNode {
   const { trace } = useWords();
   const { brokerGroup, groups: consumerGroups, message } = found;
   const { bornHost, bornTimestampMs, deadLetterOf, messageId } = message;
@@ -86,6 +95,8 @@ function History({ found }: { readonly found: FoundView }): VNode {
     },
     PERIOD_MS,
   );
+  const { answer } = live;
+  useEffect(() => onRead(answer?.stoppedAtMs === null ? answer.events : []), [answer]);
   const states = JSON.stringify(consumerGroups);
   const traced = useRef(states);
   useEffect(() => {
@@ -126,11 +137,11 @@ function Step({
   topic,
   untilMs,
 }: TraceEvent): VNode {
-  const { trace } = useWords();
+  const { said, trace } = useWords();
   const details = [
     attempt && trace.attempt(attempt),
     client,
-    event === 'stored' ? `${topic}/${detail}` : detail,
+    event === 'stored' ? `${topic}/${detail}` : detail && said(detail),
     untilMs && trace.until(timeText(untilMs)),
     isApproximate && trace.approximate,
   ].filter(Boolean);
@@ -148,16 +159,39 @@ function Step({
   );
 }
 
+type Fate = keyof Words['messages']['fates'];
+
+/** Only an acknowledgement is a success. */
+const FATE_LOOKS = { acknowledged: 'done', dead: 'dead', filtered: 'unknown', passed: 'unknown' };
+
+/** The state `passed` covers several ends, which only the history tells apart. */
+function fateOf(events: readonly TraceEvent[], consumerGroup: string): Fate | null {
+  const own = events.filter(({ group }) => group === consumerGroup).map(({ event }) => event);
+  const isFate = (event: string | undefined): event is Fate => (event ?? '') in FATE_LOOKS;
+  // An offset also moves past a message that has met another end.
+  const last = own.findLast((event) => event !== 'passed');
+  if (isFate(last)) return last;
+  return own.at(-1) === 'passed' ? 'passed' : null;
+}
+
 function GroupState({
   attempt,
   clientId,
+  fate,
   group: consumerGroup,
   state,
   visibleAtMs,
-}: MessageInGroup): VNode {
+}: MessageInGroup & { readonly fate: Fate | null }): VNode {
   const { messages } = useWords();
+  if (state === 'passed' && fate !== null) {
+    return (
+      <li class={FATE_LOOKS[fate]}>
+        <Foreign text={`${consumerGroup}: ${messages.fates[fate]}`} />
+      </li>
+    );
+  }
   return (
-    <li class={state === 'passed' ? 'done' : 'open'}>
+    <li class={state === 'passed' ? 'unknown' : 'open'}>
       <span>
         <Foreign text={messages.states[state](consumerGroup, attempt, clientId)} />
         {state === 'inFlight' && (

@@ -1,29 +1,35 @@
 /** Messages by id, key or time. Viewing a message does not consume it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { FoundView, MessagePage } from '../api.ts';
+import type { BrowseQuery, FoundView, MessagePage } from '../api.ts';
 import { type Live, useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
-import { Answered, Empty, Foreign, Time } from '../parts.tsx';
+import { Answered, Empty } from '../parts.tsx';
 import { linkTo, type Place } from '../place.ts';
-import { Body, MessageCard } from './message-card.tsx';
+import { Entry, MessageCard, placeOf } from './message-card.tsx';
+import { Search } from './search.tsx';
 
 /** The messages rarely change, but their delivery state does. */
 const PERIOD_MS = 5_000;
 
 export function Messages({ place }: { readonly place: Place }): VNode {
   const { messages } = useWords();
-  const { at = '', id = '', topic = '' } = place.asks;
+  const { at = '', id = '', text = '', topic = '' } = place.asks;
+  const chosen = JSON.stringify([topic, at, text]);
+  const atMs = Date.parse(at);
+  const range = Number.isNaN(atMs) ? { topic } : { topic, atMs: String(atMs) };
+  const isBrowsing = id === '' && topic !== '';
   return (
     <>
       <h1 tabIndex={-1}>{messages.title}</h1>
       <p class="intro">{messages.intro}</p>
       <div class="beside forms">
         <FindForm key={`find ${id}`} id={id} />
-        <BrowseForm key={`browse ${topic} ${at}`} at={at} topic={topic} />
+        <BrowseForm key={`browse ${chosen}`} at={at} text={text} topic={topic} />
       </div>
-      {id !== '' && <Found id={id} />}
-      {id === '' && topic !== '' && <Browsed topic={topic} at={at} />}
+      {id !== '' && <Found key={id} id={id} />}
+      {isBrowsing && text === '' && <Browsed key={chosen} range={range} />}
+      {isBrowsing && text !== '' && <Search key={chosen} query={{ ...range, text }} />}
     </>
   );
 }
@@ -59,18 +65,21 @@ function FindForm({ id: before }: { readonly id: string }): VNode {
 
 function BrowseForm({
   at: timeBefore,
+  text: textBefore,
   topic: before,
 }: {
   readonly at: string;
+  readonly text: string;
   readonly topic: string;
 }) {
   const { messages } = useWords();
   const [topic, setTopic] = useState(before);
   const [at, setAt] = useState(timeBefore);
+  const [text, setText] = useState(textBefore);
   const live = useAnswer('topics', { find: topic }, PERIOD_MS);
   const submit = (event: Event): void => {
     event.preventDefault();
-    if (topic.trim() !== '') go({ topic: topic.trim(), at });
+    if (topic.trim() !== '') go({ topic: topic.trim(), at, text });
   };
   return (
     <form class="card" onSubmit={submit}>
@@ -88,6 +97,10 @@ function BrowseForm({
             <option key={row.topic} value={row.topic} />
           ))}
         </datalist>
+      </label>
+      <label class="grow">
+        {messages.contains}
+        <input type="search" value={text} onInput={(event) => setText(event.currentTarget.value)} />
       </label>
       <label>
         {messages.from}
@@ -113,11 +126,9 @@ function Found({ id }: { readonly id: string }): VNode {
   );
 }
 
-function Browsed({ at, topic }: { readonly at: string; readonly topic: string }): VNode {
+function Browsed({ range }: { readonly range: BrowseQuery }): VNode {
   const { messages } = useWords();
-  const atMs = at === '' ? Number.NaN : Date.parse(at);
-  const asks = Number.isNaN(atMs) ? { topic } : { topic, atMs: String(atMs) };
-  const live = useAnswer('browse', asks, PERIOD_MS);
+  const live = useAnswer('browse', range, PERIOD_MS);
   return (
     <Cards live={live} none={messages.noneThere} look="card entries">
       {(found) => <Entry key={placeOf(found)} found={found} />}
@@ -144,6 +155,9 @@ function Cards({
           <Empty>{none}</Empty>
         ) : (
           <>
+            {Boolean(page.unreadQueueCount) && (
+              <p class="notice warn">{messages.unread(page.unreadQueueCount ?? 0)}</p>
+            )}
             <p class="quiet">{messages.count(page.messages.length)}</p>
             <div class={look}>{page.messages.map(children)}</div>
           </>
@@ -151,32 +165,4 @@ function Cards({
       }
     </Answered>
   );
-}
-
-/** One row of a result list; it links to the message's details. */
-function Entry({ found }: { readonly found: FoundView }): VNode {
-  const { body, keys, messageId, queueId, queueOffset, storeTimestampMs, tag } = found.message;
-  const { messages } = useWords();
-  return (
-    <article>
-      <header>
-        <h2>
-          <a href={linkTo('messages', '', { id: messageId })}>
-            <Foreign text={keys.length === 0 ? messageId : keys.join(' ')} />
-          </a>{' '}
-          <span class="quiet">
-            {tag !== null && <Foreign text={`${tag} · `} />}
-            {messages.placeOf(queueId, queueOffset)}
-          </span>
-        </h2>
-        <Time atMs={storeTimestampMs} />
-      </header>
-      <Body body={body} />
-    </article>
-  );
-}
-
-function placeOf({ brokerGroup, message }: MessagePage['messages'][number]): string {
-  const { messageId, queueId, queueOffset, topic } = message;
-  return [brokerGroup, topic, queueId, queueOffset, messageId].join(' ');
 }

@@ -3,12 +3,13 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { NodeId } from '../../base/units.ts';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
+import type { Check } from '../../protocol/admin/admin-plan.ts';
 import type { AdminEvent } from '../../protocol/admin/admin-report.ts';
 import { useAct } from '../act.tsx';
 import type { Operations as Answer, Overview } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
-import { Answered, Foreign, Mark, Table, Time } from '../parts.tsx';
+import { Answered, Foreign, Mark, Said, Table, Time } from '../parts.tsx';
 import { type Place, stayWith } from '../place.ts';
 import { CheckList } from './check-list.tsx';
 import { PlannedChange } from './planned-change.tsx';
@@ -22,7 +23,9 @@ export function Operations({ place }: { readonly place: Place }): VNode {
   return (
     <>
       <h1 tabIndex={-1}>{operations.title}</h1>
-      <Answered live={live}>{(overview) => <OfGroup overview={overview} place={place} />}</Answered>
+      <Answered live={live}>
+        {(overview) => <OfGroup key={place.asks['group']} overview={overview} place={place} />}
+      </Answered>
     </>
   );
 }
@@ -67,16 +70,18 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
   );
 }
 
+function checksIn(part: unknown): readonly Check[] {
+  if (typeof part !== 'object' || part === null) return [];
+  if (Array.isArray(part)) return part.flatMap(checksIn);
+  // Only checks have a verdict.
+  if ('verdict' in part) return [part as Check];
+  return 'checks' in part ? checksIn(part.checks) : [];
+}
+
 function Checks({ answer }: { readonly answer: Answer }): VNode {
   const { operations } = useWords();
-  const { checks, consumerChecks, securityCheck, history, capacity } = answer.check;
-  const all = [
-    ...checks,
-    ...(history?.checks ?? []),
-    ...consumerChecks,
-    ...(capacity?.checks ?? []),
-    ...(securityCheck ? [securityCheck] : []),
-  ];
+  // Reports have gained a member for each new kind of check.
+  const all = Object.values(answer.check).flatMap(checksIn);
   const open = all.filter(({ verdict }) => verdict !== 'ok');
   return (
     <section class="card">
@@ -191,11 +196,11 @@ function Events({ events }: { readonly events: readonly AdminEvent[] }): VNode {
             { title: operations.when, cell: ({ atMs }) => <Time atMs={atMs} /> },
             { title: operations.who, isExtra: true, cell: ({ actor }) => <Foreign text={actor} /> },
             { title: operations.what, cell: ({ action }) => <Foreign text={action} /> },
-            { title: operations.phase, cell: ({ phase }) => <Foreign text={phase} /> },
+            { title: operations.phase, cell: ({ phase }) => <Said text={phase} /> },
             {
               title: operations.details,
               isExtra: true,
-              cell: ({ details }) => <Foreign text={details} />,
+              cell: ({ details }) => <Said text={details} />,
             },
           ]}
         />

@@ -5,7 +5,7 @@ import type { AdminChange, AdminResponse } from '../../protocol/admin/admin.ts';
 import type { Allowance, Check, Plan } from '../../protocol/admin/admin-plan.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import { useWords } from '../language.ts';
-import { Command, Foreign, Mark } from '../parts.tsx';
+import { Command, Mark, Said } from '../parts.tsx';
 import { CheckList } from './check-list.tsx';
 
 /** A pending change is resumed by repeating the request. */
@@ -17,6 +17,7 @@ const WAIVERS: Partial<Record<Check['id'], Allowance>> = {
   threeVoters: 'belowThree',
   faultTolerance: 'lessTolerance',
   targetDiskSpeed: 'slowDisk',
+  survives: 'lessSurvival',
 };
 
 type Changed = Extract<AdminResponse, { kind: 'changed' }>;
@@ -105,7 +106,7 @@ function Outcome({ answer }: { readonly answer: Changed }): VNode {
   const { sentence, state } = answer;
   return (
     <p class={`notice ${state === 'pending' ? 'warn' : 'good'}`} role="status">
-      {operations[state]}: <Foreign text={sentence} />
+      {operations[state]}: <Said text={sentence} />
     </p>
   );
 }
@@ -117,7 +118,7 @@ function Steps({ plan }: { readonly plan: Plan }): VNode {
     <ol class="steps">
       {plan.steps.map(({ quorums, sentence, status }) => (
         <li key={sentence} class={status}>
-          <Foreign text={sentence} />
+          <Said text={sentence} />
           {status === 'done' && <Mark tone="good" text={operations.done} />}
           {quorums.map(({ needed, tolerates, voters }) => (
             <span class="detail" key={voters.join()}>
@@ -140,7 +141,7 @@ function Risks({
   readonly chosen: readonly Allowance[];
   readonly onChoose: (allow: readonly Allowance[]) => void;
 }): VNode {
-  const { operations } = useWords();
+  const { codes, operations } = useWords();
   const risks = checks.flatMap(({ id, verdict }) => {
     const risk = WAIVERS[id];
     return verdict === 'failed' && risk !== undefined ? [{ id, risk }] : [];
@@ -154,7 +155,7 @@ function Risks({
             checked={chosen.includes(risk)}
             onChange={() => onChoose([...chosen, risk])}
           />
-          {operations.allow}: {id}
+          {operations.allow}: {codes.checks[id] ?? id}
         </label>
       ))}
     </>

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { AskFailed, signIn, signOut, Unauthenticated } from '../ask.ts';
-import { plainText } from '../format.ts';
+import { troubleText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Dialog, Foreign } from '../parts.tsx';
 import { useSession } from '../session.ts';
@@ -93,7 +93,8 @@ function SignInForm(): VNode {
 }
 
 function useAttempt() {
-  const { account, common } = useWords();
+  const words = useWords();
+  const { account, common } = words;
   const [failure, setFailure] = useState<AskFailed | null>(null);
   const attempt = async (request: () => Promise<void>): Promise<void> => {
     setFailure(null);
@@ -107,7 +108,7 @@ function useAttempt() {
   const notice = failure !== null && (
     <p class="notice bad" role="alert">
       {failure instanceof Unauthenticated && `${account.failed} `}
-      {plainText(failure.message) || common.noAnswer}
+      {troubleText(failure, words) || common.noAnswer}
     </p>
   );
   return { attempt, notice };

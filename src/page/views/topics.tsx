@@ -1,28 +1,18 @@
-/** All topics, and one of them with its queues and consumers. */
+/** All topics. */
 
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
-import type { TopicPage, TopicRow, TopicView } from '../api.ts';
+import { Action } from '../act.tsx';
+import type { TopicPage, TopicRow } from '../api.ts';
 import { useAnswer } from '../ask.ts';
-import { countText, durationText, rateText } from '../format.ts';
+import { countText, rateText } from '../format.ts';
 import { useWords } from '../language.ts';
-import {
-  Answered,
-  type Column,
-  Command,
-  Empty,
-  Facts,
-  Foreign,
-  Pager,
-  Rest,
-  Table,
-  Time,
-} from '../parts.tsx';
-import { linkTo, type Place, stayWith } from '../place.ts';
-import type { Words } from '../words-en.ts';
+import { Answered, type Column, Command, Empty, Head, NameLink, Pager, Table } from '../parts.tsx';
+import { type Place, stayWith } from '../place.ts';
+import type { Words } from '../words.ts';
 import { Finder } from './finder.tsx';
-import { GroupTable } from './group-table.tsx';
+import { CreateTopic } from './topic-forms.tsx';
 
 export function Topics({ place }: { readonly place: Place }): VNode {
   const words = useWords();
@@ -33,7 +23,11 @@ export function Topics({ place }: { readonly place: Place }): VNode {
   const rates = useRates(live.answer);
   return (
     <>
-      <h1 tabIndex={-1}>{topics.title}</h1>
+      <Head title={topics.title}>
+        <Action text={topics.create} look="primary">
+          {(close) => <CreateTopic onClose={close} />}
+        </Action>
+      </Head>
       <Finder place={place} sorts={topics.sorts} sort={sort}>
         <label class="check">
           <input
@@ -59,12 +53,7 @@ export function Topics({ place }: { readonly place: Place }): VNode {
                 rows={page.rows}
                 keyOf={({ topic }) => topic}
               />
-              <Pager
-                from={page.from}
-                shown={page.rows.length}
-                count={page.count}
-                onTurn={(next) => stayWith(place, { from: String(Math.max(0, next)) })}
-              />
+              <Pager page={page} place={place} />
             </>
           )
         }
@@ -88,6 +77,8 @@ function useRates(page: TopicPage | null): Rates {
 }
 
 function ratesBetween(before: TopicPage, after: TopicPage): Rates {
+  // The counts leave out a broker group that does not answer.
+  if (before.silent.length + after.silent.length > 0) return new Map();
   const counts = new Map(before.rows.map(({ storedCount, topic }) => [topic, storedCount]));
   const seconds = (after.atMs - before.atMs) / 1_000;
   return new Map(
@@ -103,11 +94,7 @@ function topicColumns(words: Words, rates: Rates): readonly Column<TopicRow>[] {
   return [
     {
       title: topics.topic,
-      cell: ({ topic }) => (
-        <a href={linkTo('topics', topic)}>
-          <Foreign text={topic} />
-        </a>
-      ),
+      cell: ({ topic }) => <NameLink view="topics" name={topic} />,
     },
     {
       title: topics.messages,
@@ -141,7 +128,7 @@ function topicColumns(words: Words, rates: Rates): readonly Column<TopicRow>[] {
 const READ = 4;
 const WRITE = 2;
 
-function acceptsText(
+export function acceptsText(
   { messageTypes, permission }: Pick<TopicRow, 'messageTypes' | 'permission'>,
   { topics }: Words,
 ): string {
@@ -153,113 +140,4 @@ function acceptsText(
     ? topics.everyType
     : messageTypes.map((type) => topics.types[messageTypeName(type)] ?? String(type)).join(', ');
   return mayRead ? types : `${types}, ${topics.writeOnly}`;
-}
-
-export function Topic({ name }: { readonly name: string }): VNode {
-  const live = useAnswer('topic', { name });
-  const { topics } = useWords();
-  return (
-    <>
-      <p class="back">
-        <a href={linkTo('topics')}>{topics.title}</a>
-      </p>
-      <h1 tabIndex={-1}>
-        <Foreign text={name} />
-      </h1>
-      <Answered live={live} silent={live.answer?.silent ?? []}>
-        {(view) => <TopicDetails view={view} />}
-      </Answered>
-    </>
-  );
-}
-
-type Queue = TopicView['topic']['queues'][number] & { readonly brokerGroup?: string };
-
-function messageCountOf({ fixed, messageCount, minOffset, nextOffset }: Queue): number {
-  return fixed?.messageCount ?? messageCount ?? nextOffset - minOffset;
-}
-
-function TopicDetails({ view }: { readonly view: TopicView }): VNode {
-  const words = useWords();
-  const { topics } = words;
-  const { groupCount, groups: consumerGroups, topic } = view;
-  const queues = topic.queues as readonly Queue[];
-  const messageCount = queues.reduce((sum, queue) => sum + messageCountOf(queue), 0);
-  const { maxRetentionMs = 0, minRetentionMs, nextDeliveryAtMs } = topic;
-  const retention = [
-    ...(minRetentionMs === 0 ? [] : [topics.keptAtLeast(durationText(minRetentionMs, words))]),
-    ...(maxRetentionMs === 0 ? [] : [topics.keptAtMost(durationText(maxRetentionMs, words))]),
-  ];
-  return (
-    <>
-      <Facts
-        facts={[
-          [topics.messages, countText(messageCount, words)],
-          [topics.accepts, acceptsText(topic, words)],
-          [topics.retention, retention.join(', ') || topics.keptAsGroup],
-          [topics.created, <Time key="created" atMs={topic.createdAtMs} />],
-          ...(nextDeliveryAtMs === undefined
-            ? []
-            : [
-                [topics.delayed, countText(topic.delayedCount ?? 0, words)] as const,
-                [topics.next, <Time key="next" atMs={nextDeliveryAtMs} />] as const,
-              ]),
-        ]}
-      />
-      <p>
-        <a href={linkTo('messages', '', { topic: topic.topic })}>{topics.look}</a>
-      </p>
-      <section class="card">
-        <h2>{topics.consumers}</h2>
-        {consumerGroups.length === 0 ? (
-          <p class="quiet">{topics.noConsumers}</p>
-        ) : (
-          <>
-            <GroupTable rows={consumerGroups} nowMs={Date.now()} />
-            <Rest count={groupCount} shown={consumerGroups.length} />
-          </>
-        )}
-      </section>
-      <section class="card">
-        <h2>{topics.queues}</h2>
-        <Table
-          label={topics.queues}
-          columns={queueColumns(words, queues)}
-          rows={queues}
-          keyOf={({ brokerGroup, queueId }) => `${brokerGroup} ${queueId}`}
-        />
-      </section>
-    </>
-  );
-}
-
-function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Queue>[] {
-  const { topics } = words;
-  const inGroups = new Set(queues.map(({ brokerGroup }) => brokerGroup));
-  const where: Column<Queue> = {
-    title: topics.brokerGroup,
-    cell: ({ brokerGroup = '' }) => <Foreign text={brokerGroup} />,
-  };
-  const priority: Column<Queue> = {
-    title: topics.priority,
-    isNumber: true,
-    cell: (queue) => queue.priority ?? '–',
-  };
-  return [
-    ...(inGroups.size > 1 ? [where] : []),
-    { title: topics.queue, cell: ({ queueId }) => queueId },
-    {
-      title: topics.messages,
-      isNumber: true,
-      cell: (queue) => countText(messageCountOf(queue), words),
-    },
-    {
-      title: topics.first,
-      isNumber: true,
-      isExtra: true,
-      cell: ({ minOffset }) => countText(minOffset, words),
-    },
-    { title: topics.end, isNumber: true, cell: ({ nextOffset }) => countText(nextOffset, words) },
-    ...(queues.some((queue) => queue.priority !== undefined) ? [priority] : []),
-  ];
 }

@@ -3,12 +3,23 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Decision } from '../../protocol/broker-api.ts';
 import { Confirmation, useAct } from '../act.tsx';
-import type { Waiting as Waits } from '../api.ts';
+import type { FoundView, Waiting as Waits } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { countText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, Foreign, Mark, Rest, Since, Table, Time } from '../parts.tsx';
+import {
+  Answered,
+  type Column,
+  Foreign,
+  Mark,
+  NameLink,
+  Rest,
+  Since,
+  Table,
+  Time,
+} from '../parts.tsx';
 import { linkTo } from '../place.ts';
+import type { Words } from '../words.ts';
 import { Body } from './message-card.tsx';
 
 export function Waiting(): VNode {
@@ -20,7 +31,7 @@ export function Waiting(): VNode {
       <Answered live={live} silent={live.answer?.silent ?? []}>
         {(answer) => (
           <>
-            <Transactions waits={answer} onDecided={live.refresh} />
+            <Transactions waits={answer} />
             <Delayed waits={answer} />
           </>
         )}
@@ -46,11 +57,7 @@ function Delayed({ waits }: { readonly waits: Waits }): VNode {
           columns={[
             {
               title: waiting.topic,
-              cell: ({ topic }) => (
-                <a href={linkTo('topics', topic)}>
-                  <Foreign text={topic} />
-                </a>
-              ),
+              cell: ({ topic }) => <NameLink view="topics" name={topic} />,
             },
             {
               title: waiting.count,
@@ -71,13 +78,7 @@ function Delayed({ waits }: { readonly waits: Waits }): VNode {
 
 type Open = Waits['transactions'][number];
 
-function Transactions({
-  onDecided,
-  waits,
-}: {
-  readonly waits: Waits;
-  readonly onDecided: () => void;
-}) {
+function Transactions({ waits }: { readonly waits: Waits }) {
   const words = useWords();
   const { waiting } = words;
   const act = useAct();
@@ -88,9 +89,7 @@ function Transactions({
   const decide = async ({ decision, open }: NonNullable<typeof asked>): Promise<void> => {
     const { message, transactionId } = open;
     const done = await act.make('decide', { topic: message.topic, transactionId, decision });
-    if (done === null) return;
-    setAsked(null);
-    onDecided();
+    if (done !== null) setAsked(null);
   };
   const isCommit = asked?.decision === 'commit';
   return (
@@ -105,23 +104,7 @@ function Transactions({
           rows={transactions}
           keyOf={({ transactionId }) => transactionId}
           columns={[
-            { title: waiting.message, cell: (open) => <Named open={open} /> },
-            {
-              title: waiting.stored,
-              isExtra: true,
-              cell: ({ message }) => <Time atMs={message.storeTimestampMs} />,
-            },
-            {
-              title: waiting.checks,
-              isExtra: true,
-              isNumber: true,
-              cell: ({ checkCount }) => waiting.times(checkCount),
-            },
-            {
-              title: waiting.nextCheck,
-              isExtra: true,
-              cell: ({ nextCheckMs }) => <NextCheck atMs={nextCheckMs} />,
-            },
+            ...transactionColumns(words),
             {
               title: waiting.decision,
               cell: (open) =>
@@ -151,7 +134,7 @@ function Transactions({
         >
           <p>{isCommit ? waiting.commitPlan : waiting.rollbackPlan}</p>
           <Named open={asked.open} />
-          <Body body={asked.open.message.body} />
+          <HeldBody open={asked.open} />
           <p class="quiet">{waiting.first}</p>
         </Confirmation>
       )}
@@ -159,10 +142,51 @@ function Transactions({
   );
 }
 
+function transactionColumns({ waiting }: Words): readonly Column<Open>[] {
+  return [
+    { title: waiting.message, cell: (open) => <Named open={open} /> },
+    {
+      title: waiting.stored,
+      isExtra: true,
+      cell: ({ message }) => <Time atMs={message.storeTimestampMs} />,
+    },
+    {
+      title: waiting.checks,
+      isExtra: true,
+      isNumber: true,
+      cell: ({ checkCount }) => waiting.times(checkCount),
+    },
+    {
+      title: waiting.nextCheck,
+      cell: ({ nextCheckMs }) => <NextCheck atMs={nextCheckMs} />,
+    },
+  ];
+}
+
+/** The list of transactions has no bodies. */
+function HeldBody({ open }: { readonly open: Open }): VNode {
+  const { bornHost, bornTimestampMs, messageId: id, topic } = open.message;
+  const live = useAnswer('find', { id, topic });
+  const isIt = ({ heldUntilMs, message }: FoundView): boolean =>
+    heldUntilMs === 0 &&
+    message.bornHost === bornHost &&
+    message.bornTimestampMs === bornTimestampMs;
+  return (
+    <div>
+      <Answered live={live}>
+        {({ messages }) => {
+          const found = messages.find(isIt);
+          return found !== undefined && <Body body={found.message.body} />;
+        }}
+      </Answered>
+    </div>
+  );
+}
+
 function NextCheck({ atMs }: { readonly atMs: number | null }): VNode {
   const { waiting } = useWords();
   if (atMs === null) return <Mark tone="warn" text={waiting.forYou} />;
-  return atMs < Date.now() ? <span>{waiting.nobodyToAsk}</span> : <Time atMs={atMs} />;
+  return atMs < Date.now() ? <Mark tone="warn" text={waiting.nobodyToAsk} /> : <Time atMs={atMs} />;
 }
 
 function Named({ open }: { readonly open: Open }): VNode {

@@ -98,6 +98,7 @@ import {
   transactionProducers,
 } from './transactions.ts';
 import { groupPrune, groupUsages } from './unused-groups.ts';
+import { clientList, trafficHistory } from './watching.ts';
 
 /** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
 const reply = defineRequest('reply', 70, {
@@ -211,6 +212,8 @@ const REQUESTS = [
   groupLags,
   retentionOutlook,
   lagHistory,
+  trafficHistory,
+  clientList,
   nodeConsumers,
   frontRelays,
   leaderStanding,

@@ -249,10 +249,21 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'the most urgent are listed, and the rest is counted',
       ],
       [
-        'History of the lag',
-        `${time(LAG_WATCH.samplesMax * LAG_WATCH.samplePeriodMs)}, for the ${count(LAG_WATCH.sampledGroupsMax)} groups with the largest`,
-        'not kept',
+        'History of rates and lag',
+        `${time(LAG_WATCH.samplesMax * LAG_WATCH.samplePeriodMs)}, for the ${count(LAG_WATCH.sampledNamesMax)} topics and groups with the largest`,
+        'shown as a gap',
       ],
+      [
+        'Clients listed on the page',
+        `${count(common.CLIENT_LIST.perNodeMax)} of a node, ${count(common.CLIENT_LIST.perBrokerGroupMax)} of a broker group`,
+        'the filter finds the rest',
+      ],
+      [
+        'One step of a search by content on the page',
+        `${count(API.searchedMessagesMax)} messages, ${size(API.searchedBytesMax)} or ${time(API.searchMsMax)}; ${count(API.searchesMax)} searches at once`,
+        'it says how far it got, and goes on when asked',
+      ],
+      ['Test message from the page', `${count(API.sentBodyLengthMax)} characters`, 'refused'],
       [
         'Topics, and pairs of group and topic, whose traffic is counted',
         count(common.TRAFFIC.countedMax),

@@ -21,9 +21,11 @@ const PUBLIC = new Set([
   '/api/signOut',
 ]);
 
-/** These show the messages of all topics, or what other users did. */
+/** These show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(
-  ['find', 'trace', 'browse', 'letters', 'waiting', 'audit'].map((name) => `/api/${name}`),
+  ['find', 'trace', 'browse', 'search', 'letters', 'waiting', 'audit', 'users'].map(
+    (name) => `/api/${name}`,
+  ),
 );
 
 export function needsOfPage(method: string, path: string): Needs {

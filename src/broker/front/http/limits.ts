@@ -16,6 +16,14 @@ export const API_LIMITS = {
   lettersMax: 50,
   eventsMax: 50,
   transactionsMax: 100,
+  /** One step of a search by content ends at the first of these three. */
+  searchedMessagesMax: 10_000,
+  searchedBytesMax: 32 * MIB,
+  searchMsMax: 2_000,
+  /** At once on a node. */
+  searchesMax: 2,
+  /** Characters of a test message, so that it fits in a request. */
+  sentBodyLengthMax: 10_000,
   callMs: 3_000,
   /** Timeout for a full list; only the first caller waits for it. */
   listMs: 10_000,

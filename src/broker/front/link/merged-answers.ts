@@ -1,7 +1,9 @@
 /** One answer about the clients of a node, from those of its own process and of its front processes. */
 import { unreachable } from '../../../base/assert.ts';
 import type { AccessRefusal, AnswerTo, BrokerResponse } from '../../common/broker-api.ts';
+import { joinClientLists, silentList } from '../../common/client-list.ts';
 import type { AskFront, FrontRequest } from '../../common/front-requests.ts';
+import { CLIENT_LIST } from '../../common/limits.ts';
 import { ACCESS_LIMITS } from '../access/limits.ts';
 
 /** null: it did not answer. */
@@ -34,6 +36,11 @@ export class MergedAnswers {
         const all = await this.#all(request);
         const consumers = all.flatMap((each) => each.consumers);
         return { kind: 'nodeConsumers', consumers, groups: all.flatMap(({ groups }) => groups) };
+      }
+      case 'clientList': {
+        const all = await Promise.all([this.#own, ...this.#fronts()].map((ask) => ask(request)));
+        const lists = all.map((list) => list ?? silentList(''));
+        return joinClientLists(lists, CLIENT_LIST.perNodeMax);
       }
       case 'liteLost':
         return { kind: 'liteLossTold', isTold: (await this.#all(request)).some((a) => a.isTold) };

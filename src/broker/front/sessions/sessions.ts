@@ -1,6 +1,7 @@
 /** The clients connected to this node, over any protocol. Each endpoint registers its clients here. */
 import type { ConnectedConsumer } from '../../../protocol/requests/activity.ts';
 import type { GroupMembers, LiteLostRequest, ReplyRequest } from '../../common/broker-api.ts';
+import type { ConnectedClient } from '../../common/client-list.ts';
 import type { ProducerStreams } from './producer-streams.ts';
 import type { ToldReceipts } from './told-receipts.ts';
 
@@ -33,6 +34,8 @@ export interface ConsumerSource {
   describe(group: string): Iterable<ConnectedConsumer>;
   /** A group may appear more than once. */
   memberships(): Iterable<GroupMembers>;
+  /** The producers too. */
+  clients(): Iterable<ConnectedClient>;
 }
 
 export class ConnectedConsumers {
@@ -44,6 +47,10 @@ export class ConnectedConsumers {
 
   describe(group: string): readonly ConnectedConsumer[] {
     return this.#sources.flatMap((source) => [...source.describe(group)]);
+  }
+
+  *clients(): Generator<ConnectedClient> {
+    for (const source of this.#sources) yield* source.clients();
   }
 
   memberships(): readonly GroupMembers[] {

@@ -1,4 +1,4 @@
-/** Answers the requests behind `group describe`, `group list`, `top` and `support-bundle`. */
+/** Answers the requests behind `group describe`, `group list`, `top`, `support-bundle` and the page's clients. */
 
 import { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -15,6 +15,7 @@ import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import type { LagWatch } from '../query/lag-watch.ts';
+import { listClients } from './list-clients.ts';
 import { mergeMembers, type Poller } from './merge-members.ts';
 import { askAllNodes } from './node-consumers.ts';
 
@@ -28,7 +29,7 @@ export interface ActivitySources {
 export function activityHandlers(
   context: GroupContext,
   sources: ActivitySources,
-): Handlers<'groupDetails' | 'activity' | 'diagnostics'> {
+): Handlers<'groupDetails' | 'activity' | 'diagnostics' | 'clientList'> {
   return {
     groupDetails: read(({ group }) => detailsOf(context, sources, group)),
     activity: read(async ({ withTopics }) => ({
@@ -38,6 +39,7 @@ export function activityHandlers(
       term: context.replica.status().term,
       monotonicMs: Math.round(context.clock.monotonicMs()),
     })),
+    clientList: decided((request) => listClients(context, sources.pollers(), request)),
     diagnostics: decided(async () => ({ kind: 'diagnostics', files: await sources.diagnostics() })),
   };
 }

@@ -1,6 +1,6 @@
 /** The lag of all consumer groups, for overviews. Works on every node, even without a leader. */
 
-import type { Clock, Timer } from '../../../io/clock.ts';
+import type { Clock } from '../../../io/clock.ts';
 import type { GroupLag } from '../../../protocol/requests/lag.ts';
 import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
 import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
@@ -29,22 +29,11 @@ interface Look {
   readonly topics: readonly TopicLag[];
 }
 
-interface Sample {
-  readonly atMs: number;
-  /** Groups that are not named have consumed everything. */
-  readonly lags: ReadonlyMap<string, number>;
-}
-
 export class LagWatch {
-  readonly #options: LagWatchOptions;
   readonly #scan: PacedScan<Look>;
-  #samples: readonly Sample[] = [];
-  #timer: Timer | null = null;
-  #isClosed = false;
 
   constructor(options: LagWatchOptions) {
     const { clock, state } = options;
-    this.#options = options;
     this.#scan = new PacedScan({
       clock,
       scan: () => scanLags(state),
@@ -53,10 +42,9 @@ export class LagWatch {
     });
   }
 
-  handlers(): Handlers<'groupLags' | 'lagHistory'> {
+  handlers(): Handlers<'groupLags'> {
     return {
       groupLags: decided(async () => ({ kind: 'groupLags', groups: await this.groups() })),
-      lagHistory: decided(({ group }) => ({ kind: 'lagHistory', samples: this.history(group) })),
     };
   }
 
@@ -69,29 +57,8 @@ export class LagWatch {
     return (await this.#scan.latest()).topics;
   }
 
-  /** Starts to sample the lags periodically, until `close`. */
-  record(): void {
-    if (this.#isClosed) return;
-    void this.groups().then((groups) => this.#keep(groups));
-    this.#timer = this.#options.clock.setTimer(LIMITS.samplePeriodMs, () => this.record());
-  }
-
-  history(group: string): readonly { readonly atMs: number; readonly lag: number }[] {
-    return this.#samples.map(({ atMs, lags }) => ({ atMs, lag: lags.get(group) ?? 0 }));
-  }
-
   close(): void {
-    this.#isClosed = true;
     this.#scan.close();
-    this.#timer?.cancel();
-  }
-
-  #keep(groups: readonly GroupLag[]): void {
-    const behind = groups.filter(({ lag }) => lag > 0).sort((a, b) => b.lag - a.lag);
-    const kept = behind.slice(0, LIMITS.sampledGroupsMax);
-    const lags = new Map(kept.map(({ group, lag }) => [group, lag]));
-    const sample = { atMs: this.#options.clock.wallMs(), lags };
-    this.#samples = [...this.#samples, sample].slice(-LIMITS.samplesMax);
   }
 }
 

@@ -40,6 +40,7 @@ const TOKEN_BYTES = 18;
 
 export interface PageTools {
   readonly cluster: WholeCluster;
+  readonly gateway: PageSources['gateway'];
   readonly admin: Pick<Admin, 'answer'>;
   /** Finds all nodes by the name servers. */
   readonly client: MqClient;
@@ -60,6 +61,7 @@ export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
     bodies,
     clock,
     cluster,
+    gateway: tools.gateway,
     files: pageFiles(),
     identity: { nodeId, groupId, clusterId, version: VERSION },
     token: randomBytes(TOKEN_BYTES).toString('base64url'),

@@ -46,6 +46,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   },
   failOverFinish: { to: 'west', loss: LOSS },
   moveFinish: { topics: [{ topic: 't', topicId: 'i', queues: [{ queueId: 0, epoch: 0 }] }] },
+  trafficHistory: { of: 'topic' },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },

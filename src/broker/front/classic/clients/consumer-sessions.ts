@@ -1,8 +1,11 @@
-/** Describes the classic consumers of this node from their heartbeats and pulls. */
+/** Describes the classic clients of this node from their heartbeats and pulls. */
 
 import { filterText } from '../../../common/parse-sql-filter.ts';
 import type { ConsumerSource } from '../../sessions/sessions.ts';
 import type { LocalMembers } from './local-members.ts';
+
+/** Every Java client has this producer group, for its own use. */
+const INNER_PRODUCER = 'CLIENT_INNER_PRODUCER';
 
 export function classicConsumers(members: LocalMembers): ConsumerSource {
   return {
@@ -11,6 +14,21 @@ export function classicConsumers(members: LocalMembers): ConsumerSource {
         if (heartbeat === null) continue;
         const clientIds = [heartbeat.clientId];
         for (const group of heartbeat.consumerGroups.keys()) yield { group, clientIds };
+      }
+    },
+    *clients() {
+      for (const { address, heartbeat, program } of members.peers) {
+        if (heartbeat === null) continue;
+        const { clientId, consumerGroups, producerGroups } = heartbeat;
+        const [language, version] = [program.language, releaseOf(program.version)];
+        const client = { clientId, protocol: 'remoting', address, language, version } as const;
+        for (const group of producerGroups) {
+          if (group !== INNER_PRODUCER) yield { ...client, role: 'producer', group, topics: [] };
+        }
+        for (const [group, { subscriptions }] of consumerGroups) {
+          const topics = [...subscriptions.keys()].filter((topic) => topic !== `%RETRY%${group}`);
+          yield { ...client, role: 'consumer', group, topics };
+        }
       }
     },
     *describe(group) {

@@ -53,11 +53,14 @@ export interface LiveProducer {
   readonly isProven: boolean;
 }
 
-export interface LiveConsumer {
+export interface LiveClient {
   readonly clientId: string;
-  readonly group: string;
   readonly settings: Settings;
   readonly stream: ClientStream;
+}
+
+export interface LiveConsumer extends LiveClient {
+  readonly group: string;
 }
 
 /** One front process of a node tells the others about a client. */
@@ -137,13 +140,18 @@ export class ClientRegistry {
     return [...client.streams.keys()].reverse().some((stream) => stream.unsubscribeLite(liteTopic));
   }
 
-  /** The consumers that have an open stream, each with its newest one. */
-  *consumers(): Generator<LiveConsumer> {
+  /** The clients that have an open stream and have sent their settings, each with its newest stream. */
+  *live(): Generator<LiveClient> {
     for (const { id: clientId, streams, settings } of this.#clients.values()) {
       const stream = [...streams.keys()].at(-1);
-      const group = settings?.subscription?.group ?? null;
-      if (stream === undefined || settings === null || group === null) continue;
-      yield { clientId, settings, stream, group: storageName(group, stream.namespace) };
+      if (stream !== undefined && settings !== null) yield { clientId, settings, stream };
+    }
+  }
+
+  *consumers(): Generator<LiveConsumer> {
+    for (const client of this.live()) {
+      const group = client.settings.subscription?.group ?? null;
+      if (group !== null) yield { ...client, group: storageName(group, client.stream.namespace) };
     }
   }
 

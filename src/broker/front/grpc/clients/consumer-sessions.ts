@@ -1,4 +1,4 @@
-/** Describes the gRPC consumers of this node from the settings on their telemetry streams. */
+/** Describes the gRPC clients of this node from the settings on their telemetry streams. */
 import { FILTER_TYPE } from '../../../../protocol/grpc-v2/enums.ts';
 import type { FilterExpression } from '../../../../protocol/grpc-v2/types.ts';
 import { filterText } from '../../../common/parse-sql-filter.ts';
@@ -28,6 +28,23 @@ export function grpcConsumers(clients: ClientRegistry): ConsumerSource {
   return {
     *memberships() {
       for (const { group, clientId } of clients.consumers()) yield { group, clientIds: [clientId] };
+    },
+    *clients() {
+      for (const { clientId, settings, stream } of clients.live()) {
+        const { publishing, subscription } = settings;
+        const group = subscription?.group ?? null;
+        const topics = subscription?.subscriptions.map(({ topic }) => topic) ?? publishing?.topics;
+        yield {
+          clientId,
+          role: subscription === null ? 'producer' : 'consumer',
+          protocol: 'grpc',
+          address: stream.peer,
+          language: LANGUAGES[languageOf(settings)] ?? '',
+          version: stream.version,
+          group: group === null ? '' : storageName(group, stream.namespace),
+          topics: (topics ?? []).map((topic) => storageName(topic, stream.namespace)),
+        };
+      }
     },
     *describe(wanted) {
       for (const { group, clientId, settings, stream } of clients.consumers()) {

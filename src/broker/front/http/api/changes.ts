@@ -7,12 +7,17 @@ import { NODE_ID, NodeId, QueueOffset } from '../../../../base/units.ts';
 import type { Changes } from '../../../../page/api.ts';
 import { ALLOWANCES } from '../../../../protocol/admin/admin-plan.ts';
 import { readHandle } from '../../../../protocol/message/named-handle.ts';
-import { BrokerError, DECISIONS, type ResetTarget } from '../../../common/broker-api.ts';
+import {
+  BrokerError,
+  DECISIONS,
+  type OutgoingMessage,
+  type ResetTarget,
+} from '../../../common/broker-api.ts';
+import { chargedTo } from '../../quota-gate.ts';
 import { API_LIMITS } from '../limits.ts';
+import { catalogueChanges } from './catalogue-changes.ts';
+import { type AnyChange, change } from './change.ts';
 import type { PageSources } from './page-sources.ts';
-
-/** @param actor the name recorded in the broker group's lock and events */
-export type AnyChange = (order: unknown, actor: string) => Promise<object>;
 
 const QUEUES_MAX = 1_024;
 const REPLAYED_MAX = 64;
@@ -70,11 +75,47 @@ const decision = z.object({
   decision: z.enum(DECISIONS),
 });
 
+const testMessage = z.object({
+  topic: z.string(),
+  messageId: z.string().regex(/^[0-9A-F]{32}$/),
+  bornAtMs: count,
+  body: z.string().max(API_LIMITS.sentBodyLengthMax),
+  tag: z.string(),
+  keys: z.array(z.string()),
+  messageGroup: z.string(),
+});
+
+function messageOf(order: z.output<typeof testMessage>): OutgoingMessage {
+  const { body, bornAtMs, keys, messageGroup, messageId, tag, topic } = order;
+  return {
+    topic,
+    messageId,
+    body: Buffer.from(body),
+    bodyEncoding: 'identity',
+    tag: tag || null,
+    keys,
+    userProperties: {},
+    bornTimestampMs: bornAtMs,
+    bornHost: '127.0.0.1:0',
+    traceContext: null,
+    ...(messageGroup !== '' && { messageGroup }),
+  };
+}
+
 export function changeHandlers(sources: PageSources): Readonly<Record<keyof Changes, AnyChange>> {
   const { administer, cluster } = sources;
   const { callMs, changeMs: timeoutMs } = API_LIMITS;
   return {
-    operate: change<'operate', typeof operation>(operation, (order, actor) => {
+    ...catalogueChanges(sources),
+    send: change<'send', typeof testMessage>(testMessage, async (order, { actor, asker }) => {
+      const messages = [messageOf(order)];
+      const request = chargedTo(asker, { kind: 'send', clientId: actor, messages });
+      const deadlineAtMonotonicMs = sources.clock.monotonicMs() + API_LIMITS.listMs;
+      const { signal } = new AbortController();
+      await sources.gateway.call(request, { deadlineAtMonotonicMs, signal });
+      return { messageId: order.messageId };
+    }),
+    operate: change<'operate', typeof operation>(operation, (order, { actor }) => {
       const { allow, change: request, dryRun, group: brokerGroup, ifPlan } = order;
       const how = { actor, ifConfig: null, steal: false };
       const options = { ...how, allow, dryRun, ifPlan };
@@ -94,34 +135,25 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
       if (away === undefined) return { queues: answer.queues };
       throw new BrokerError('timeout', `Broker group ${away.group} does not answer: ${away.why}`);
     }),
-    reset: change<'reset', typeof resetOrder>(resetOrder, async ({ queues, ...order }, actor) => {
-      const [only = ''] = cluster.groups;
-      const done = [];
-      for (const { brokerGroup = only, queueId, to } of queues) {
-        const place = { queueId, to: { kind: 'offset', offset: to }, dryRun: false } as const;
-        const request = { kind: 'resetOffset', ...order, ...place, actor } as const;
-        const answer = await cluster.ask(brokerGroup, request, timeoutMs);
-        done.push(...answer.queues.map((queue) => ({ ...queue, brokerGroup })));
-      }
-      return { queues: done };
-    }),
+    reset: change<'reset', typeof resetOrder>(
+      resetOrder,
+      async ({ queues, ...order }, { actor }) => {
+        const [only = ''] = cluster.groups;
+        const done = [];
+        for (const { brokerGroup = only, queueId, to } of queues) {
+          const place = { queueId, to: { kind: 'offset', offset: to }, dryRun: false } as const;
+          const request = { kind: 'resetOffset', ...order, ...place, actor } as const;
+          const answer = await cluster.ask(brokerGroup, request, timeoutMs);
+          done.push(...answer.queues.map((queue) => ({ ...queue, brokerGroup })));
+        }
+        return { queues: done };
+      },
+    ),
     decide: change<'decide', typeof decision>(decision, async ({ transactionId, ...order }) => {
       const [only = ''] = cluster.groups;
       const { group: brokerGroup, handle } = readHandle(transactionId, cluster.groups);
       const request = { kind: 'transactionEnd', ...order, transactionId: handle } as const;
       return { repeated: (await cluster.ask(brokerGroup ?? only, request, timeoutMs)).repeated };
     }),
-  };
-}
-
-/** @throws BrokerError badRequest, which names the field */
-function change<Name extends keyof Changes, Form extends z.ZodType>(
-  form: Form,
-  act: (order: z.output<Form>, actor: string) => Promise<Changes[Name]['answer']>,
-): AnyChange {
-  return async (order, actor) => {
-    const checked = form.safeParse(order);
-    if (checked.success) return act(checked.data, actor);
-    throw new BrokerError('badRequest', z.prettifyError(checked.error));
   };
 }

@@ -1,26 +1,14 @@
 /** Message queries of the page: search, browsing, dead letters and waiting messages. None of them consumes anything. */
 
 import { QueueOffset } from '../../../../base/units.ts';
-import { partsOf } from '../../../../client/every-group.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
-import type {
-  BodyView,
-  LetterPage,
-  LetterView,
-  MessagePage,
-  MessageView,
-  TopicRow,
-} from '../../../../page/api.ts';
-import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
+import type { LetterPage, LetterView, MessagePage, TopicRow } from '../../../../page/api.ts';
 import { type ListPlace, offsetBefore } from '../../../../protocol/requests/dead-letters.ts';
-import {
-  BrokerError,
-  type DeadLetter,
-  type DeliveredMessage,
-  type MessageContents,
-} from '../../../common/broker-api.ts';
+import type { DeadLetter } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
-import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
+import { allSilent, askEach } from './lists.ts';
+import { bodyView, filledQueues, numberOf, withViews } from './message-views.ts';
+import type { PageSources, Rows } from './page-sources.ts';
 import type { QuestionHandlers } from './visitors.ts';
 
 type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
@@ -91,26 +79,10 @@ export function messageQuestions(
         transactions,
         openCount,
         parkedCount,
-        silent,
+        silent: allSilent(silent, open.silent),
       };
     },
   };
-}
-
-/** null: not given. @throws BrokerError */
-function numberOf(text: string | undefined): number | null {
-  if (text === undefined) return null;
-  const value = Number(text);
-  if (text !== '' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new BrokerError('badRequest', `"${text.slice(0, 40)}" is no whole number.`);
-}
-
-interface Place {
-  readonly brokerGroup: string;
-  readonly queueId: number;
-  readonly minOffset: number;
-  readonly nextOffset: number;
-  readonly lastStoredMs: number;
 }
 
 /** Messages from a given time, or the latest; newest first. */
@@ -120,22 +92,9 @@ async function browse(
   atMs: number | null,
 ): Promise<MessagePage> {
   const { cluster } = sources;
-  const { answer, silent } = await cluster.askAll({ kind: 'topicDescribe', topic }, callMs);
-  const inGroup = (queue: object): string =>
-    'brokerGroup' in queue ? String(queue.brokerGroup) : (cluster.groups[0] ?? '');
-  const having = [
-    ...new Set(answer.topic.queues.flatMap((queue) => queue.fixed?.holders ?? inGroup(queue))),
-  ];
-  const request = { kind: 'queueProgress', topic, group: null } as const;
-  const places = await Promise.all(
-    having.map(async (brokerGroup): Promise<readonly Place[]> => {
-      const { queues } = await cluster.ask(brokerGroup, request, callMs);
-      return queues.map((queue) => ({ ...queue, brokerGroup }));
-    }),
-  );
-  const chosen = places
-    .flat()
-    .filter((place) => place.nextOffset > place.minOffset && place.lastStoredMs >= (atMs ?? 0))
+  const { queues, silent } = await filledQueues(sources, topic);
+  const recent = queues.filter(({ lastStoredMs }) => lastStoredMs >= (atMs ?? 0));
+  const chosen = recent
     .sort((a, b) => b.lastStoredMs - a.lastStoredMs)
     .slice(0, BROWSED_QUEUES_MAX);
   const pages = await Promise.all(
@@ -156,7 +115,9 @@ async function browse(
     .sort((a, b) => a.message.storeTimestampMs - b.message.storeTimestampMs);
   const shown = atMs === null ? byTime.slice(-messagesMax).reverse() : byTime.slice(0, messagesMax);
   const found = shown.map((each) => ({ ...each, heldUntilMs: null, groups: [] }));
-  return { messages: await withViews(sources, found), silent };
+  // The latest messages are all in the queues that were written last.
+  const unreadQueueCount = atMs === null ? 0 : recent.length - chosen.length;
+  return { messages: await withViews(sources, found), unreadQueueCount, silent };
 }
 
 /** @param brokerGroup empty: all */
@@ -214,11 +175,8 @@ async function lettersOfAll(
   const befores = new Map(
     cursor.split(',').map((part) => [part.split(':')[0], part.split(':')[1]]),
   );
-  const silent: SilentGroup[] = [];
-  const pages = await partsOf(
-    brokerGroups,
-    (name) => letters(sources, consumerGroup, name, numberOf(befores.get(name))),
-    (group, { message }) => silent.push({ group, why: message }),
+  const { parts: pages, silent } = await askEach(sources.cluster, (name) =>
+    letters(sources, consumerGroup, name, numberOf(befores.get(name))),
   );
   const newestFirst = (all: readonly LetterView[]) =>
     all.toSorted((a, b) => b.diedAtMs - a.diedAtMs);
@@ -248,42 +206,4 @@ async function letterView(sources: PageSources, letter: DeadLetter) {
   const { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic } = letter;
   const facts = { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic };
   return { ...facts, body: await bodyView(sources, letter) };
-}
-
-/** Sequential, so that only one decompressed body is in memory. */
-async function withViews<Row extends { readonly message: DeliveredMessage }>(
-  sources: PageSources,
-  rows: readonly Row[],
-): Promise<(Omit<Row, 'message'> & { readonly message: MessageView })[]> {
-  const views = [];
-  for (const { message, ...row } of rows) {
-    const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
-    views.push({ ...row, message: { ...shown, body: await bodyView(sources, message) } });
-  }
-  return views;
-}
-
-async function bodyView(
-  { bodies }: PageSources,
-  { body, bodyEncoding }: MessageContents,
-): Promise<BodyView> {
-  const sysFlag = bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
-  const plain = await bodies.plain({ body, sysFlag });
-  const { shownBodyBytesMax, shownHexBytesMax } = API_LIMITS;
-  const text = textOf(plain.subarray(0, shownBodyBytesMax), plain.length > shownBodyBytesMax);
-  const hex =
-    text === null ? Buffer.from(plain.subarray(0, shownHexBytesMax)).toString('hex') : null;
-  const shownBytes = text === null ? shownHexBytesMax : shownBodyBytesMax;
-  return { text, hex, sizeBytes: plain.length, isCut: plain.length > shownBytes };
-}
-
-/** @param isCut the bytes were truncated, possibly within a character */
-function textOf(bytes: Uint8Array, isCut: boolean): string | null {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: isCut });
-    return text.includes('\u0000') ? null : text;
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error;
-    return null;
-  }
 }

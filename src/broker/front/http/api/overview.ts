@@ -1,7 +1,11 @@
 /** The overview page: replication health, nodes, and the consumer groups with the largest lag. */
 
 import { mapBounded } from '../../../../base/map-bounded.ts';
-import type { GroupStatus, MemberStatus } from '../../../../client/cluster-status.ts';
+import type {
+  ClusterStatus,
+  GroupStatus,
+  MemberStatus,
+} from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
@@ -17,16 +21,22 @@ import type {
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../../protocol/admin/admin-report.ts';
 import { covers } from '../../../../protocol/admin/survival.ts';
+import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import type { NodeReport } from '../../../common/broker-api.ts';
+import { API_LIMITS } from '../limits.ts';
 import { askAdmin } from './ask-admin.ts';
-import type { PageSources } from './page-sources.ts';
+import { allSilent, sumOf } from './lists.ts';
+import type { PageSources, Rows } from './page-sources.ts';
 
 const BEHIND_MAX = 5;
+/** The leader checks a due transaction within seconds if it has a producer to ask. */
+const STRANDED_AFTER_MS = 10_000;
 
 export interface Lists {
-  topics(): Promise<{ readonly rows: readonly TopicRow[] }>;
+  topics(): Promise<Rows<TopicRow>>;
   /** The one with the largest lag first. */
-  groups(): Promise<{ readonly rows: readonly GroupRow[] }>;
+  groups(): Promise<Rows<GroupRow>>;
+  transactions(): ReturnType<typeof strandedOf>;
 }
 
 export async function overview(sources: PageSources, lists: Lists): Promise<Overview> {
@@ -34,37 +44,62 @@ export async function overview(sources: PageSources, lists: Lists): Promise<Over
   const brokerGroups = await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     return groupView(brokerGroup, await membersOf(sources, brokerGroup));
   });
-  // Without a leader anywhere, lists would wait for one.
-  const hasLeader = brokerGroups.some(({ leader }) => leader !== null);
-  const parkedCount = status.groups
-    .map((brokerGroup) => leaderOf(brokerGroup)?.transactions?.parkedCount ?? 0)
-    .reduce((sum, count) => sum + count, 0);
-  const messaging = hasLeader ? { ...(await messagingOf(lists)), parkedCount } : null;
-  return {
+  const always = {
     groups: brokerGroups,
     nameServers: status.nameServers,
-    messaging,
     atMs: sources.clock.wallMs(),
   };
+  // Without a leader anywhere, lists would wait for one.
+  if (brokerGroups.every(({ leader }) => leader === null)) {
+    return { ...always, messaging: null, silent: [] };
+  }
+  return { ...always, ...(await messagingOf(status, lists)) };
 }
 
-async function messagingOf(lists: Lists) {
-  const [topics, consumerGroups] = await Promise.all([lists.topics(), lists.groups()]);
+async function messagingOf({ groups }: ClusterStatus, lists: Lists) {
+  const counts = groups.flatMap((brokerGroup) => leaderOf(brokerGroup)?.transactions ?? []);
+  const openCount = sumOf(counts, (each) => each.openCount);
+  const [topics, consumerGroups, transactions] = await Promise.all([
+    lists.topics(),
+    lists.groups(),
+    openCount === 0 ? { strandedCount: 0, silent: [] } : lists.transactions(),
+  ]);
   const shown = topics.rows.filter(({ topic }) => !topic.startsWith('%'));
-  return {
+  const { rows } = consumerGroups;
+  const failing = rows.filter((row) => unreplayedOf(row) > 0);
+  const lastAtMs = ({ deadLetters }: GroupRow) => deadLetters?.lastAtMs ?? 0;
+  const messaging = {
     topicCount: shown.length,
-    messageCount: sum(shown, ({ messageCount }) => messageCount),
-    storedCount: sum(shown, ({ storedCount }) => storedCount),
-    delayedCount: sum(shown, ({ delayedCount }) => delayedCount),
-    groupCount: consumerGroups.rows.length,
-    lag: sum(consumerGroups.rows, ({ lag }) => lag),
-    deadLetterCount: sum(consumerGroups.rows, ({ deadLetters }) => deadLetters?.messageCount ?? 0),
-    behind: consumerGroups.rows.slice(0, BEHIND_MAX).filter(({ lag }) => lag > 0),
+    messageCount: sumOf(shown, ({ messageCount }) => messageCount),
+    delayedCount: sumOf(shown, ({ delayedCount }) => delayedCount),
+    openCount,
+    parkedCount: sumOf(counts, (each) => each.parkedCount),
+    strandedCount: transactions.strandedCount,
+    groupCount: rows.length,
+    lag: sumOf(rows, ({ lag }) => lag),
+    // Consumer groups may share a dead-letter topic, and each then reports all of it.
+    deadLetterCount: sumOf(
+      [...new Map(failing.map((row) => [row.deadLetterTopic, row])).values()],
+      unreplayedOf,
+    ),
+    behind: rows.slice(0, BEHIND_MAX).filter(({ lag }) => lag > 0),
+    failing: failing.sort((a, b) => lastAtMs(b) - lastAtMs(a)).slice(0, BEHIND_MAX),
+    failingCount: failing.length,
+  };
+  return {
+    messaging,
+    silent: allSilent(topics.silent, consumerGroups.silent, transactions.silent),
   };
 }
 
-function sum<Row>(rows: readonly Row[], of: (row: Row) => number): number {
-  return rows.reduce((total, row) => total + of(row), 0);
+/** Open transactions whose check is overdue, among the first that each broker group lists. */
+export async function strandedOf({ clock, cluster }: PageSources) {
+  const asked = { topic: '', id: '', onlyParked: false, countMax: API_LIMITS.transactionsMax };
+  const request = { kind: 'transactionList', ...asked } as const;
+  const { answer, silent } = await cluster.askAll(request, API_LIMITS.listMs);
+  const beforeMs = clock.wallMs() - STRANDED_AFTER_MS;
+  const stranded = answer.transactions.filter((each) => (each.nextCheckMs ?? Infinity) < beforeMs);
+  return { strandedCount: stranded.length, silent };
 }
 
 /** null: the broker group did not answer. */
@@ -88,6 +123,7 @@ function groupView(status: GroupStatus, members: MembersReport | null): BrokerGr
   const voters = members?.voters ?? nodes.map(({ nodeId }) => nodeId);
   const live = members?.members.filter(({ isLive, nodeId }) => isLive && voters.includes(nodeId));
   const lock = members?.lock ?? null;
+  const sites = sitesStatusOf(status);
   return {
     cluster,
     group: brokerGroup,
@@ -98,8 +134,11 @@ function groupView(status: GroupStatus, members: MembersReport | null): BrokerGr
     needed: majority(voters.length),
     liveVoterCount: live?.length ?? 0,
     underWay: lock === null ? null : { action: lock.action, owner: lock.owner },
-    sites: sitesView(sitesStatusOf(status)),
-    nodes: nodes.map((node) => nodeRow(node, report, members)),
+    sites: sitesView(sites),
+    standby: report?.standby ?? null,
+    paused: report?.paused ?? null,
+    nameConflict: report?.nameConflict?.sentence ?? null,
+    nodes: nodes.map((node) => nodeRow(node, report, members, sites)),
   };
 }
 
@@ -108,17 +147,21 @@ function sitesView(sites: SitesStatus | null): SitesView | null {
   const { policy, stall, survival } = sites;
   const { survives: declared = null, lifted = null } = policy;
   const unmet = covers(survival.survives, declared) ? null : declared;
-  return { survival, unmet, lifted, isStalled: stall !== undefined };
+  const incarnation = sites.incarnation?.number ?? null;
+  return { survival, policy, unmet, lifted, incarnation, isStalled: stall !== undefined };
 }
 
 function nodeRow(
   node: MemberStatus,
   leader: NodeReport | null,
   members: MembersReport | null,
+  sites: SitesStatus | null,
 ): NodeRow {
   const { grpc, http, nodeId, raft, report } = node;
   const member = members?.members.find((each) => each.nodeId === nodeId);
   const isLearner = member?.role === 'learner' && report?.role !== 'leader';
+  const located = sites?.members.find((each) => each.nodeId === nodeId);
+  const role = isLearner ? 'learner' : (report?.role ?? member?.role ?? '');
   const trouble =
     report?.checkpoints.divergence ?? report?.repair?.damage ?? report?.scrub?.damage ?? '';
   const state = shownState(node, leader);
@@ -129,7 +172,7 @@ function nodeRow(
     http,
     nodeId,
     raft,
-    role: isLearner ? 'learner' : (report?.role ?? member?.role ?? ''),
+    role: located?.isStandby === true ? 'standby' : role,
     state,
     why: report === null ? reason : trouble,
     tasks: node.tasks ?? [],
@@ -137,8 +180,8 @@ function nodeRow(
     certificateEndsAtMs:
       report?.certificate?.isEnding === true ? report.certificate.expiresAtMs : null,
     isDrained: member?.isDrained ?? false,
-    region: member?.region ?? '',
-    zone: member?.zone ?? '',
+    region: located?.region ?? member?.region ?? '',
+    zone: located?.zone ?? member?.zone ?? '',
     lag: lagOf(report, leader),
     syncMsP99: report?.disk.syncMsP99 ?? null,
     disk: report?.disk.room ?? null,

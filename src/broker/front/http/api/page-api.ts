@@ -11,7 +11,8 @@ import { outcomeOf } from '../../access/grpc-asker.ts';
 import { needsOfPage, peerOf } from '../http-access.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type Right, refusalOf } from './callers.ts';
-import { type AnyChange, changeHandlers } from './changes.ts';
+import type { AnyChange } from './change.ts';
+import { changeHandlers } from './changes.ts';
 import type { PageSources } from './page-sources.ts';
 import { type AnyQuestion, questionHandlers } from './questions.ts';
 import { SharedAnswers } from './shared-answers.ts';
@@ -106,7 +107,8 @@ export class PageApi {
     const order = await jsonOf(request);
     if (typeof order !== 'object') return trouble(400, 'A change is an object in JSON');
     const named = { ...order, kind: `POST ${API_PREFIX}${name}` };
-    const act = () => change(order, `${session.user ?? 'page'}@${session.nodeId}`);
+    const act = () =>
+      change(order, { actor: `${session.user ?? 'page'}@${session.nodeId}`, asker });
     try {
       return {
         statusCode: 200,
@@ -159,5 +161,6 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
 /** Rethrows unexpected errors, which are bugs. */
 function troubleOf(error: unknown): Answer {
   if (!(error instanceof BrokerError) && !(error instanceof AdminError)) throw error;
-  return trouble(STATUS_CODES[error.code] ?? 400, error.message);
+  const { code, message } = error;
+  return { statusCode: STATUS_CODES[code] ?? 400, body: { error: message, code } };
 }

@@ -8,7 +8,7 @@ import type {
   ChangeOptions,
 } from '../../../../protocol/admin/admin.ts';
 import type { AuditQuery } from '../../../../protocol/requests/audit.ts';
-import type { AnswerTo, BrokerRequest } from '../../../common/broker-api.ts';
+import type { AnswerTo, BrokerGateway, BrokerRequest } from '../../../common/broker-api.ts';
 import type { ReadableBodies } from '../../../common/readable-bodies.ts';
 import type { Door } from './callers.ts';
 
@@ -54,6 +54,8 @@ export interface PageSources extends Omit<Door, 'isGuarded'> {
     readonly version: string;
   };
   readonly cluster: ClusterAsker;
+  /** Routes a request as it does a client's. */
+  readonly gateway: Pick<BrokerGateway, 'call'>;
   /** The status that each node reports. */
   status(): Promise<ClusterStatus>;
   /** Asks a broker group about itself, or changes it. @throws AdminError */

@@ -1,12 +1,16 @@
 /** The page's read-only queries, served by the same requests as the command line. */
 
-import type { GroupRow, LagSample, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
+import type { GroupRow, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
 import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
-import { BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
+import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askAdmin } from './ask-admin.ts';
+import { clusterQuestions } from './cluster-questions.ts';
+import { ContentSearch } from './content-search.ts';
+import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
-import { overview } from './overview.ts';
+import { overview, strandedOf } from './overview.ts';
 import type { PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
@@ -23,6 +27,8 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
   const { cluster } = sources;
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
   const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
+  const search = new ContentSearch(sources);
+  const transactions = () => shared.get('stranded', () => strandedOf(sources), restPerWork);
   return {
     session: (_asks, { session }) => session,
     audit: ({ find = '', only = '' }, { mayChange }) => {
@@ -33,7 +39,9 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       );
     },
     overview: () =>
-      shared.get('overview', () => overview(sources, { topics, groups: consumerGroups })),
+      shared.get('overview', () =>
+        overview(sources, { topics, groups: consumerGroups, transactions }),
+      ),
     topics: async ({ find = '', from, sort = 'topic', system }) => {
       const { rows, ...rest } = await topics();
       const isShown = ({ topic }: TopicRow) => system !== undefined || !topic.startsWith('%');
@@ -52,16 +60,12 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       return { ...pageOf(sorted(fitting, GROUP_ORDERS[sort]), from), ...rest };
     },
     group: async ({ name }) => {
-      const consumerGroup = String(name);
-      const { answer, silent } = await cluster.askAll(
-        { kind: 'groupDescribe', group: consumerGroup },
-        callMs,
-      );
-      const speaking = cluster.groups.filter((each) => !silent.some((away) => away.group === each));
-      const request = { kind: 'lagHistory', group: consumerGroup } as const;
-      const parts = await Promise.all(speaking.map((each) => cluster.ask(each, request, callMs)));
-      return { group: answer.group, silent, history: added(parts.map(({ samples }) => samples)) };
+      const request = { kind: 'groupDescribe', group: String(name) } as const;
+      const { answer, silent } = await cluster.askAll(request, callMs);
+      return { group: answer.group, silent };
     },
+    search: (query) => search.step(query),
+    ...clusterQuestions(sources, shared),
     ...messageQuestions(sources, topics),
     operations: ({ group: brokerGroup }) =>
       shared.get(`operations ${brokerGroup}`, () => operations(sources, String(brokerGroup))),
@@ -79,30 +83,20 @@ async function topicView(
     consumerGroups(),
   ]);
   const { topic } = answer;
-  const ofTopic = await Promise.all(
-    cluster.groups.map(async (brokerGroup) => {
-      if (silent.some((each) => each.group === brokerGroup)) return [];
-      const consumers = { kind: 'groupsOfTopic', topic: topic.topic } as const;
-      const having = queuesIn(topic, brokerGroup);
-      return having ? (await cluster.ask(brokerGroup, consumers, callMs)).groups : [];
-    }),
+  const consumers = { kind: 'groupsOfTopic', topic: name } as const;
+  const ofTopic = await askEach(cluster, async (brokerGroup) =>
+    silent.some((each) => each.group === brokerGroup)
+      ? []
+      : (await cluster.ask(brokerGroup, consumers, callMs)).groups,
   );
-  const names = new Set(ofTopic.flat());
+  const names = new Set(ofTopic.parts.flat());
   const rows = lags.rows.filter(({ group: consumerGroup }) => names.has(consumerGroup));
-  return { topic, silent, groups: rows.slice(0, rowsMax), groupCount: rows.length };
-}
-
-/** All broker groups sample at nearly the same times, so the series are aligned at their ends. */
-function added(parts: readonly (readonly LagSample[])[]): readonly LagSample[] {
-  const length = Math.min(...parts.map((part) => part.length));
-  const [first = [], ...others] = parts.map((part) => part.slice(part.length - length));
-  return first.map(({ atMs, lag }, i) => {
-    return { atMs, lag: others.reduce((sum, part) => sum + (part[i]?.lag ?? 0), lag) };
-  });
-}
-
-function queuesIn({ queues }: TopicDescription, brokerGroup: string): boolean {
-  return queues.some((queue) => !('brokerGroup' in queue) || queue.brokerGroup === brokerGroup);
+  return {
+    topic,
+    silent: allSilent(silent, ofTopic.silent, lags.silent),
+    groups: rows.slice(0, rowsMax),
+    groupCount: rows.length,
+  };
 }
 
 async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow>> {
@@ -127,13 +121,13 @@ async function groupRows({ clock, cluster }: PageSources): Promise<Rows<GroupRow
   ]);
   const lagOf = new Map(lags.answer.groups.map((each) => [each.group, each]));
   const rows = list.answer.groups.map(
-    ({ deadLetters, group: consumerGroup, maxAttempts }): GroupRow => {
+    ({ deadLetters, deadLetterTopic, group: consumerGroup, maxAttempts }): GroupRow => {
       const lag = lagOf.get(consumerGroup) ?? { group: consumerGroup, ...NO_LAG };
-      return { ...lag, maxAttempts, deadLetters };
+      return { ...lag, maxAttempts, deadLetters, deadLetterTopic };
     },
   );
   rows.sort(GROUP_ORDERS['lag']);
-  return { rows, silent: list.silent, atMs: clock.wallMs() };
+  return { rows, silent: allSilent(list.silent, lags.silent), atMs: clock.wallMs() };
 }
 
 const NO_LAG = { lag: 0, inFlightCount: 0, oldestMs: null, topicCount: 0, topics: [] };
@@ -153,10 +147,6 @@ async function operations(sources: PageSources, brokerGroup: string): Promise<Op
   return { group: brokerGroup, members: members.report, check: check.report, events: newestFirst };
 }
 
-function fits(name: string, find: string): boolean {
-  return name.toLowerCase().includes(find.trim().toLowerCase());
-}
-
 type Order<Row> = (a: Row, b: Row) => number;
 
 const byTopic: Order<TopicRow> = (a, b) => (a.topic < b.topic ? -1 : 1);
@@ -171,16 +161,12 @@ const GROUP_ORDERS: Readonly<Record<string, Order<GroupRow>>> = {
   lag: (a, b) => b.lag - a.lag || byGroup(a, b),
   oldest: (a, b) => (a.oldestMs ?? Infinity) - (b.oldestMs ?? Infinity) || byGroup(a, b),
   letters: (a, b) =>
-    (b.deadLetters?.messageCount ?? 0) - (a.deadLetters?.messageCount ?? 0) || byGroup(a, b),
+    unreplayedOf(b) - unreplayedOf(a) ||
+    (b.deadLetters?.messageCount ?? 0) - (a.deadLetters?.messageCount ?? 0) ||
+    byGroup(a, b),
 };
 
 /** Keeps the given order if the requested one is unknown. */
 function sorted<Row>(rows: readonly Row[], order: Order<Row> | undefined): readonly Row[] {
   return order === undefined ? rows : rows.toSorted(order);
-}
-
-function pageOf<Row>(rows: readonly Row[], asked: string | undefined) {
-  const wanted = Math.trunc(Number(asked ?? 0));
-  const from = wanted > 0 && wanted < rows.length ? wanted : 0;
-  return { rows: rows.slice(from, from + rowsMax), count: rows.length, from };
 }

@@ -1,0 +1,56 @@
+/** Filters and bounds the clients that a process lists, and joins the lists of several. */
+import type { ClientListRequest, ListedClient } from '../../protocol/requests/watching.ts';
+import type { AnswerTo } from './broker-api.ts';
+import { CLIENT_LIST } from './limits.ts';
+
+export type ClientList = AnswerTo<ClientListRequest>;
+
+/** With all its topics. */
+export type ConnectedClient = Omit<ListedClient, 'topicCount' | 'node'>;
+
+export function clientListOf(
+  all: Iterable<ConnectedClient>,
+  { find, group, topic }: ClientListRequest,
+): ClientList {
+  const part = find.toLowerCase();
+  const has = (text: string): boolean => text.toLowerCase().includes(part);
+  const clients: ListedClient[] = [];
+  for (const client of all) {
+    const { address, clientId, role, topics } = client;
+    if (group !== '' && (role !== 'consumer' || client.group !== group)) continue;
+    if (topic !== '' && !topics.includes(topic)) continue;
+    if (![clientId, address, client.group].some(has) && !topics.some(has)) continue;
+    if (clients.length === CLIENT_LIST.perNodeMax) {
+      return { kind: 'clients', clients, isCut: true, silentNodes: [] };
+    }
+    clients.push({
+      ...client,
+      language: short(client.language),
+      version: short(client.version),
+      group: short(client.group),
+      topics: topics.slice(0, CLIENT_LIST.topicsMax).map(short),
+      topicCount: topics.length,
+      node: '',
+    });
+  }
+  return { kind: 'clients', clients, isCut: false, silentNodes: [] };
+}
+
+/** Clients announce these texts, and nothing else has checked their length. */
+function short(text: string): string {
+  return text.slice(0, CLIENT_LIST.textLengthMax);
+}
+
+export function joinClientLists(lists: readonly ClientList[], countMax: number): ClientList {
+  const clients = lists.flatMap((list) => list.clients);
+  return {
+    kind: 'clients',
+    clients: clients.slice(0, countMax),
+    isCut: clients.length > countMax || lists.some(({ isCut }) => isCut),
+    silentNodes: [...new Set(lists.flatMap(({ silentNodes }) => silentNodes))],
+  };
+}
+
+export function silentList(nodeId: string): ClientList {
+  return { kind: 'clients', clients: [], isCut: false, silentNodes: [nodeId] };
+}

@@ -1,0 +1,124 @@
+/**
+ * Changes to topics, users, rules and quotas. Each goes to every broker group, as on the command line, and fails if one does
+ * not answer. The services hold the rules.
+ */
+import { randomUUID } from 'node:crypto';
+import * as z from 'zod';
+import { askEvery } from '../../../../client/every-group.ts';
+import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../../protocol/quota.ts';
+import { ACTIONS, RESOURCE_KINDS } from '../../../../protocol/security/access.ts';
+import { TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/security/access-token.ts';
+import { BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
+import { API_LIMITS } from '../limits.ts';
+import { type AnyChange, change } from './change.ts';
+import type { PageSources } from './page-sources.ts';
+
+const user = z.string();
+const actions = z.array(z.enum(ACTIONS));
+const onResource = {
+  resource: z.enum(RESOURCE_KINDS),
+  pattern: z.string(),
+};
+
+const FORMS = {
+  topicCreate: z.object({
+    topic: z.string(),
+    queueCount: z.uint32(),
+    messageTypes: z.array(z.uint32()),
+    isFixed: z.boolean(),
+  }),
+  userAdd: z.object({ user, isSuper: z.boolean() }),
+  userRotate: z.object({ user, keepOldMs: z.int().min(0).max(TOKEN_VALIDITY_MS_MAX) }),
+  userSet: z.object({ user, isSuper: z.boolean().optional(), isEnabled: z.boolean().optional() }),
+  userDelete: z.object({ user }),
+  ruleAdd: z.object({
+    user,
+    ...onResource,
+    actions,
+    isDenied: z.boolean(),
+    sources: z.array(z.string()),
+  }),
+  // To the service, an empty list means all actions.
+  ruleRemove: z.object({ user, ...onResource, actions: actions.min(1) }),
+  quotaSet: z.object({
+    quotas: z.array(
+      z.object({
+        scope: z.enum(QUOTA_SCOPES),
+        name: z.string(),
+        measure: z.enum(QUOTA_MEASURES),
+        limit: z.int().min(0),
+      }),
+    ),
+  }),
+} as const;
+
+type Forms = typeof FORMS;
+
+export function catalogueChanges({
+  cluster,
+}: PageSources): Readonly<Record<keyof Forms, AnyChange>> {
+  const inAll = <R extends BrokerRequest>(request: R) => {
+    const ask = (brokerGroup: string) => cluster.ask(brokerGroup, request, API_LIMITS.listMs);
+    const [only = '', ...others] = cluster.groups;
+    return others.length === 0 ? ask(only) : askEvery(cluster.groups, request, ask);
+  };
+  const done = (request: BrokerRequest) => inAll(request).then(() => ({}));
+  return {
+    topicCreate: change<'topicCreate', Forms['topicCreate']>(
+      FORMS.topicCreate,
+      async ({ isFixed, ...order }) => {
+        // The same request would change a topic that exists.
+        await refuseKnown(inAll({ kind: 'topicDescribe', topic: order.topic }), order.topic);
+        return done({
+          kind: 'topicChange',
+          mayCreate: true,
+          ...order,
+          ...(isFixed && { isFixed }),
+        });
+      },
+    ),
+    userAdd: change<'userAdd', Forms['userAdd']>(FORMS.userAdd, async (order) => {
+      const { users } = await inAll({ kind: 'userList' });
+      if (users.some((each) => each.user === order.user)) {
+        throw new BrokerError('badRequest', `User ${order.user} exists already.`);
+      }
+      const secret = randomUUID();
+      await inAll({ kind: 'userChange', mayCreate: true, secret, ...order });
+      return { secret };
+    }),
+    userRotate: change<'userRotate', Forms['userRotate']>(
+      FORMS.userRotate,
+      async ({ keepOldMs, ...order }) => {
+        const secret = randomUUID();
+        const kept = keepOldMs === 0 ? {} : { keepOldMs };
+        await inAll({ kind: 'userChange', mayCreate: false, secret, ...order, ...kept });
+        return { secret };
+      },
+    ),
+    userSet: change<'userSet', Forms['userSet']>(FORMS.userSet, (order) =>
+      done({ kind: 'userChange', mayCreate: false, ...order }),
+    ),
+    userDelete: change<'userDelete', Forms['userDelete']>(FORMS.userDelete, (order) =>
+      done({ kind: 'userDelete', ...order }),
+    ),
+    ruleAdd: change<'ruleAdd', Forms['ruleAdd']>(FORMS.ruleAdd, ({ user: name, ...rule }) =>
+      done({ kind: 'accessPut', user: name, rules: [rule], isReplaced: false }),
+    ),
+    ruleRemove: change<'ruleRemove', Forms['ruleRemove']>(FORMS.ruleRemove, (order) =>
+      done({ kind: 'accessTake', ...order }),
+    ),
+    quotaSet: change<'quotaSet', Forms['quotaSet']>(FORMS.quotaSet, (order) =>
+      done({ kind: 'quotaPut', isDryRun: false, ...order }),
+    ),
+  };
+}
+
+async function refuseKnown(described: Promise<unknown>, topic: string): Promise<void> {
+  try {
+    await described;
+  } catch (error) {
+    if (error instanceof BrokerError && error.code === 'topicNotFound') return;
+    throw error;
+  }
+  throw new BrokerError('badRequest', `Topic ${topic} exists already.`);
+}

@@ -1,0 +1,25 @@
+/** The form of a change: its fields are validated before it acts. */
+import * as z from 'zod';
+import type { Changes } from '../../../../page/api.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
+import type { Asker } from '../../access/access-gate.ts';
+
+export interface Author {
+  /** The name recorded in the broker group's lock and events. */
+  readonly actor: string;
+  readonly asker: Asker;
+}
+
+export type AnyChange = (order: unknown, author: Author) => Promise<object>;
+
+/** @throws BrokerError badRequest, which names the field */
+export function change<Name extends keyof Changes, Form extends z.ZodType>(
+  form: Form,
+  act: (order: z.output<Form>, author: Author) => Promise<Changes[Name]['answer']>,
+): AnyChange {
+  return async (order, author) => {
+    const checked = form.safeParse(order);
+    if (checked.success) return act(checked.data, author);
+    throw new BrokerError('badRequest', z.prettifyError(checked.error));
+  };
+}

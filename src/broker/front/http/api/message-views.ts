@@ -1,0 +1,73 @@
+/** Messages as the page shows them, and the queues in which it looks for them. */
+import type { BodyView, MessageView } from '../../../../page/api.ts';
+import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
+import {
+  BrokerError,
+  type DeliveredMessage,
+  type MessageContents,
+} from '../../../common/broker-api.ts';
+import { API_LIMITS } from '../limits.ts';
+import { askEach } from './lists.ts';
+import type { PageSources } from './page-sources.ts';
+
+/** The queues of a topic that have messages, by broker group and id. A fixed queue appears once for each holder. */
+export async function filledQueues({ cluster }: PageSources, topic: string) {
+  const request = { kind: 'queueProgress', topic, group: null } as const;
+  const { parts, silent } = await askEach(cluster, async (brokerGroup) => {
+    const { queues } = await cluster.ask(brokerGroup, request, API_LIMITS.callMs);
+    return queues.map((queue) => ({ ...queue, brokerGroup }));
+  });
+  const queues = parts.flat().filter(({ minOffset, nextOffset }) => nextOffset > minOffset);
+  return { queues, silent };
+}
+
+/** null: not given. @throws BrokerError */
+export function numberOf(text: string | undefined): number | null {
+  if (text === undefined) return null;
+  const value = Number(text);
+  if (text !== '' && Number.isSafeInteger(value) && value >= 0) return value;
+  throw new BrokerError('badRequest', `"${text.slice(0, 40)}" is no whole number.`);
+}
+
+/** Sequential, so that only one decompressed body is in memory. */
+export async function withViews<Row extends { readonly message: DeliveredMessage }>(
+  sources: PageSources,
+  rows: readonly Row[],
+): Promise<(Omit<Row, 'message'> & { readonly message: MessageView })[]> {
+  const views = [];
+  for (const { message, ...row } of rows) {
+    const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
+    views.push({ ...row, message: { ...shown, body: await bodyView(sources, message) } });
+  }
+  return views;
+}
+
+export function plainBody(
+  { bodies }: PageSources,
+  { body, bodyEncoding }: MessageContents,
+): Promise<Uint8Array> {
+  return bodies.plain({ body, sysFlag: bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0 });
+}
+
+export async function bodyView(sources: PageSources, message: MessageContents): Promise<BodyView> {
+  const plain = await plainBody(sources, message);
+  const { shownBodyBytesMax, shownHexBytesMax } = API_LIMITS;
+  const text = textOf(plain.subarray(0, shownBodyBytesMax), plain.length > shownBodyBytesMax);
+  const hex =
+    text === null ? Buffer.from(plain.subarray(0, shownHexBytesMax)).toString('hex') : null;
+  const shownBytes = text === null ? shownHexBytesMax : shownBodyBytesMax;
+  return { text, hex, sizeBytes: plain.length, isCut: plain.length > shownBytes };
+}
+
+/** @param isCut the bytes were truncated, possibly within a character */
+function textOf(bytes: Uint8Array, isCut: boolean): string | null {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, {
+      stream: isCut,
+    });
+    return text.includes('\u0000') ? null : text;
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    return null;
+  }
+}

@@ -1,0 +1,52 @@
+/** The clients of all nodes of this broker group. */
+import type { ClientListRequest } from '../../../protocol/requests/watching.ts';
+import {
+  type ClientList,
+  type ConnectedClient,
+  clientListOf,
+  joinClientLists,
+  silentList,
+} from '../../common/client-list.ts';
+import { CLIENT_LIST } from '../../common/limits.ts';
+import { topicOfLiteHome } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import type { Poller } from './merge-members.ts';
+
+export async function listClients(
+  { askFront, nodes, replica }: GroupContext,
+  pollers: Iterable<Poller>,
+  request: ClientListRequest,
+): Promise<ClientList> {
+  const { nodeId: self, peers } = replica.status();
+  const reachable = nodes.others();
+  const others = (request.isLast ? [] : peers).map(async ({ nodeId }) => {
+    const isUp = reachable.includes(nodeId);
+    const list = isUp ? await nodes.ask(nodeId, { ...request, isLast: true }) : null;
+    return list ?? silentList(nodeId);
+  });
+  const [sessions, theirs] = await Promise.all([askFront(request), Promise.all(others)]);
+  const polling = clientListOf(consumersOf(pollers), request);
+  const own = joinClientLists([sessions, polling], CLIENT_LIST.perNodeMax);
+  const clients = own.clients.map((client) => ({ ...client, node: self }));
+  const named = { ...own, clients, silentNodes: own.silentNodes.map(() => self) };
+  return joinClientLists([named, ...theirs], CLIENT_LIST.perBrokerGroupMax);
+}
+
+/** Only the leader has any. Most of them also have a session, at some node. */
+function consumersOf(pollers: Iterable<Poller>): Iterable<ConnectedClient> {
+  const consumers = new Map<string, ConnectedClient & { readonly topics: string[] }>();
+  const unknown = { protocol: 'unknown', address: '', language: '', version: '' } as const;
+  for (const { clientId, group, topic } of pollers) {
+    const key = `${group} ${clientId}`;
+    const known = consumers.get(key) ?? {
+      ...unknown,
+      clientId,
+      group,
+      role: 'consumer',
+      topics: [],
+    };
+    known.topics.push(topicOfLiteHome(topic) ?? topic);
+    consumers.set(key, known);
+  }
+  return consumers.values();
+}

@@ -1,0 +1,132 @@
+/** The part of the page's API (api.ts) that is about clients, the last hour, placement, users and quotas. */
+import type { QuotaDescription, UserDescription } from '../protocol/broker-api.ts';
+import type { Quota } from '../protocol/quota.ts';
+import type { AccessRuleDescription } from '../protocol/requests/access.ts';
+import type { ListedClient } from '../protocol/requests/watching.ts';
+
+/** Numbers are strings, because they are URL parameters. */
+export interface ListQuery {
+  /** Part of the name. */
+  readonly find?: string;
+  readonly sort?: string;
+  readonly from?: string;
+}
+
+export interface SilentGroup {
+  readonly group: string;
+  readonly why: string;
+}
+
+/** A part of the cluster may not have answered. */
+export interface Incomplete {
+  readonly silent: readonly SilentGroup[];
+}
+
+export interface Paged<Row> extends Incomplete {
+  readonly rows: readonly Row[];
+  /** Number of matches. */
+  readonly count: number;
+  readonly from: number;
+}
+
+/** Neither: the whole cluster. */
+export interface Subject {
+  readonly topic?: string;
+  readonly group?: string;
+}
+
+export interface ClusterQuestions {
+  clients: { asks: ListQuery & Subject & { readonly role?: string }; answer: ClientPage };
+  history: { asks: Subject; answer: History };
+  placement: { asks: ListQuery & { readonly brokerGroup?: string }; answer: PlacementPage };
+  users: { asks: ListQuery & { readonly name?: string }; answer: Paged<UserDescription> };
+  quotas: { asks: ListQuery; answer: Paged<QuotaRow> };
+}
+
+interface OfUser {
+  readonly user: string;
+}
+
+/** The server makes it, and no later answer has it. */
+interface Secret {
+  readonly secret: string;
+}
+
+export interface ClusterChanges {
+  topicCreate: { asks: NewTopic; answer: object };
+  userAdd: { asks: OfUser & { readonly isSuper: boolean }; answer: Secret };
+  userRotate: { asks: OfUser & { readonly keepOldMs: number }; answer: Secret };
+  userSet: {
+    asks: OfUser & { readonly isSuper?: boolean; readonly isEnabled?: boolean };
+    answer: object;
+  };
+  userDelete: { asks: OfUser; answer: object };
+  ruleAdd: { asks: OfUser & AccessRuleDescription; answer: object };
+  /** Takes the actions out of all the user's rules for the resource. */
+  ruleRemove: {
+    asks: OfUser & Omit<AccessRuleDescription, 'isDenied' | 'sources'>;
+    answer: object;
+  };
+  /** A limit of 0 removes the quota. */
+  quotaSet: { asks: { readonly quotas: readonly Quota[] }; answer: object };
+}
+
+export interface NewTopic {
+  readonly topic: string;
+  readonly queueCount: number;
+  /** Empty: every type. */
+  readonly messageTypes: readonly number[];
+  readonly isFixed: boolean;
+}
+
+export interface ClientRow extends Omit<ListedClient, 'node'> {
+  readonly nodes: readonly string[];
+}
+
+export interface ClientPage extends Paged<ClientRow> {
+  readonly producerCount: number;
+  readonly consumerCount: number;
+  /** There are more than are listed and counted. */
+  readonly isCut: boolean;
+  readonly silentNodes: readonly string[];
+}
+
+/** Rates are messages a second. null: not known. */
+export interface HistoryPoint {
+  readonly atMs: number;
+  readonly stored: number | null;
+  readonly delivered: number | null;
+  readonly lag: number | null;
+}
+
+export interface History extends Incomplete {
+  readonly points: readonly HistoryPoint[];
+}
+
+/** What one broker group has of a topic. */
+export interface TopicPart {
+  readonly brokerGroup: string;
+  /** The queues that take new messages. */
+  readonly queueCount: number;
+  /** null: the topic is spread. */
+  readonly queueIds: readonly number[] | null;
+  readonly messageCount: number;
+  readonly hasOrder: boolean;
+}
+
+export interface PlacementRow {
+  readonly topic: string;
+  readonly isFixed: boolean;
+  readonly parts: readonly TopicPart[];
+}
+
+export interface PlacementPage extends Paged<PlacementRow> {
+  readonly totals: readonly {
+    readonly brokerGroup: string;
+    readonly topicCount: number;
+    readonly queueCount: number;
+    readonly messageCount: number;
+  }[];
+}
+
+export type QuotaRow = QuotaDescription;

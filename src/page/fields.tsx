@@ -1,0 +1,82 @@
+/** Labelled fields of forms. */
+import type { VNode } from 'preact';
+
+interface Field<Value> {
+  readonly label: string;
+  readonly value: Value;
+  readonly onChange: (value: Value) => void;
+}
+
+export function TextField({
+  isRequired = false,
+  isWide = false,
+  label,
+  onChange,
+  value,
+}: Field<string> & { readonly isRequired?: boolean; readonly isWide?: boolean }): VNode {
+  return (
+    <label class={isWide ? 'wide' : ''}>
+      {label}
+      <input
+        type="text"
+        autocomplete="off"
+        autocapitalize="none"
+        spellcheck={false}
+        required={isRequired}
+        value={value}
+        onInput={(event) => onChange(event.currentTarget.value)}
+      />
+    </label>
+  );
+}
+
+/** A whole number from 1 on, kept as it is typed. */
+export function CountField({ label, onChange, value }: Field<string>): VNode {
+  return (
+    <label>
+      {label}
+      <input
+        type="number"
+        min={1}
+        required
+        value={value}
+        onInput={(event) => onChange(event.currentTarget.value)}
+      />
+    </label>
+  );
+}
+
+export function CheckField({ label, onChange, value }: Field<boolean>): VNode {
+  return (
+    <label class="check wide">
+      <input type="checkbox" checked={value} onChange={() => onChange(!value)} />
+      {label}
+    </label>
+  );
+}
+
+export function ChoiceField<Value extends string>({
+  choices,
+  label,
+  onChange,
+  value,
+}: Field<Value> & { readonly choices: Readonly<Record<Value, string>> }): VNode {
+  return (
+    <label>
+      {label}
+      {/* Only the values below can be chosen. */}
+      <select value={value} onChange={(event) => onChange(event.currentTarget.value as Value)}>
+        {Object.entries<string>(choices).map(([name, text]) => (
+          <option key={name} value={name}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+/** Words that are separated by spaces or commas. */
+export function wordsIn(text: string): readonly string[] {
+  return text.split(/[\s,]+/).filter((word) => word !== '');
+}

@@ -1,0 +1,118 @@
+/** Chinese for the steps of plans, and the checks of voters. chinese.ts explains the form. */
+export const PLANS = {
+  'shut out the former nodes, and compare the fixed queues with all broker groups':
+    '隔离原有节点，并与所有 Broker 组核对固定队列',
+  'delete what is past its retention, at once and from now on': '立即并持续删除超过保留期的数据',
+  'deliver the delayed messages that are due, and check open transactions':
+    '投递已到期的定时消息，并回查未裁决的事务',
+  'hand over leadership': '移交 Leader',
+  'hand over leadership to {}': '将 Leader 移交给 {1}',
+  'let {} lead again': '允许 {1} 再次担任 Leader',
+  'take a snapshot of derived state on {}': '在 {1} 上为派生状态生成快照',
+  'read and check the whole log of {}': '读取并校验 {1} 的整个日志',
+  'raise the feature level from {} to {}': '将功能级别从 {1} 提升到 {2}',
+  'the operation': '该操作',
+  'give up {}': '放弃 <1>',
+  'drop {} {}': '移除 {1} {2}',
+  ' to {}': '，由 {1} 接任',
+  '{} hands over leadership{}': '{1} 移交 Leader<2>',
+  '{} (store {})': '{1}（存储 {2}）',
+  '{} can never rejoin; wipe its directory before a new id uses it':
+    '<1> 永远不能重新加入；用新 ID 使用其目录前请先清空',
+  '; {} stand by': '；{1} 转为灾备节点',
+  'a voter in {} leads{}': '由 {1} 的投票成员担任 Leader<2>',
+  'start {} with its token': '用令牌启动 {1}',
+  '{} copies the log': '{1} 复制日志',
+  'both {{}} and {{}} decide': '由 {{1}} 和 {{2}} 共同表决',
+  '{{}} decides': '由 {{1}} 表决',
+  '{} does not lead until it is undrained': '取消排空之前，{1} 不担任 Leader',
+  'somebody else': '其他节点',
+  '{} hands over to {}': '{1} 将 Leader 移交给 <2>',
+  'the clients of {} go elsewhere': '{1} 的客户端转到其他节点',
+  'restart the process of {}, unless it is silent': '重启 {1} 的进程，除非它没有应答',
+  'wait until {} is live and caught up': '等待 {1} 存活并追上',
+  'wait until the clients of {} have moved, as drain does': '像排空时一样，等待 {1} 的客户端迁走',
+  'restart the process of {}': '重启 {1} 的进程',
+  'wait until {} is live and caught up, and check is green': '等待 {1} 存活并追上，且检查全部通过',
+  '{} too few': '还差 {1} 个',
+  'tolerates {}': '可承受 {1} 个故障',
+  'needs {} of {{}}, live {}, {}': '需要 {{2}} 中的 {1} 个，存活：<3>，<4>',
+  'require {} of every node (so far: {})': '要求所有节点满足 {1}（此前：<2>）',
+  'level {} is in force': '当前生效的是级别 {1}',
+  'level {}': '级别 {1}',
+  'finish the upgrade: see `mq-raft features`': '请完成升级：见 `mq-raft features`',
+  '{} falls from {} to {}': '{1} 从 {2} 降为 {3}',
+  'nothing is lowered': '没有降低任何要求',
+  'a requirement is lowered only on explicit request': '只有明确要求时才会降低安全要求',
+  'give --lower': '请加上 --lower',
+  'it can comply': '可以满足要求',
+  'every member is up and has the key and certificates that it needs':
+    '所有成员都在运行，且有所需的密钥和证书',
+  'restart it with them (docs/access.md, docs/tls.md), or remove it':
+    '请配置好后重启它（docs/access.md、docs/tls.md），或将其移除',
+  'no answer ({})': '没有应答（<1>）',
+  'its program is too old': '其程序版本过旧',
+  'it has another cluster key than the leader': '其集群密钥与 Leader 的不同',
+  'TLS fails with {} (see tls.plain_text in its log)':
+    '与 {1} 的 TLS 连接失败（见其日志中的 tls.plain_text）',
+  'it has not caught up': '尚未追上',
+  '{} super user is enabled; callers without credentials will be refused':
+    '<1>已启用的超级用户；没有凭据的调用方将被拒绝',
+  'somebody can still administer the group': '仍有人可以管理该组',
+  '`mq-raft user add admin --super`; `mq-raft acl report` lists who would be refused':
+    '`mq-raft user add admin --super`；`mq-raft acl report` 会列出将被拒绝的调用方',
+  'no cluster key': '没有集群密钥',
+  'cluster key {}': '集群密钥 {1}',
+  'not known': '未知',
+  'the same security settings on all members': '所有成员的安全设置相同',
+  'align them; `mq-raft cluster require` keeps any node from being laxer':
+    '请统一设置；`mq-raft cluster require` 可防止任何节点放宽要求',
+  'the operation waits for it': '操作会等待该条件满足',
+  '{} has joined': '{1} 已加入',
+  'no process of {} has connected yet': '{1} 的进程尚未连接',
+  'its process has joined with its token': '其进程已用令牌加入',
+  'start it with the line that `mq-raft add {}` prints': '请用 `mq-raft add {1}` 输出的命令启动它',
+  '{} is silent{}': '{1} 没有应答<2>',
+  '{} lacks {} of the log': '{1} 缺少 {2} 的日志',
+  'at most {}': '最多 {1}',
+  'wait: `mq-raft catchup {}` shows how long': '请等待：`mq-raft catchup {1}` 会显示所需时间',
+  '{} does not report its free space': '{1} 没有报告剩余空间',
+  '{} are free': '剩余 {1}',
+  "{}: {} times the leader's log, minus what it has copied":
+    '{1}：Leader 日志的 {2} 倍，减去已复制的部分',
+  'give it a larger disk: it must hold the whole log': '请换用更大的磁盘：它必须容纳整个日志',
+  'a disk write of {} is stalled': '{1} 的磁盘写入已停滞',
+  '{} has synced nothing yet': '{1} 尚未刷过盘',
+  'fsync p99 of {} is {} ms': '{1} 的 fsync p99 为 {2} 毫秒',
+  'below {} ms': '低于 {1} 毫秒',
+  'look at its disk: as a voter it would slow down every write':
+    '请检查其磁盘：作为投票成员，它会拖慢每次写入',
+  'look at its disk: as a voter it would slow down every write; or accept it with --allow slowDisk':
+    '请检查其磁盘：作为投票成员，它会拖慢每次写入；或用 --allow slowDisk 接受',
+  '{} does not answer': '{1} 没有应答',
+  '{} supports level {}': '{1} 支持级别 {2}',
+  'level {}, which is in force': '当前生效的级别 {1}',
+  'upgrade its program first': '请先升级其程序',
+  '{} must be back first, or is the one to remove or replace':
+    '请先恢复 {1}，或改为移除或替换该节点',
+  'more voters must be live and caught up first; to swap a dead voter for a new one, use replace':
+    '须先有更多投票成员存活并追上；要用新节点换掉已失效的投票成员，请使用 replace',
+  'before: {}; after: {}': '变更前：<1>；变更后：<2>',
+  'as many failures survived afterwards as before': '变更后可承受的故障数不少于变更前',
+  'add a voter first, or accept it with --allow lessTolerance':
+    '请先添加投票成员，或用 --allow lessTolerance 接受',
+  '{} voters afterwards': '变更后有 {1} 个投票成员',
+  'an odd number: an even number tolerates no extra failure':
+    '须为奇数：偶数个成员并不能多承受故障',
+  'name two in one command, or accept an even number for now with --allow evenVoters':
+    '请在一条命令中指定两个节点，或用 --allow evenVoters 暂时接受偶数',
+  '{} voters afterwards, {} before': '变更后有 {1} 个投票成员，变更前有 {2} 个',
+  '{} voters': '{1} 个投票成员',
+  'replace the node instead, or accept it with --allow belowThree':
+    '请改为替换该节点，或用 --allow belowThree 接受',
+  '{} is live and caught up': '{1} 存活且已追上',
+  '{} is down or far behind': '{1} 已停止或落后很多',
+  'a node that works is kept, unless its replacement is planned':
+    '正常工作的节点应保留，除非是计划内替换',
+  'use --planned when this is the node you mean': '如果确实要替换该节点，请使用 --planned',
+};

@@ -1,0 +1,175 @@
+/** One sentence on the safety of a broker group, and its nodes. */
+import type { VNode } from 'preact';
+import { percentOf, type TaskReport } from '../../base/task-progress.ts';
+import { isRefusingSends } from '../../protocol/requests/standby.ts';
+import type { BrokerGroupView, NodeRow } from '../api.ts';
+import { countText, durationText, msText, sizeText } from '../format.ts';
+import { useWords } from '../language.ts';
+import { type Column, Foreign, Mark, Said, Table, type Tone } from '../parts.tsx';
+import type { Words } from '../words.ts';
+import { Survival } from './survival.tsx';
+
+interface Verdict {
+  readonly tone: Tone;
+  readonly sentence: string;
+  readonly why: string;
+}
+
+function verdictOf(group: BrokerGroupView, { safety, sites }: Words): Verdict {
+  const { leader, liveVoterCount, needed, survives, voters } = group;
+  const numbers = [liveVoterCount, voters.length, needed] as const;
+  if (group.sites?.isStalled)
+    return { tone: 'bad', sentence: sites.stalled, why: sites.stalledWhy };
+  if (leader === null || (survives !== null && survives < 0)) {
+    const why = safety.leaderlessWhy(needed, voters.length);
+    return { tone: 'bad', sentence: safety.leaderless, why };
+  }
+  if (group.nodes.some(({ nodeId, state }) => nodeId === leader && state === 'disk full')) {
+    return { tone: 'bad', sentence: safety.refusing, why: safety.fullWhy };
+  }
+  if (group.standby !== null && isRefusingSends(group.standby)) {
+    return { tone: 'bad', sentence: safety.refusing, why: safety.standbyWhy };
+  }
+  if (survives === null) return { tone: 'warn', sentence: safety.unsure, why: safety.unsureWhy };
+  if (voters.length === 1) return { tone: 'warn', sentence: safety.single, why: safety.singleWhy };
+  if (survives === 0) {
+    return { tone: 'warn', sentence: safety.edge, why: safety.edgeWhy(...numbers) };
+  }
+  const { nameConflict, nodes, paused } = group;
+  const isUnkept = (group.sites?.unmet ?? group.sites?.lifted ?? paused ?? nameConflict) !== null;
+  return {
+    tone: isUnkept || nodes.some((node) => toneOf(node) === 'bad') ? 'warn' : 'good',
+    sentence: safety.survives(survives),
+    why: safety.survivesWhy(...numbers),
+  };
+}
+
+export function GroupSafety({
+  group,
+  isOne,
+}: {
+  readonly group: BrokerGroupView;
+  readonly isOne: boolean;
+}): VNode {
+  const words = useWords();
+  const { safety } = words;
+  const { leader, nameConflict, nodes, paused, term, underWay } = group;
+  const { sentence, tone, why } = verdictOf(group, words);
+  return (
+    <section class={`card safety ${tone}`} aria-label={`${safety.group} ${group.group}`}>
+      {!isOne && (
+        <p class="over">
+          {safety.group} <Foreign text={group.group} />
+        </p>
+      )}
+      <p class="sentence" role="status">
+        <span class="lamp" aria-hidden="true" />
+        {sentence}
+      </p>
+      <p class="why">{why}</p>
+      <Survival group={group} />
+      {paused !== null && (
+        <p class="notice warn">
+          {safety.paused} <Said text={paused} />
+        </p>
+      )}
+      {nameConflict !== null && (
+        <p class="notice bad">
+          <Said text={nameConflict} />
+        </p>
+      )}
+      {underWay !== null && (
+        <p class="notice warn">{safety.underWay(underWay.action, underWay.owner)}</p>
+      )}
+      <Table
+        label={safety.members}
+        columns={nodeColumns(words, group.sites !== null)}
+        rows={nodes}
+        keyOf={({ nodeId, raft }) => `${nodeId} ${raft}`}
+      />
+      {leader !== null && term !== null && <p class="quiet">{safety.leads(leader, term)}</p>}
+    </section>
+  );
+}
+
+function nodeColumns(words: Words, hasSites: boolean): readonly Column<NodeRow>[] {
+  const { safety } = words;
+  const location: Column<NodeRow> = {
+    title: words.sites.location,
+    isExtra: true,
+    cell: ({ region, zone }) => (
+      <Foreign text={[region, zone].filter(Boolean).join(' / ') || '–'} />
+    ),
+  };
+  return [
+    {
+      title: safety.node,
+      cell: ({ http, nodeId }) => (http === null ? nodeId : <a href={`//${http}/`}>{nodeId}</a>),
+    },
+    {
+      title: safety.role,
+      cell: ({ role }) => (
+        <span class={role === 'leader' ? 'strong' : ''}>{safety.roles[role] ?? '–'}</span>
+      ),
+    },
+    ...(hasSites ? [location] : []),
+    { title: safety.state, cell: (node) => <NodeMark node={node} /> },
+    {
+      title: safety.behind,
+      isNumber: true,
+      cell: ({ lag }) => (lag === null ? '–' : countText(lag, words)),
+    },
+    {
+      title: safety.sync,
+      isNumber: true,
+      isExtra: true,
+      cell: ({ syncMsP99 }) => (syncMsP99 === null ? '–' : msText(syncMsP99, words)),
+    },
+    {
+      title: safety.free,
+      isNumber: true,
+      isExtra: true,
+      cell: ({ disk }) => (disk === null ? '–' : sizeText(disk.freeBytes)),
+    },
+    {
+      title: safety.log,
+      isNumber: true,
+      isExtra: true,
+      cell: ({ logBytes }) => (logBytes === null ? '–' : sizeText(logBytes)),
+    },
+    { title: safety.address, isExtra: true, cell: ({ grpc }) => grpc ?? '–' },
+  ];
+}
+
+function toneOf({ state }: NodeRow): Tone {
+  const isPassing = state === 'catching up' || state === 'starting';
+  return state === 'ready' ? 'good' : isPassing ? 'warn' : 'bad';
+}
+
+export function NodeMark({ node }: { readonly node: NodeRow }): VNode {
+  const { safety } = useWords();
+  const { isDrained, state, tasks, why } = node;
+  const drained = isDrained ? `, ${safety.drained}` : '';
+  return (
+    <>
+      <Mark tone={toneOf(node)} text={`${safety.states[state]}${drained}`} />
+      {why !== '' && (
+        <span class="detail">
+          <Said text={why} />
+        </span>
+      )}
+      {tasks.map((task) => (
+        <TaskDetail key={task.kind} task={task} />
+      ))}
+    </>
+  );
+}
+
+function TaskDetail({ task }: { readonly task: TaskReport }): VNode {
+  const words = useWords();
+  const { kind, done, total, remainingMs } = task;
+  const parts = [words.safety.tasks[kind] ?? kind];
+  if (total !== null) parts.push(`${percentOf(done, total)} %`);
+  if (remainingMs !== null) parts.push(words.safety.timeLeft(durationText(remainingMs, words)));
+  return <span class="detail">{parts.join(', ')}</span>;
+}

@@ -1,0 +1,122 @@
+/** Creating a topic, and sending a message to one. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+import { Confirmation, useAct } from '../act.tsx';
+import { useAnswer } from '../ask.ts';
+import { CheckField, ChoiceField, CountField, TextField, wordsIn } from '../fields.tsx';
+import { newId } from '../format.ts';
+import { useWords } from '../language.ts';
+import { linkTo } from '../place.ts';
+
+/** The number of broker groups hardly changes while a form is open. */
+const PERIOD_MS = 60_000;
+
+export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNode {
+  const { topics } = useWords();
+  const act = useAct();
+  const isSeveral = (useAnswer('overview', {}, PERIOD_MS).answer?.groups.length ?? 0) > 1;
+  const [name, setName] = useState('');
+  const [queues, setQueues] = useState('8');
+  const [type, setType] = useState('');
+  const [isFixed, setFixed] = useState(false);
+  const create = async (): Promise<void> => {
+    const topic = name.trim();
+    const messageTypes = Object.entries(MESSAGE_TYPES).flatMap(([each, number]) =>
+      each === type ? number : [],
+    );
+    const order = { topic, queueCount: Number(queues), messageTypes, isFixed };
+    if ((await act.make('topicCreate', order)) !== null) location.hash = linkTo('topics', topic);
+  };
+  return (
+    <Confirmation
+      title={topics.create}
+      act={act}
+      run={topics.createRun}
+      onRun={() => void create()}
+      onClose={onClose}
+    >
+      <div class="fields">
+        <TextField label={topics.name} value={name} onChange={setName} isRequired isWide />
+        <CountField
+          label={topics.queueCount(isSeveral && !isFixed)}
+          value={queues}
+          onChange={setQueues}
+        />
+        <ChoiceField<string>
+          label={topics.accepts}
+          choices={{ '': topics.everyType, ...topics.types }}
+          value={type}
+          onChange={setType}
+        />
+        {isSeveral && <CheckField label={topics.isFixed} value={isFixed} onChange={setFixed} />}
+      </div>
+    </Confirmation>
+  );
+}
+
+const newIdentity = () => ({ messageId: newId(), bornAtMs: Date.now() });
+
+export function SendTest({
+  onClose,
+  topic,
+}: {
+  readonly topic: string;
+  readonly onClose: () => void;
+}): VNode {
+  const { messages, topics } = useWords();
+  const act = useAct();
+  const [draft, setDraft] = useState({ body: '', tag: '', keys: '', messageGroup: '' });
+  // Kept until the message is stored or edited, so that another click after a lost answer stores no second copy.
+  const [identity, setIdentity] = useState<ReturnType<typeof newIdentity> | null>(null);
+  const [sentId, setSentId] = useState<string | null>(null);
+  const edit = (name: keyof typeof draft) => (value: string) => {
+    setDraft((before) => ({ ...before, [name]: value }));
+    setIdentity(null);
+  };
+  const send = async (): Promise<void> => {
+    const sending = identity ?? newIdentity();
+    setIdentity(sending);
+    setSentId(null);
+    const sent = await act.make('send', { topic, ...draft, ...sending, keys: wordsIn(draft.keys) });
+    if (sent === null) return;
+    setSentId(sent.messageId);
+    setIdentity(null);
+  };
+  return (
+    <Confirmation
+      title={topics.send}
+      act={act}
+      run={topics.sendRun}
+      onRun={() => void send()}
+      onClose={onClose}
+    >
+      <p>{topics.sendIntro}</p>
+      <div class="fields">
+        <label class="wide">
+          {messages.body}
+          <textarea
+            rows={6}
+            required
+            spellcheck={false}
+            value={draft.body}
+            onInput={(event) => edit('body')(event.currentTarget.value)}
+          />
+        </label>
+        {(['tag', 'keys', 'messageGroup'] as const).map((name) => (
+          <TextField
+            key={name}
+            label={topics.optional(messages[name])}
+            value={draft[name]}
+            onChange={edit(name)}
+          />
+        ))}
+      </div>
+      {sentId !== null && (
+        <p class="notice good" role="status">
+          {topics.sent} <a href={linkTo('messages', '', { id: sentId })}>{sentId}</a>
+        </p>
+      )}
+    </Confirmation>
+  );
+}

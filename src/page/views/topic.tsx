@@ -1,0 +1,142 @@
+/** One topic, with its traffic, its consumers and its queues. */
+import type { VNode } from 'preact';
+import { Action } from '../act.tsx';
+import type { TopicView } from '../api.ts';
+import { useAnswer } from '../ask.ts';
+import { countText, durationText } from '../format.ts';
+import { useWords } from '../language.ts';
+import { Answered, type Column, Facts, Foreign, Head, Rest, Table, Time } from '../parts.tsx';
+import { linkTo } from '../place.ts';
+import type { Words } from '../words.ts';
+import { ClientsOf } from './clients.tsx';
+import { GroupTable } from './group-table.tsx';
+import { LastHour, useHistory } from './last-hour.tsx';
+import { SendTest } from './topic-forms.tsx';
+import { acceptsText } from './topics.tsx';
+
+/** A topic may have a thousand queues in each broker group. */
+const QUEUES_MAX = 256;
+
+export function Topic({ name }: { readonly name: string }): VNode {
+  const live = useAnswer('topic', { name });
+  const { topics } = useWords();
+  return (
+    <>
+      <p class="back">
+        <a href={linkTo('topics')}>{topics.title}</a>
+      </p>
+      <Head title={name}>
+        <a href={linkTo('messages', '', { topic: name })}>{topics.look}</a>
+        {live.answer !== null && (
+          <Action text={topics.send}>{(close) => <SendTest topic={name} onClose={close} />}</Action>
+        )}
+      </Head>
+      <Answered live={live} silent={live.answer?.silent ?? []}>
+        {(view) => <TopicDetails view={view} />}
+      </Answered>
+    </>
+  );
+}
+
+type Queue = TopicView['topic']['queues'][number] & { readonly brokerGroup?: string };
+
+function messageCountOf({ fixed, messageCount, minOffset, nextOffset }: Queue): number {
+  return fixed?.messageCount ?? messageCount ?? nextOffset - minOffset;
+}
+
+function TopicDetails({ view }: { readonly view: TopicView }): VNode {
+  const words = useWords();
+  const { topics } = words;
+  const { groupCount, groups: consumerGroups, topic } = view;
+  const history = useHistory({ topic: topic.topic });
+  const queues = topic.queues as readonly Queue[];
+  const messageCount = queues.reduce((sum, queue) => sum + messageCountOf(queue), 0);
+  const { maxRetentionMs = 0, minRetentionMs, nextDeliveryAtMs } = topic;
+  const retention = [
+    ...(minRetentionMs === 0 ? [] : [topics.keptAtLeast(durationText(minRetentionMs, words))]),
+    ...(maxRetentionMs === 0 ? [] : [topics.keptAtMost(durationText(maxRetentionMs, words))]),
+  ];
+  return (
+    <>
+      <Facts
+        facts={[
+          [topics.messages, countText(messageCount, words)],
+          [topics.layout, <Layout key="layout" topic={topic} />],
+          [topics.accepts, acceptsText(topic, words)],
+          [topics.retention, retention.join(', ') || topics.keptAsGroup],
+          [topics.created, <Time key="created" atMs={topic.createdAtMs} />],
+          ...(nextDeliveryAtMs === undefined
+            ? []
+            : [
+                [topics.delayed, countText(topic.delayedCount ?? 0, words)] as const,
+                [topics.next, <Time key="next" atMs={nextDeliveryAtMs} />] as const,
+              ]),
+        ]}
+      />
+      <LastHour live={history} />
+      <section class="card">
+        <h2>{topics.consumers}</h2>
+        {consumerGroups.length === 0 ? (
+          <p class="quiet">{topics.noConsumers}</p>
+        ) : (
+          <>
+            <GroupTable rows={consumerGroups} nowMs={Date.now()} />
+            <Rest count={groupCount} shown={consumerGroups.length} />
+            <p class="note">{topics.allTopics}</p>
+          </>
+        )}
+      </section>
+      <ClientsOf subject={{ topic: topic.topic }} />
+      <section class="card">
+        <h2>{topics.queues}</h2>
+        <Table
+          label={topics.queues}
+          columns={queueColumns(words, queues)}
+          rows={queues.slice(0, QUEUES_MAX)}
+          keyOf={({ brokerGroup, queueId }) => `${brokerGroup} ${queueId}`}
+        />
+        <Rest count={queues.length} shown={QUEUES_MAX} />
+      </section>
+    </>
+  );
+}
+
+function Layout({ topic }: Pick<TopicView, 'topic'>): VNode {
+  const { topics } = useWords();
+  return (
+    <a href={linkTo('placement', '', { find: topic.topic })}>
+      {topic.queueCount}, {topic.isFixed ? topics.fixed : topics.spread}
+    </a>
+  );
+}
+
+function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Queue>[] {
+  const { topics } = words;
+  const inGroups = new Set(queues.map(({ brokerGroup }) => brokerGroup));
+  const where: Column<Queue> = {
+    title: topics.brokerGroup,
+    cell: ({ brokerGroup = '' }) => <Foreign text={brokerGroup} />,
+  };
+  const priority: Column<Queue> = {
+    title: topics.priority,
+    isNumber: true,
+    cell: (queue) => queue.priority ?? '–',
+  };
+  return [
+    ...(inGroups.size > 1 ? [where] : []),
+    { title: topics.queue, cell: ({ queueId }) => queueId },
+    {
+      title: topics.messages,
+      isNumber: true,
+      cell: (queue) => countText(messageCountOf(queue), words),
+    },
+    {
+      title: topics.first,
+      isNumber: true,
+      isExtra: true,
+      cell: ({ minOffset }) => countText(minOffset, words),
+    },
+    { title: topics.end, isNumber: true, cell: ({ nextOffset }) => countText(nextOffset, words) },
+    ...(queues.some((queue) => queue.priority !== undefined) ? [priority] : []),
+  ];
+}

@@ -1,0 +1,66 @@
+/** What the page says. Each file in words/ has both languages with the same entries, or it does not compile. */
+import { toChinese } from './sentences/chinese.ts';
+import { accessEn, accessZh } from './words/access.ts';
+import { clientsEn, clientsZh } from './words/clients.ts';
+import { codesEn, codesZh } from './words/codes.ts';
+import { frameEn, frameZh } from './words/frame.ts';
+import { groupsEn, groupsZh } from './words/groups.ts';
+import { historyEn, historyZh } from './words/history.ts';
+import { lettersEn, lettersZh } from './words/letters.ts';
+import { messagesEn, messagesZh } from './words/messages.ts';
+import { operationsEn, operationsZh } from './words/operations.ts';
+import { placementEn, placementZh } from './words/placement.ts';
+import { quotasEn, quotasZh } from './words/quotas.ts';
+import { safetyEn, safetyZh } from './words/safety.ts';
+import { sitesEn, sitesZh } from './words/sites.ts';
+import { topicsEn, topicsZh } from './words/topics.ts';
+import { traceEn, traceZh } from './words/trace.ts';
+import { usersEn, usersZh } from './words/users.ts';
+
+export const en = {
+  locale: 'en',
+  otherLanguage: '中文',
+  /** A sentence of the server, which speaks English. */
+  said: (sentence: string): string => sentence,
+  ...frameEn,
+  ...safetyEn,
+  ...topicsEn,
+  ...groupsEn,
+  ...messagesEn,
+  ...lettersEn,
+  ...operationsEn,
+  ...accessEn,
+  trace: traceEn,
+  sites: sitesEn,
+  clients: clientsEn,
+  history: historyEn,
+  placement: placementEn,
+  users: usersEn,
+  quotas: quotasEn,
+  codes: codesEn,
+};
+
+export type Words = typeof en;
+
+/** Terms are those of RocketMQ's own documentation. */
+export const zh: Words = {
+  locale: 'zh-CN',
+  otherLanguage: 'English',
+  said: toChinese,
+  ...frameZh,
+  ...safetyZh,
+  ...topicsZh,
+  ...groupsZh,
+  ...messagesZh,
+  ...lettersZh,
+  ...operationsZh,
+  ...accessZh,
+  trace: traceZh,
+  sites: sitesZh,
+  clients: clientsZh,
+  history: historyZh,
+  placement: placementZh,
+  users: usersZh,
+  quotas: quotasZh,
+  codes: codesZh,
+};

@@ -1,0 +1,118 @@
+/** Texts for messages, in both languages. */
+import { number, plural } from './counts.ts';
+
+export const messagesEn = {
+  messages: {
+    title: 'Messages',
+    findLabel: 'Message id or key',
+    findButton: 'Find',
+    browseLabel: 'Or browse a topic',
+    from: 'From',
+    latest: 'The latest',
+    browseButton: 'Browse',
+    intro: 'Find a message by its id or one of its keys, or browse a topic. This consumes nothing.',
+    none: 'No message has this id or key. It was never stored, is older than the log, or has another key.',
+    noneThere: 'No messages in this range.',
+    count: (count: number) => plural(count, 'message'),
+    body: 'Body',
+    noText: (size: string) => `${size} of binary data`,
+    cut: (size: string) => `The beginning of ${size}`,
+    empty: 'empty',
+    id: 'Id',
+    keys: 'Keys',
+    tag: 'Tag',
+    place: 'Place',
+    placeOf: (queue: number, offset: number) => `queue ${queue}, offset ${offset}`,
+    properties: 'Properties',
+    messageGroup: 'Message group',
+    waitsTime: 'Scheduled for delivery',
+    waitsProducer: 'Waiting for its producer to commit or roll back',
+    states: {
+      waiting: (group: string) => `${group}: not delivered yet`,
+      inFlight: (group: string, attempt: number, client: string) =>
+        `${group}: attempt ${attempt}, with ${client}`,
+      passed: (group: string) => `${group}: acknowledged, filtered out, or dead-lettered`,
+    },
+    againAt: 'is the next delivery, unless it is acknowledged',
+    nobody: 'No group has consumed from its topic.',
+    deadLetterOf: (topic: string) => `Dead letter of a message in ${topic}`,
+    asStored: 'As stored',
+    formatted: 'Formatted',
+    contains: 'Containing',
+    unread: (count: number) =>
+      `${plural(count, 'queue')} with messages in this range could not be read as well. Search by content to cover all queues.`,
+    fates: {
+      acknowledged: 'acknowledged',
+      filtered: 'skipped by the filter',
+      dead: 'dead letter',
+      passed: 'its offset has moved past it',
+    },
+    search: {
+      read: (count: number, size: string) => `Searched ${plural(count, 'message')} (${size})`,
+      complete: (found: number) => `, to the end of every queue: ${number(found)} found.`,
+      partial: (found: number, done: number, all: number) =>
+        `: ${number(found)} found so far. ${number(done)} of ${plural(all, 'queue')} searched to the end.`,
+      scope:
+        'The text is looked for in bodies, keys, tags and property values; case matters. Delayed and undecided messages are not searched.',
+      further: 'Search further',
+      lastOnly: (count: number) => `Only the last ${count} that were found are shown.`,
+    },
+  },
+};
+
+export const messagesZh: typeof messagesEn = {
+  messages: {
+    title: '消息',
+    findLabel: '消息 ID 或 Key',
+    findButton: '查找',
+    browseLabel: '或者浏览一个主题',
+    from: '起始',
+    latest: '最新消息',
+    browseButton: '浏览',
+    intro: '按消息 ID 或 Key 查找，或浏览一个主题。查看不会消费任何消息。',
+    none: '没有消息具有该 ID 或 Key。它可能从未存储、早于日志的起点，或使用了其他 Key。',
+    noneThere: '从该位置起没有消息。',
+    count: (count) => `${number(count)} 条消息`,
+    body: '消息体',
+    noText: (size) => `${size}，不是文本`,
+    cut: (size) => `共 ${size}，仅显示开头`,
+    empty: '空',
+    id: 'ID',
+    keys: 'Key',
+    tag: 'Tag',
+    place: '位置',
+    placeOf: (queue, offset) => `队列 ${queue}，位点 ${offset}`,
+    properties: '属性',
+    messageGroup: '顺序组',
+    waitsTime: '等待投递时间',
+    waitsProducer: '等待生产者裁决',
+    states: {
+      waiting: (group) => `${group}：尚未投递`,
+      inFlight: (group, attempt, client) => `${group}：第 ${attempt} 次投递，由 ${client} 处理`,
+      passed: (group) => `${group}：已确认、被过滤或成为死信`,
+    },
+    againAt: '若未确认将再次投递',
+    nobody: '还没有组消费过该主题。',
+    deadLetterOf: (topic) => `${topic} 中某条消息的死信`,
+    asStored: '显示原文',
+    formatted: '格式化',
+    contains: '包含内容',
+    unread: (count) =>
+      `另有 ${number(count)} 个队列在该范围内有消息，但未被读取。按内容搜索可覆盖所有队列。`,
+    fates: {
+      acknowledged: '已确认',
+      filtered: '已被过滤',
+      dead: '已成为死信',
+      passed: '消费位点已越过该消息',
+    },
+    search: {
+      read: (count, size) => `已搜索 ${number(count)} 条消息（${size}）`,
+      complete: (found) => `，所有队列均已搜索完毕：找到 ${number(found)} 条。`,
+      partial: (found, done, all) =>
+        `：目前找到 ${number(found)} 条。${number(all)} 个队列中有 ${number(done)} 个已搜索完毕。`,
+      scope: '在消息体、Key、Tag 和属性值中查找，区分大小写。不搜索定时消息和未裁决的消息。',
+      further: '继续搜索',
+      lastOnly: (count) => `仅显示最后找到的 ${count} 条。`,
+    },
+  },
+};

@@ -1,0 +1,98 @@
+/** Texts for checks and changes of a broker group, in both languages. */
+
+export const operationsEn = {
+  operations: {
+    title: 'Operations',
+    group: 'Broker group',
+    checks: 'Checks',
+    allWell: (count: number) => `All ${count} checks passed.`,
+    limit: 'Expected',
+    remedy: 'What to do',
+    verdicts: { ok: 'Passed', warning: 'Warning', failed: 'Failed' },
+    changes: 'Change the group',
+    changesIntro:
+      'Each change shows its plan first, the same as the command line. Nothing happens before you agree.',
+    node: 'Node',
+    kinds: {
+      transfer: 'Make it the leader',
+      drain: 'Drain: move clients and leadership away',
+      undrain: 'Take it back into service',
+      snapshot: 'Take a snapshot',
+      scrub: 'Scrub: verify its whole log',
+      promote: 'Make it a voter',
+      remove: 'Remove it permanently',
+    },
+    what: 'Action',
+    show: 'Show the plan',
+    unlock: 'Abandon the change in progress',
+    planOf: (action: string) => `Plan: ${action}`,
+    nothingToDo: 'Nothing to do.',
+    steps: 'Steps',
+    quorum: (needed: number, voters: string, tolerates: number) =>
+      tolerates < 0
+        ? `needs ${needed} of ${voters}: cannot decide`
+        : `needs ${needed} of ${voters}, survives ${tolerates}`,
+    refused: 'This plan is refused. Nothing was changed.',
+    confirm: (word: string) => `Type ${word} to confirm`,
+    run: 'Apply',
+    allow: 'I take this risk',
+    command: 'The same on the command line',
+    done: 'Done',
+    alreadySo: 'No change needed',
+    pending: 'Under way',
+    events: 'Change history',
+    noEvents: 'Nobody has changed the group yet.',
+    when: 'When',
+    who: 'Who',
+    phase: 'Phase',
+    details: 'Details',
+  },
+};
+
+export const operationsZh: typeof operationsEn = {
+  operations: {
+    title: '运维',
+    group: 'Broker 组',
+    checks: '检查',
+    allWell: (count) => `全部 ${count} 项检查正常。`,
+    limit: '要求',
+    remedy: '处理方法',
+    verdicts: { ok: '正常', warning: '注意', failed: '需处理' },
+    changes: '变更该组',
+    changesIntro: '每项变更都会先显示计划，与命令行相同。在您同意之前不会执行任何操作。',
+    node: '节点',
+    kinds: {
+      transfer: '设为 Leader',
+      drain: '排空：客户端和 Leader 转移到其他节点',
+      undrain: '恢复服务',
+      snapshot: '生成快照',
+      scrub: '重新校验整个日志',
+      promote: '设为投票成员',
+      remove: '永久移除',
+    },
+    what: '操作',
+    show: '显示计划',
+    unlock: '放弃正在进行的操作',
+    planOf: (action) => `计划：${action}`,
+    nothingToDo: '已经是这样了。',
+    steps: '步骤',
+    quorum: (needed, voters, tolerates) =>
+      tolerates < 0
+        ? `需要 ${voters} 中的 ${needed} 个：无法形成多数派`
+        : `需要 ${voters} 中的 ${needed} 个，可承受 ${tolerates} 个故障`,
+    refused: '该计划被拒绝，没有任何变更。',
+    confirm: (word) => `输入 ${word} 以继续`,
+    run: '执行',
+    allow: '我接受此风险',
+    command: '等同的命令行',
+    done: '已完成',
+    alreadySo: '已经如此',
+    pending: '进行中',
+    events: '变更历史',
+    noEvents: '还没有人变更过该组。',
+    when: '时间',
+    who: '操作者',
+    phase: '阶段',
+    details: '详情',
+  },
+};

@@ -1,0 +1,6 @@
+/** Which dead letters still need somebody. */
+import type { GroupDescription } from './broker-api.ts';
+
+export function unreplayedOf({ deadLetters }: Pick<GroupDescription, 'deadLetters'>): number {
+  return deadLetters === null ? 0 : deadLetters.messageCount - deadLetters.replayedCount;
+}

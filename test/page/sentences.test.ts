@@ -1,0 +1,134 @@
+/** Every sentence of the server that the page can show has its Chinese in src/page/sentences/, and every code its name. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { CHINESE, toChinese } from '../../src/page/sentences/chinese.ts';
+import { PARTS } from '../../src/page/sentences/parts.ts';
+import { codesEn, codesZh } from '../../src/page/words/codes.ts';
+import { CHECK_IDS } from '../../src/protocol/admin/admin-plan.ts';
+import { BROKER_ERROR_CODES } from '../../src/protocol/broker-error.ts';
+import { serverSentences, textsIn } from './server-sentences.ts';
+
+/** Commands, keys, markers, and lines for the log. */
+const NOT_SHOWN = [
+  'no step of a change of members: {}',
+  'Cannot list network interfaces: only loopback counts as this machine',
+  'Cannot write the audit trail: {}',
+  'Other machines can reach this node: see docs/access.md',
+  'Refused a request',
+  'Would refuse a request if access-mode were enforce',
+  'Received an operator request',
+  'site switch-over --to ',
+  'replace {} {}',
+  'transfer {}',
+  'features finalize {}',
+  'cluster require',
+  'resume --keep-messages',
+  'site lift',
+  'site locate {} {}',
+  'site set {}',
+  'site locate',
+  'user: {}',
+  'application/json; charset=utf-8',
+  'topic {}',
+  'operations {}',
+  'nobody has this secret',
+  'Send smaller batches',
+  'does not implement the method /mqraft.NameServer',
+];
+
+/** Templates whose values have no sure end, and their pieces. parts.ts has the forms that they take. */
+const JOINED = [
+  '{} is a voter in place of {}{}',
+  ', its disk is stalled',
+  ' in region {}',
+  'add {} as {}{}',
+  'no ',
+  '{}, {}tls-cert, {}',
+  'declare: {} (so far: {}{})',
+  '{} {} preferred to {}',
+  ', then ',
+  ': sends are refused',
+  'after: ',
+  ' and ',
+  '{} client{} still use{} it',
+  '{} is a {}{}',
+  'is {}',
+  'are {}',
+  '{} of {} {}s{}',
+  '{} {} ms',
+  'Not yet: the group has not {} so far. `mq-raft cluster features` names the nodes that run an older program.',
+  ' or ',
+  'losing {} {}',
+  'at most ',
+  '{}{} message{}',
+];
+
+const sentences = serverSentences();
+
+test('every sentence has a translation', () => {
+  const known = new Set([...Object.keys(CHINESE), ...NOT_SHOWN, ...JOINED]);
+  const missing = [...sentences].filter(([text]) => !known.has(text));
+  deepEqual(missing, [], 'add them to a file in src/page/sentences/');
+});
+
+test('every translation has a sentence', () => {
+  const unused = Object.keys(CHINESE).filter((text) => !sentences.has(text) && !(text in PARTS));
+  deepEqual(unused, []);
+});
+
+test('every template is recognised, and keeps its values', () => {
+  const wrong = Object.entries(CHINESE).flatMap(([english, chinese]) => {
+    let count = 0;
+    const got = toChinese(english.replaceAll('{}', () => `V${++count}`));
+    const want = chinese.replace(/[{<](\d)[}>]/g, 'V$1');
+    const isComplete = new Set(want.match(/V\d/g)).size === count;
+    // Pure punctuation is changed only around a translated part.
+    return (got === want && isComplete) || !/\p{Script=Han}/u.test(want) ? [] : [[english, got]];
+  });
+  deepEqual(wrong, []);
+});
+
+test('every check and every refusal has a name', () => {
+  const lacking = (codes: readonly string[], names: object) => codes.filter((id) => !(id in names));
+  deepEqual(lacking(CHECK_IDS, codesEn.checks), []);
+  deepEqual(lacking(CHECK_IDS, codesZh.checks), []);
+  deepEqual(lacking(BROKER_ERROR_CODES, codesZh.errors), []);
+});
+
+for (const [english, chinese] of [
+  [
+    'before: needs 2 of {n1,n2,n3}, live n1,n2,n3, tolerates 1; after: needs 2 of {n1,n2}, live nobody, 2 too few',
+    '变更前：需要 {n1,n2,n3} 中的 2 个，存活：n1,n2,n3，可承受 1 个故障；变更后：需要 {n1,n2} 中的 2 个，存活：无，还差 2 个',
+  ],
+  [
+    'entries 5 to 9 are proven on fewer than two nodes: n1 up to 9, n2 under repair, n3 silent',
+    '条目 5 至 9 已确认的副本少于两份：n1 截至 9，n2 正在修复，n3 没有应答',
+  ],
+  [
+    's1 has every message; s2 is silent and lacks at most 12 messages (3.5 s)',
+    's1 已有全部消息；s2 没有应答， 缺少 最多 12 条消息（3.5 秒）',
+  ],
+  [
+    'survives the loss of any one zone; losing region east stops the group and can lose acknowledged messages',
+    '可承受任意一个可用区故障；失去地域 east 会使该组停止服务，并可能丢失已确认的消息',
+  ],
+  ['n2: nobody listens there; n3: the connection broke', 'n2：该地址没有进程监听；n3：连接已断开'],
+  [
+    'There is no user "nobody is changing the group" with this secret.',
+    '不存在使用该密钥的用户“nobody is changing the group”。',
+  ],
+  [
+    'Something new: it has no template, so it stays.',
+    'Something new: it has no template, so it stays.',
+  ],
+] as const) {
+  test(`a joined sentence: ${english}`, () => equal(toChinese(english), chinese));
+}
+
+test('the reader of the source finds joined and nested texts, and no comments', () => {
+  const source = "// it's not\nf(/'/, `a $[b ? 'c' : `d $[e]`] ` + 'f')".replace(
+    /\[(.*)\]/,
+    '{$1}',
+  );
+  deepEqual(textsIn(source.replace('[e]', '{e}')), ['c', 'd {}', 'a {} f']);
+});

@@ -1,0 +1,86 @@
+/** The English sentences of the server that can reach the page, read from its source. `{}` stands for a value. */
+import { readdirSync, readFileSync } from 'node:fs';
+
+/** A folder stands for its files, without subfolders. */
+const SOURCES = {
+  'src/broker/group/': `admin/plan/ admin/changes/ admin/keepers/ admin/view/ admin/doctor.ts admin/admin.ts
+    users/users.ts quotas/handlers.ts management/topics.ts metadata/capacity.ts metadata/metadata.ts
+    leader/room-gate.ts leader/proposer.ts pull/reset-offset.ts transactions/end-transaction.ts produce/message-type.ts
+    dead-letters/dead-letters.ts produce/send-rights.ts moves/create-fixed.ts`,
+  'src/broker/': `front/http/api/ front/access/access-gate.ts front/access/authenticator.ts common/names.ts common/send-validation.ts
+    cluster/gateway-errors.ts cluster/whole-cluster.ts cluster/other-groups.ts`,
+  'src/protocol/': 'admin/survival.ts admin/pause.ts requests/sites.ts requests/standby.ts',
+  'src/node/': 'broker/security/node-access.ts',
+  'src/client/': 'every-group.ts short-reason.ts call-outcome.ts',
+};
+
+export function serverSentences(): ReadonlyMap<string, string> {
+  const paths = Object.entries(SOURCES).flatMap(([root, names]) =>
+    names.split(/\s+/).flatMap((name) => {
+      const path = root + name;
+      return name.endsWith('/') ? readdirSync(path).map((file) => path + file) : [path];
+    }),
+  );
+  const found = new Map<string, string>();
+  // A joining node's refusal goes to its log.
+  for (const path of paths.filter((each) => /(?<!\.test|join-handler)\.ts$/.test(each))) {
+    // A failed assertion ends the process.
+    const source = readFileSync(path, 'utf8').replace(/\bassert\([\s\S]*?\);\n/g, '');
+    for (const text of textsIn(source)) {
+      if (isProse(text) && !found.has(text)) found.set(text, path);
+    }
+  }
+  return found;
+}
+
+/** It has a word, and a space beside it. Commands are not translated. */
+function isProse(text: string): boolean {
+  const words = text.replace(/`[^`]*`|--[\w-]+/g, '');
+  return /[a-z]{2}[,.:]? | [(]?[a-z]{2}/.test(words) && !text.startsWith('mq-raft ');
+}
+
+const SKIPPED =
+  /\/\/.*|\/\*[\s\S]*?\*\/|(?<=[(=,:?&|!] ?|return )\/(?:\[(?:\\.|[^\]])*\]|\\.|[^/\n])+\//y;
+const QUOTED = /'((?:\\.|[^'])*)'|"((?:\\.|[^"])*)"/y;
+
+/** All strings and templates, also those within templates. */
+export function textsIn(source: string): readonly string[] {
+  const texts: string[] = [];
+  let [at, begun] = [0, ''];
+  const take = (pattern: RegExp): RegExpExecArray | null => {
+    pattern.lastIndex = at;
+    const match = pattern.exec(source);
+    at += match?.[0].length ?? 0;
+    return match;
+  };
+  /** Joins `'a' + 'b'`. */
+  const add = (text: string): void => {
+    texts.push(begun + text);
+    begun = take(/\s*\+\s*(?=['`])/y) === null ? '' : (texts.pop() ?? '');
+  };
+  const readTemplate = (): void => {
+    const before = begun;
+    begun = '';
+    const parts = [take(/(?:\\.|\$(?!\{)|[^`$])*/y)?.[0]];
+    while (take(/\$\{/y) !== null) {
+      readCode();
+      parts.push(take(/(?:\\.|\$(?!\{)|[^`$])*/y)?.[0]);
+    }
+    at++;
+    add(before + parts.join('{}'));
+  };
+  /** Up to the brace that closes it. */
+  const readCode = (): void => {
+    while (at < source.length) {
+      if (take(SKIPPED) !== null) continue;
+      const quoted = take(QUOTED);
+      if (quoted !== null) add(quoted[1] ?? quoted[2] ?? '');
+      const next = quoted === null ? source[at++] : '';
+      if (next === '}') return;
+      if (next === '{') readCode();
+      if (next === '`') readTemplate();
+    }
+  };
+  readCode();
+  return texts.map((text) => text.replace(/\\(.)/g, '$1'));
+}
