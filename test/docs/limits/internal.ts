@@ -20,7 +20,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax`,
   'broker/front/classic/limits.ts': 'REMOTING_LIMITS.commitsRememberedMax',
   'broker/front/grpc/limits.ts': `BACKGROUND_CALLS_MAX BACKGROUND_QUEUE_MAX CLIENTS_ALIKE_MS_MAX
-    CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN LEAVE_LIMITS.activeClientCountMax`,
+    CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN FAILED_POLLS LEAVE_LIMITS.activeClientCountMax`,
   'broker/front/http/limits.ts':
     'API_LIMITS.sharedMax API_LIMITS.sharedMsMax API_LIMITS.sharedMsMin API_LIMITS.staleMsMax',
   'broker/front/link/limits.ts': `LINK_LIMITS.abandonedSizeBytesMax LINK_LIMITS.unreadSizeBytesMax

@@ -61,6 +61,16 @@ export const LEAVE_LIMITS = {
   activeClientCountMax: CLIENT_COUNT_MAX,
 } as const;
 
+/** Bounds for remembering the polls of push consumers whose outcome is unknown. */
+export const FAILED_POLLS = {
+  /** Combinations of client, consumer group and topic. */
+  lanesMax: 4_096,
+  /** One for each poll that the client keeps open at a node. */
+  attemptsPerLaneMax: 32,
+  /** Of those three names and the attempt id together. The leader refuses longer ones. */
+  nameLengthMax: 2_048,
+} as const;
+
 /** HTTP/2 window per connection and stream: requests under way while the event loop is busy. */
 export const FLOW_WINDOW_SIZE_BYTES = MIB;
 

@@ -11,7 +11,7 @@ import {
 } from '../../../../../test/grpc/requests.ts';
 import { setUp } from '../../../../../test/grpc/set-up.ts';
 import type { SystemProperties } from '../../../../protocol/grpc-v2/types.ts';
-import type { BrokerGateway } from '../../../common/broker-api.ts';
+import { BrokerError, type BrokerGateway } from '../../../common/broker-api.ts';
 import { CODE } from '../status-codes.ts';
 
 describe('a receive', () => {
@@ -146,6 +146,30 @@ describe('a receive', () => {
       [request?.autoRenew, request?.clientId, request?.attemptId],
       [true, 'client-7', 'a7'],
     );
+  });
+
+  test('with renewal asks again under the attempt of a poll that timed out, until that is answered', async (t) => {
+    const { gateway, start } = await setUp(t);
+    const [asked, failures] = [[] as string[], ['timeout', 'busy'] as BrokerError['code'][]];
+    const failing: BrokerGateway = {
+      local: gateway.local,
+      elsewhere: async () => [],
+      makeTopic: async () => undefined,
+      call: async (request, context) => {
+        if (request.kind !== 'receive') return gateway.call(request, context);
+        asked.push(`${request.clientId} ${request.attemptId}`);
+        const code = request.clientId === 'c' ? failures.shift() : undefined;
+        if (code !== undefined) throw new BrokerError(code, 'Not now.');
+        return { kind: 'received', messages: [] };
+      },
+    };
+    const { address } = await start({ gateway: failing });
+    for (const [clientId = '', attemptId = ''] of ['c1', 'd2', 'c3', 'c4', 'c4', 'c5']) {
+      const client = new RawClient(address, clientId);
+      t.after(() => client.close());
+      await receiveMessages(client, aPoll({ autoRenew: true, invisibleDuration: null, attemptId }));
+    }
+    deepEqual(asked, ['c 1', 'd 2', 'c 1', 'c 1', 'c 1', 'c 5']);
   });
 
   test('that the client gives up is given up by the broker too (C-18)', async (t) => {

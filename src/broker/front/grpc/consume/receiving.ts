@@ -33,6 +33,7 @@ import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { writeAll } from '../writing.ts';
+import { FailedPolls } from './failed-polls.ts';
 
 /** Content of one element of the stream: exactly one field. */
 export type ReceiveMessageResponse =
@@ -43,14 +44,22 @@ export type ReceiveMessageResponse =
 export type ReceiveCall = StreamingCall<ReceiveMessageRequest, ReceiveMessageResponse>;
 
 export function receiveMessage(environment: Environment): (call: ReceiveCall) => void {
-  return (call) => environment.inFlight.track(answerPoll(environment, call));
+  const failedPolls = new FailedPolls();
+  return (call) => environment.inFlight.track(answerPoll(environment, failedPolls, call));
 }
 
-async function answerPoll(environment: Environment, call: ReceiveCall): Promise<void> {
+async function answerPoll(
+  environment: Environment,
+  failedPolls: FailedPolls,
+  call: ReceiveCall,
+): Promise<void> {
   const abort = new AbortController();
   call.on('cancelled', () => abort.abort());
   const forget = environment.closing.onClose(() => abort.abort());
-  const { status, messages, topic, namespace } = await poll(environment, call, abort.signal);
+  const { status, messages, topic, namespace } = await poll(environment, call, {
+    failedPolls,
+    signal: abort.signal,
+  });
   forget();
   if (call.cancelled) {
     giveBack(environment, call, messages);
@@ -64,6 +73,11 @@ async function answerPoll(environment: Environment, call: ReceiveCall): Promise<
   call.end();
 }
 
+interface Polling {
+  readonly failedPolls: FailedPolls;
+  readonly signal: AbortSignal;
+}
+
 interface PollResult extends UnaryResponse {
   readonly messages: readonly DeliveredMessage[];
   readonly topic: Resource | null;
@@ -73,7 +87,7 @@ interface PollResult extends UnaryResponse {
 async function poll(
   environment: Environment,
   call: ReceiveCall,
-  signal: AbortSignal,
+  polling: Polling,
 ): Promise<PollResult> {
   const topic = call.request.messageQueue?.topic ?? null;
   let messages: readonly DeliveredMessage[] = [];
@@ -82,7 +96,7 @@ async function poll(
     const caller = callerOf(call);
     namespace = caller.namespace;
     const own = admitted(environment, 'ReceiveMessage', call);
-    messages = await receiveAsGuest(own, call, caller, signal);
+    messages = await receiveAsGuest(own, call, caller, polling);
     return { status: messages.length === 0 ? nothingFound() : OK };
   });
   // The poll was cut short because this node stops: make the client poll elsewhere.
@@ -94,7 +108,7 @@ async function receiveAsGuest(
   environment: Environment,
   call: ReceiveCall,
   caller: Caller,
-  signal: AbortSignal,
+  { failedPolls, signal }: Polling,
 ): Promise<readonly DeliveredMessage[]> {
   const { clock, gateway, clientDrain } = environment;
   const end = clientDrain.begin(caller.clientId);
@@ -107,7 +121,9 @@ async function receiveAsGuest(
       ...(isLite !== null && { isLite }),
     };
     const deadlineAtMonotonicMs = clock.monotonicMs() + budget.totalMs;
-    const response = await ask(gateway, request, { deadlineAtMonotonicMs, signal });
+    const response = await failedPolls.poll(request, signal, (asked) =>
+      ask(gateway, asked, { deadlineAtMonotonicMs, signal }),
+    );
     clientDrain.handedOut(caller.clientId, response.messages.length);
     return response.messages;
   } finally {
