@@ -64,12 +64,16 @@ function newProgress(state: CoreState, peer: NodeId): Progress {
     inflightSizeBytesMax: config.inflightSizeBytesMax,
     /** Must exceed the round trip, or a whole window is sent again while it is still on its way. */
     get patienceTicks() {
-      const isFar = isStandby(state.membership.membership, peer);
-      return isFar ? config.electionTimeoutTicksMin : config.heartbeatTicks;
+      return isFar(state, peer) ? config.electionTimeoutTicksMin : config.heartbeatTicks;
     },
     lostLogTicks: config.electionTimeoutTicksMax,
     snapshotPatienceTicks: SNAPSHOT_PATIENCE_TICKS,
     activeTicks: config.electionTimeoutTicksMin,
   };
   return new Progress(limits, advance(log.lastIndex, 1), nowTicks);
+}
+
+function isFar({ membership: { membership }, self }: CoreState, peer: NodeId): boolean {
+  const regionOf = (id: NodeId) => membership.members.find(({ nodeId }) => nodeId === id)?.region;
+  return isStandby(membership, peer) || regionOf(peer) !== regionOf(self);
 }

@@ -45,11 +45,8 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
     return;
   }
   const { membership: current } = state.membership;
-  const [first, second] = input.steps;
-  const isAlone = first?.kind === 'setPolicy' && second === undefined;
-  const lifted =
-    isAlone && weakensRule(current.policy, first.policy) ? withPolicy(current, first.policy) : null;
-  const blockers = situationProblems(state, role, input, lifted !== null);
+  const lifting = liftingIn(input.steps, current);
+  const blockers = situationProblems(state, role, input);
   // During a change, judge the steps against the membership that it will end in.
   const settled = isJoint(current) ? leaveJoint(current) : current;
   const applied = applySteps(settled, input.steps);
@@ -57,17 +54,17 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
     refuse(state, tag, [...blockers, ...applied.problems]);
     return;
   }
-  const membership = lifted ?? applied.membership;
+  const membership = lifting === null ? applied.membership : withPolicy(current, lifting.policy);
   // Only in a joint phase can a lifting be unsound although `applySteps` accepts it.
-  const reason = lifted === null ? null : problemOfRule(lifted);
-  if (reason !== null && first !== undefined) {
-    refuse(state, tag, [...blockers, { kind: 'invalidStep', step: first, reason }]);
+  const reason = problemOfRule(membership);
+  if (lifting !== null && reason !== null) {
+    refuse(state, tag, [...blockers, { kind: 'invalidStep', step: lifting, reason }]);
     return;
   }
   const problems = [...blockers, ...fitnessProblems(state, role, input.steps, membership)];
-  // The window is full of entries that only the lifting can commit. There are at most two in a row.
+  // A lifting needs no room, which may be taken by entries that only it can commit. At most two follow each other.
   const { payloadSizeBytes } = state.config.describeMembership(membership);
-  if (lifted === null && !hasRoomFor(state, role, payloadSizeBytes))
+  if (lifting === null && !hasRoomFor(state, role, payloadSizeBytes))
     problems.push({ kind: 'noRoom' });
   if (problems.length > 0) {
     refuse(state, tag, problems);
@@ -98,18 +95,24 @@ function refuse(state: CoreState, tag: number, problems: readonly ChangeProblem[
   state.outbox.notify({ kind: 'changeResult', tag, result: 'refused', problems });
 }
 
+/** The step of a change that does nothing but weaken the two-site rule; null for any other change. */
+function liftingIn(steps: readonly MembershipStep[], current: Membership) {
+  const [step] = steps;
+  const isAlone = step?.kind === 'setPolicy' && steps.length === 1;
+  return isAlone && weakensRule(current.policy, step.policy) ? step : null;
+}
+
 function situationProblems(
   state: CoreState,
   leader: LeaderState,
-  { ifMembershipIndex }: ChangeInput,
-  isLifting: boolean,
+  { ifMembershipIndex, steps }: ChangeInput,
 ): readonly ChangeProblem[] {
   const { index, membership } = state.membership;
   const { hasCommittedInOwnTerm } = state;
   const hasChangeInFlight = index > state.commitIndex || isJoint(membership);
   const problems: ChangeProblem[] = [];
   if (
-    !isLifting &&
+    liftingIn(steps, membership) === null &&
     !state.rules.mayChangeMembership({ hasCommittedInOwnTerm, hasChangeInFlight })
   ) {
     if (!hasCommittedInOwnTerm) problems.push({ kind: 'ownTermNotCommitted' });

@@ -20,6 +20,7 @@ import type {
   PeerTransport,
 } from '../../src/replica/peers/peer-transport.ts';
 import { newPeerCounts } from '../../src/replica/peers/peer-transport.ts';
+import type { LongLine } from '../memory/long-line.ts';
 
 const RETRY_MS = 100;
 
@@ -40,6 +41,8 @@ interface Parcel {
 export class MemoryNetwork {
   readonly #peers = new Map<NodeId, MemoryPeers>();
   readonly #cut = new Set<string>();
+  /** The directions that take time. */
+  readonly #lines = new Map<string, LongLine>();
   #parcels: Parcel[] = [];
   /** Sees each frame before it arrives; what it returns arrives. */
   tamper: (from: NodeId, to: NodeId, bytes: Uint8Array) => Uint8Array = (_from, _to, bytes) =>
@@ -72,8 +75,18 @@ export class MemoryNetwork {
     return this.#cut.has(`${from}>${to}`);
   }
 
+  lay(from: NodeId, to: NodeId, line: LongLine): void {
+    this.#lines.set(`${from}>${to}`, line);
+  }
+
+  lineOf(from: NodeId, to: NodeId): LongLine | null {
+    return this.#lines.get(`${from}>${to}`) ?? null;
+  }
+
   post(parcel: Parcel): void {
-    this.#parcels.push(parcel);
+    const line = this.lineOf(parcel.from, parcel.to);
+    if (line === null) this.#parcels.push(parcel);
+    else line.carry(parcel.bytes.length, () => this.#parcels.push(parcel));
   }
 
   /** Delivers what is under way now; answers wait for the next call. @returns how many frames */

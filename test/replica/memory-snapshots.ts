@@ -19,13 +19,13 @@ interface Here {
 }
 
 export class MemorySnapshots {
-  readonly #cables: Pick<MemoryNetwork, 'isCut'>;
+  readonly #cables: Pick<MemoryNetwork, 'isCut' | 'lineOf'>;
   readonly #here = new Map<NodeId, Here>();
   fate: ChunkFate = (chunk) => chunk;
   /** Chunks that arrived, as `from>to number`. */
   readonly log: string[] = [];
 
-  constructor(cables: Pick<MemoryNetwork, 'isCut'>) {
+  constructor(cables: Pick<MemoryNetwork, 'isCut' | 'lineOf'>) {
     this.#cables = cables;
   }
 
@@ -49,10 +49,12 @@ export class MemorySnapshots {
       { nodeId }: PeerAddress,
       question: (answers: SnapshotAnswers) => Promise<Answer<T>>,
     ): Promise<Answer<T>> => {
-      await Promise.resolve();
+      await this.#travel(self, nodeId, 0);
       const there = this.#reach(self, nodeId);
       if (there === null || closed) return { kind: 'failed', why: 'unreachable' };
       const answer = await Promise.race([question(there.answers), there.left]);
+      const isChunk = answer.kind === 'answer' && answer.value instanceof Uint8Array;
+      await this.#travel(nodeId, self, isChunk ? answer.value.length : 0);
       const isBack = this.#reach(nodeId, self) !== null;
       return isBack && !closed ? answer : { kind: 'failed', why: 'the connection broke' };
     };
@@ -71,6 +73,11 @@ export class MemorySnapshots {
         closed = true;
       },
     };
+  }
+
+  async #travel(from: NodeId, to: NodeId, sizeBytes: number): Promise<void> {
+    const line = this.#cables.lineOf(from, to);
+    if (line !== null) await new Promise<void>((arrive) => line.carry(sizeBytes, arrive));
   }
 
   #reach(from: NodeId, to: NodeId): Here | null {

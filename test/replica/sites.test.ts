@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LogIndex, NodeId } from '../../src/base/units.ts';
+import { NodeId } from '../../src/base/units.ts';
 import { firstTermOf, heirOf } from '../../src/raft/incarnation.ts';
 import type { MembershipStep } from '../../src/raft/membership.ts';
-import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { demoting, LIFT, promoting } from '../sim/site-operator.ts';
+import { raiseToLevel3 } from './group-views.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';
 
 const RULE: MembershipStep = { kind: 'setPolicy', policy: { commitsInTwo: 'zone' } };
@@ -13,15 +13,7 @@ const HANDOVER_MS_MAX = 300;
 
 async function groupAtLevel3(): Promise<ReplicaGroup> {
   const group = await ReplicaGroup.started();
-  await group.pinned();
-  await group.createTopic();
-  const line = { atMs: 1, actor: 'ops', action: 'features', planHash: '', details: '' };
-  const records = encodeCommandRecord({
-    kind: 'admin',
-    line: { ...line, phase: 'done', configIndex: LogIndex(0) },
-    deed: { kind: 'setFeatureLevel', level: 3 },
-  });
-  await group.outcomeOf((await group.leader()).replica.propose({ records, messageRecordAt: [] }));
+  await raiseToLevel3(group);
   return group;
 }
 

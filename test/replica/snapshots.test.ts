@@ -5,11 +5,12 @@ import { test } from 'node:test';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import type { ReplicaStatus } from '../../src/replica/replica.ts';
+import { callerOf } from '../../src/replica/snapshot/caller-check.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { extent } from '../extent.ts';
 import { Prng } from '../prng.ts';
 import { liveDumpOf } from '../store/rows.ts';
-import { nextOffset, storedOf } from './group-views.ts';
+import { expire, nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';
 
 const SEGMENT = 16 * KIB;
@@ -28,25 +29,6 @@ async function send(group: ReplicaGroup, count: number, bodySizeBytes = 1_000): 
     const proposal = messageProposal(nextOffset(leader), { bodySizeBytes });
     storedOf(await group.outcomeOf(leader.replica.propose(proposal)));
   }
-}
-
-/** The group gives up all but the last segments. @returns the first entry that stays */
-async function expire(group: ReplicaGroup, keptSegments = 1): Promise<LogIndex> {
-  const leader = await group.leader();
-  const { segments } = leader.replica.logExtent(false);
-  const start = segments.at(-keptSegments)!;
-  const records = encodeCommandRecord({
-    kind: 'advanceLogStart',
-    firstIndex: start.firstIndex,
-    physicalOffset: start.physicalOffset,
-    reason: 'size',
-    storeTimestampMs: 0,
-    atMs: 1,
-  });
-  const outcome = await group.outcomeOf(leader.replica.propose({ records, messageRecordAt: [] }));
-  assert.ok(outcome.kind === 'applied' && outcome.results[0]?.kind === 'logStartAdvanced');
-  assert.ok(outcome.results[0].advanced);
-  return start.firstIndex;
 }
 
 const statusOf = (node: RunningNode): ReplicaStatus => node.replica.status();
@@ -263,6 +245,29 @@ test('a transfer that breaks goes on with the chunk that is missing, and a damag
     numbers.map((_, i) => i + 2),
     'chunks 0 and 1 did not come again',
   );
+  await group.stopAll();
+});
+
+test('reads that find the same damage at once set the snapshot aside once', async () => {
+  const group = await startedGroup();
+  await send(group, 40);
+  await compacted(group, await expire(group));
+  const { nodeId, log, replica, snapshots, snapshotEvents } = await group.leader();
+  const snapshot = snapshots.newest!; // the log is compacted
+  const path = `/replica/snapshots/${String(snapshot.appliedIndex).padStart(20, '0')}.snap`;
+  await group.diskOf(nodeId).writeAt(path, 99, Uint8Array.of(1, 2, 3));
+  const read = { caller: callerOf(log, nodeId), snapshot, number: 0 };
+  const answers = [];
+  // Each begins at another step of the first.
+  for (let count = 0; count < 8; count++) {
+    answers.push(replica.snapshotAnswers!.read(read), replica.snapshotAnswers!.read(read));
+    await group.turn();
+  }
+  assert.deepEqual(
+    new Set((await Promise.all(answers)).map(({ kind }) => kind)),
+    new Set(['gone']),
+  );
+  assert.equal(snapshotEvents.length, 1);
   await group.stopAll();
 });
 

@@ -1,12 +1,13 @@
 /** How replicas transfer snapshots of derived state. Chunks carry their own checksums (docs/format/snapshot.md). */
 import type { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
-import { body, term } from '../requests/call-fields.ts';
+import { body, optional, term } from '../requests/call-fields.ts';
 import {
   digest,
   type FieldType,
   field,
   fixed32,
+  flag,
   logIndex,
   physicalOffset,
   u32,
@@ -90,6 +91,8 @@ const offer = wireMessage({
   snapshot: field(3, snapshotFile),
   /** The base of the caller's log. */
   base: field(4, logBase),
+  /** Absent from 0.2.0, which exits if two reads at once find its file damaged. */
+  mayReadAhead: field(5, optional(flag)),
 });
 
 const read = wireMessage({

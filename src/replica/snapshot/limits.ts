@@ -34,6 +34,10 @@ export const TAKE_RETRY_MS = 10_000;
 
 /** The timeout of one chunk, including the wait at the rate limit. A transfer that times out can resume. */
 export const CHUNK_MS_MAX = 10_000;
+/** Chunks that one receiver reads at once: the sender's rate for a round trip of 250 ms. */
+export const CHUNKS_AHEAD_MAX = 16;
+/** A chunk that takes longer has waited behind others, so fewer are read at once. It is far below the timeout. */
+export const QUICK_CHUNK_MS_MAX = 500;
 /** The timeout of an offer, in addition to the time for its chunks: the receiver verifies and syncs the file. */
 export const OFFER_MS_MIN = 30_000;
 /** The timeout of a call that is answered from memory. */

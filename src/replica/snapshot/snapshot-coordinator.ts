@@ -173,7 +173,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
       onSent: (peer, base) => this.#onSent(peer, base),
       onFailed: (peer) => feed({ kind: 'snapshotFailed', peer }),
     });
-    this.#receiver = new SnapshotReceiver({ log, files, port, onEvent });
+    this.#receiver = new SnapshotReceiver({ log, files, port, clock, onEvent });
   }
 
   /** Call it from time to time, and when entries were applied. */
@@ -296,7 +296,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     if (address === null) return { kind: 'failed', why: `no address of ${caller.nodeId}` };
     const release = parts.files.hold(snapshot.appliedIndex);
     try {
-      const answer = await this.#receiver.pull(address, snapshot);
+      const answer = await this.#receiver.pull(address, offer);
       if (answer.kind !== 'answer') return answer;
       const others = this.#staged.filter(({ desc }) => desc?.last.index !== index);
       this.#staged = [...others, base].slice(-STAGED_BASES_MAX);
@@ -391,7 +391,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
         why.push(`${nodeId}: its newest is older than this log`);
         continue;
       }
-      const pulled = await this.#receiver.pull(address, snapshot);
+      const pulled = await this.#receiver.pull(address, asked.value);
       if (pulled.kind === 'failed') why.push(`${nodeId}: ${pulled.why}`);
       rebuilder.check();
     }

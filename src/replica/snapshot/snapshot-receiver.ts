@@ -3,16 +3,20 @@
  * even from another sender with the same snapshot. One runs at a time; a leader's offer replaces any other.
  */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
+import type { Clock } from '../../io/clock.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
+import type { SnapshotOffer } from '../../protocol/nodes/snapshots.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import { isSameSnapshot, type SnapshotInfo } from '../../store/state/snapshot/snapshot-info.ts';
 import { type CallingLog, callerOf } from './caller-check.ts';
+import { ChunkReads } from './chunk-reads.ts';
 import type { Answer, PeerAddress, SnapshotPort } from './snapshot-port.ts';
 
 export interface SnapshotReceiverOptions {
   readonly log: CallingLog;
   readonly files: SnapshotFiles;
   readonly port: SnapshotPort;
+  readonly clock: Clock;
   readonly onEvent: (event: ReceiverEvent) => void;
 }
 
@@ -64,8 +68,9 @@ export class SnapshotReceiver {
    *
    * @throws FatalError when the disk fails
    */
-  async pull(from: PeerAddress, info: SnapshotInfo): Promise<Answer<null>> {
+  async pull(from: PeerAddress, offer: SnapshotOffer): Promise<Answer<null>> {
     const { files } = this.#options;
+    const info = offer.snapshot;
     const known = files.at(info.appliedIndex);
     if (known !== null && isSameSnapshot(known, info)) return { kind: 'answer', value: null };
     while (this.#pull !== null) {
@@ -80,7 +85,7 @@ export class SnapshotReceiver {
       from: from.nodeId,
       chunksHere: 0,
       isGivenUp: false,
-      done: this.#pullAll(from, info, () => pull).finally(() => {
+      done: this.#pullAll(from, offer, () => pull).finally(() => {
         this.#pull = null;
       }),
     };
@@ -95,9 +100,9 @@ export class SnapshotReceiver {
     await this.#pull.done;
   }
 
-  async #pullAll(from: PeerAddress, info: SnapshotInfo, self: () => Pull): Promise<Answer<null>> {
+  async #pullAll(from: PeerAddress, offer: SnapshotOffer, self: () => Pull): Promise<Answer<null>> {
     try {
-      return await this.#pullChunks(from, info, self);
+      return await this.#pullChunks(from, offer, self);
     } catch (error) {
       if (isOutOfSpace(error)) return { kind: 'failed', why: error.message };
       if (error instanceof CorruptionError) return { kind: 'failed', why: error.message };
@@ -108,24 +113,36 @@ export class SnapshotReceiver {
 
   async #pullChunks(
     from: PeerAddress,
-    info: SnapshotInfo,
+    { snapshot: info, mayReadAhead = false }: SnapshotOffer,
     self: () => Pull,
   ): Promise<Answer<null>> {
-    const { files, port, log, onEvent } = this.#options;
+    const { files, port, log, clock, onEvent } = this.#options;
     const { appliedIndex: index, chunkCount } = info;
     let sizeBytes = 0;
     const chunksHere = await files.beginPart(info);
     self().chunksHere = chunksHere;
     onEvent({ kind: 'snapshotPulling', from: from.nodeId, index, chunkCount, chunksHere });
-    for (let number = chunksHere; number < chunkCount; number++) {
-      if (self().isGivenUp) return { kind: 'failed', why: 'another snapshot took its place' };
-      const caller = callerOf(log, from.nodeId);
-      const answer = await port.read(from, { caller, snapshot: info, number });
-      if (answer.kind !== 'answer') return answer;
-      await files.writePart(info, number, answer.value);
-      sizeBytes += answer.value.length;
-      this.receivedSizeBytes += answer.value.length;
-      self().chunksHere = number + 1;
+    const caller = callerOf(log, from.nodeId);
+    const read = (number: number) => port.read(from, { caller, snapshot: info, number });
+    const reads = new ChunkReads({
+      clock,
+      read,
+      firstNumber: chunksHere,
+      chunkCount,
+      mayReadAhead,
+    });
+    try {
+      for (let number = chunksHere; number < chunkCount; number++) {
+        if (self().isGivenUp) return { kind: 'failed', why: 'another snapshot took its place' };
+        const answer = await reads.next();
+        if (answer.kind !== 'answer') return answer;
+        await files.writePart(info, number, answer.value);
+        sizeBytes += answer.value.length;
+        this.receivedSizeBytes += answer.value.length;
+        self().chunksHere = number + 1;
+      }
+    } finally {
+      await reads.close();
     }
     await files.finishPart(info);
     onEvent({ kind: 'snapshotPulled', from: from.nodeId, index, sizeBytes });

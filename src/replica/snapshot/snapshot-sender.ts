@@ -2,6 +2,7 @@
 import { CorruptionError } from '../../base/errors.ts';
 import { NodeId, type Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
+import { DiskError } from '../../io/disk.ts';
 import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
@@ -82,6 +83,9 @@ export class SnapshotSender {
       this.sentSizeBytes += chunk.length;
       return { kind: 'answer', value: chunk };
     } catch (error) {
+      // Another read has found the file damaged, and has renamed it.
+      if (error instanceof DiskError && files.at(info.appliedIndex) === null)
+        return { kind: 'gone' };
       if (!(error instanceof CorruptionError)) throw error;
       await files.setAside(info.appliedIndex, error.message);
       return { kind: 'gone' };
@@ -143,6 +147,12 @@ export class SnapshotSender {
 
   #offerOf(snapshot: SnapshotInfo, to: NodeId): SnapshotOffer {
     const { log, term } = this.#options;
-    return { caller: callerOf(log, to), term: term(), snapshot, base: log.base };
+    return {
+      caller: callerOf(log, to),
+      term: term(),
+      snapshot,
+      base: log.base,
+      mayReadAhead: true,
+    };
   }
 }

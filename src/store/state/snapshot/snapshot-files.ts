@@ -166,8 +166,9 @@ export class SnapshotFiles {
     await this.#publish(part, this.#pathOf(info.appliedIndex));
   }
 
-  /** Sets a damaged snapshot aside; it is never used again. */
+  /** Sets a damaged snapshot aside; it is never used again. Idempotent, since several readers may find the damage. */
   async setAside(appliedIndex: LogIndex, problem: string): Promise<void> {
+    if (this.at(appliedIndex) === null) return;
     this.#known = this.#known.filter((info) => info.appliedIndex !== appliedIndex);
     await this.#setAside(this.#pathOf(appliedIndex), problem);
   }
