@@ -5,6 +5,7 @@ import { NodeId, QueueOffset } from '../../src/base/units.ts';
 import { FOLLOWER_READS } from '../../src/broker/common/limits.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { bootstrapMembership, type Member } from '../../src/raft/membership.ts';
+import type { PeerStatus } from '../../src/replica/replica.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { LEADER, messagesIn, openFollowerScene, pullAt, sendNumbered } from './follower-scene.ts';
 
@@ -40,6 +41,25 @@ test('the leader sends a consumer to its zone only if that has a current followe
   leader.replica.connected.delete(FOLLOWER);
   equal(await placeFor('near'), undefined);
   equal(await (await inZones({ isStandby: true })).placeFor('near'), undefined);
+});
+
+test('a consumer returns to the leader when its follower lags, stalls or must not serve the pull', async () => {
+  const { leader, placeFor } = await inZones();
+  const status = leader.replica.status.bind(leader.replica);
+  const placeWith = (changes: Partial<PeerStatus>) => {
+    leader.replica.status = () => ({
+      ...status(),
+      peers: status().peers.map((peer) =>
+        peer.nodeId === FOLLOWER ? { ...peer, ...changes } : peer,
+      ),
+    });
+    return placeFor('near');
+  };
+  equal(await placeWith({ lagBytes: FOLLOWER_READS.zoneLagBytesMax + 1 }), undefined);
+  equal(await placeWith({ isDiskStalled: true }), undefined);
+  equal(await placeWith({ lagBytes: FOLLOWER_READS.zoneLagBytesMax }), 'follower');
+  const pinned = await leader.serve(pullAt(0, { zone: 'near', allowsFollower: false }), 'pulled');
+  equal(pinned.nextPullAt, undefined);
 });
 
 test('at the end of the queue the follower waits for the next message, and serves it', async () => {

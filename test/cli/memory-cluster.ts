@@ -19,7 +19,7 @@ export class MemoryCluster {
   /** What a living node answers. */
   answer: (request: BrokerRequest, address: string) => BrokerReply | Promise<BrokerReply>;
   /** What a living node answers to administration. */
-  answerAdmin: (call: AdminCall, address: string) => AdminReply = () => ({
+  answerAdmin: (call: AdminCall, address: string) => AdminReply | Promise<AdminReply> = () => ({
     kind: 'failure',
     code: 'unsupported',
     message: 'Nothing is administered here',

@@ -1,10 +1,13 @@
 /** `mq-raft site lift`: lets a broker group that has lost its second site write again. */
 import type { Command } from 'commander';
 import { addChangeOptions, type ChangeFlags } from '../change/change.ts';
-import { changeEachGroup } from '../change/change-each-group.ts';
 import type { Verb } from '../invocation/verb.ts';
+import { type ClusterChange, changeAllGroups } from './change-all-groups.ts';
 
-const KIND = {
+const LIFT: ClusterChange = {
+  change: { kind: 'lift' },
+  what: 'site lift',
+  isAllOrNone: false,
   confirm: 'lift',
   next: 'when both sites are back, set the rule again: `mq-raft site show` prints the command',
 };
@@ -22,10 +25,6 @@ Examples:
   mq-raft site lift --yes`,
   build: (command, run) =>
     void addChangeOptions(command).action((options: ChangeFlags, self: Command) =>
-      run(
-        self,
-        (invocation) => changeEachGroup(invocation, { kind: 'lift' }, options, KIND),
-        'change',
-      ),
+      run(self, (invocation) => changeAllGroups(invocation, LIFT, options), 'change'),
     ),
 };

@@ -7,11 +7,11 @@ import {
   SITE_KINDS,
 } from '../../protocol/requests/sites.ts';
 import { addChangeOptions, type ChangeFlags } from '../change/change.ts';
-import { changeEachGroup } from '../change/change-each-group.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { type Invocation, parseCount } from '../invocation/invocation.ts';
 import { siteNameOf } from '../invocation/site-name.ts';
 import type { Verb } from '../invocation/verb.ts';
+import { changeAllGroups } from './change-all-groups.ts';
 
 interface SetOptions extends ChangeFlags {
   readonly survives?: PolicyChange['survives'];
@@ -73,7 +73,9 @@ function set(invocation: Invocation, options: SetOptions): Promise<number> {
   }
   // Both decide when sends stop, and what a disaster can cost.
   const isWeighty = commitsInTwo !== undefined || standbyLagMax !== undefined;
-  return changeEachGroup(invocation, change, options, { confirm: isWeighty ? 'set' : null });
+  const what = `site set ${policyFlags(change)}`;
+  const kind = { change, what, confirm: isWeighty ? 'set' : null, isAllOrNone: false };
+  return changeAllGroups(invocation, kind, options);
 }
 
 function parseZones(text: string): readonly string[] {

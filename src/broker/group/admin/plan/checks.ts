@@ -34,7 +34,12 @@ import { bestSuccessor } from './plan.ts';
 import { arithmeticOf, canDecide } from './quorum-arithmetic.ts';
 import { requireChecks } from './requirement.ts';
 import { leaderChecks, restartSiteChecks, siteChangeChecks, siteChecks } from './site-checks.ts';
-import { lastStandbyChecks, locationChecks, switchOverChecks } from './standby-checks.ts';
+import {
+  lastStandbyChecks,
+  locationChecks,
+  restartStandbyChecks,
+  switchOverChecks,
+} from './standby-checks.ts';
 import { targetChecks } from './target-checks.ts';
 import { votersChecks } from './voters-checks.ts';
 import { zoneChecks } from './zone-checks.ts';
@@ -258,7 +263,7 @@ function otherChecks(
     case 'require':
       return requireChecks(change, view);
     case 'rollingRestart':
-      return [...restartChecks(view), ...restartSiteChecks(view)];
+      return [...restartChecks(view), ...restartSiteChecks(view), ...restartStandbyChecks(view)];
     case 'setSites':
       return siteChangeChecks(change, view, options);
     case 'locate':

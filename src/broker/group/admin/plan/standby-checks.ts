@@ -5,7 +5,7 @@ import { SITES_LEVEL } from '../../../../protocol/requests/sites.ts';
 import { isVoter } from '../../../../raft/membership.ts';
 import { SITE_NAME, SITE_NAME_RULE } from '../../../../raft/sites.ts';
 import { standbysOf } from '../../../../raft/standbys.ts';
-import type { GroupView } from '../view/group-view.ts';
+import { type GroupView, isWellIn } from '../view/group-view.ts';
 import { check } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 
@@ -77,6 +77,23 @@ export function lastStandbyChecks(course: Course, { membership }: GroupView): re
     check('lastStandby', leftCount > 0, {
       observed: `${leftCount} standbys afterwards`,
       limit: `one, because the loss is bounded to ${countMax} messages`,
+      remedy: 'add another one first, or end the bound: mq-raft site set --standby-lag-max off',
+    }),
+  ];
+}
+
+/** Judged before the first voter is drained: the standbys have restarted by then. */
+export function restartStandbyChecks(view: GroupView): readonly Check[] {
+  const { drained, membership } = view;
+  const countMax = membership.policy?.standbyLagMaxMessages;
+  if (countMax === undefined || drained.length > 0) return [];
+  const well = standbysOf(membership)
+    .map(({ nodeId }) => nodeId)
+    .filter(isWellIn(view));
+  return [
+    check('lastStandby', well.length !== 1, {
+      observed: `healthy standbys: ${well.join(', ') || 'none'}`,
+      limit: `a second one while the first restarts, or sends stop after ${countMax} messages`,
       remedy: 'add another one first, or end the bound: mq-raft site set --standby-lag-max off',
     }),
   ];
