@@ -252,10 +252,11 @@ test('reads that find the same damage at once set the snapshot aside once', asyn
   const group = await startedGroup();
   await send(group, 40);
   await compacted(group, await expire(group));
-  const { nodeId, log, replica, snapshots, snapshotEvents } = await group.leader();
+  const { nodeId, replica, snapshots, snapshotEvents } = await group.leader();
   const snapshot = snapshots.newest!; // the log is compacted
   const path = `/replica/snapshots/${String(snapshot.appliedIndex).padStart(20, '0')}.snap`;
   await group.diskOf(nodeId).writeAt(path, 99, Uint8Array.of(1, 2, 3));
+  const { log } = group.node(group.nodeIds.find((id) => id !== nodeId)!);
   const read = { caller: callerOf(log, nodeId), snapshot, number: 0 };
   const answers = [];
   // Each begins at another step of the first.

@@ -67,7 +67,7 @@ export const FAILED_POLLS = {
   lanesMax: 4_096,
   /** One for each poll that the client keeps open at a node. */
   attemptsPerLaneMax: 32,
-  /** Of those three names and the attempt id together. The leader refuses longer ones. */
+  /** The length of those three names and the attempt id together. The leader refuses longer ones. */
   nameLengthMax: 2_048,
 } as const;
 
