@@ -29,6 +29,7 @@ export const CANARY_IDS = [
   'asks-again',
   'classic-ack-unheard',
   'span-ends-early',
+  'one-site-commits',
 ] as const;
 export type CanaryId = (typeof CANARY_IDS)[number];
 
@@ -248,6 +249,14 @@ export const CANARIES: readonly CanaryCase[] = [
     workloads: ['moves'],
     // The second group has to start and join first.
     seconds: 45,
+    steps: [],
+  },
+  {
+    id: 'one-site-commits',
+    bug: 'Under the two-site rule, a majority in one site commits an entry',
+    finds: ['one-site-commit'],
+    workloads: ['sites'],
+    seconds: 5,
     steps: [],
   },
 ];

@@ -64,15 +64,17 @@ export class SiteLink {
 
   /** In a table that the healing of other faults does not flush. */
   async #drop(verb: '-A' | '-D'): Promise<void> {
-    for (const { from, relay } of this.#relays) {
+    const changes = this.#relays.flatMap(({ from, relay }) => {
       const [host = '', port = ''] = relay.address.split(':');
       const [there, back] = [
         ['POSTROUTING', '-d', host, '-p', 'tcp', '--dport', port],
         ['PREROUTING', '-s', host, '-p', 'tcp', '--sport', port],
       ];
-      for (const rule of [there, back])
-        await this.#iptables(from, 'mangle', verb, ...rule, '-j', 'DROP');
-    }
+      return [there, back].map((rule) =>
+        this.#iptables(from, 'mangle', verb, ...rule, '-j', 'DROP'),
+      );
+    });
+    await Promise.all(changes);
   }
 
   async #iptables(node: string, table: string, ...args: readonly string[]): Promise<void> {
