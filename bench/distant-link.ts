@@ -1,56 +1,25 @@
 /** A TCP relay that behaves like a long line: each way has a delay and a rate, which all connections share. */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { NodeClock } from '../src/io/node/node-clock.ts';
 import type { Owner } from '../test/interop/helpers/owner.ts';
-
-export interface Line {
-  /** One way. */
-  delayMs: number;
-  readonly bytesPerSecond: number;
-}
+import { type LineShape, LongLine } from '../test/memory/long-line.ts';
 
 export interface DistantLink {
   readonly address: string;
-  /** Towards the target. */
-  carriedBytes(): number;
+  /** At the target. */
+  arrivedBytes(): number;
 }
 
-/** The relay reads without a limit, so only the sender's own window bounds what is on the way. */
-class Way {
-  carriedBytes = 0;
-  readonly #line: Line;
-  readonly #underWay: { readonly dueMs: number; readonly to: Socket; readonly bytes: Buffer }[] =
-    [];
-  #freeAtMs = 0;
-
-  constructor(line: Line) {
-    this.#line = line;
-  }
-
-  carry(bytes: Buffer, to: Socket): void {
-    const { delayMs, bytesPerSecond } = this.#line;
-    const fromMs = Math.max(this.#freeAtMs, performance.now());
-    this.#freeAtMs = fromMs + (1000 * bytes.length) / bytesPerSecond;
-    this.carriedBytes += bytes.length;
-    if (this.#underWay.push({ dueMs: this.#freeAtMs + delayMs, to, bytes }) === 1) this.#deliver();
-  }
-
-  #deliver(): void {
-    for (let next = this.#underWay[0]; next !== undefined; next = this.#underWay[0]) {
-      const leftMs = next.dueMs - performance.now();
-      if (leftMs > 0) {
-        setTimeout(() => this.#deliver(), leftMs);
-        return;
-      }
-      this.#underWay.shift();
-      next.to.write(next.bytes);
-    }
-  }
-}
-
-/** @param target `host:port` @param line read for each piece, so its delay may be raised later */
-export async function openLink(owner: Owner, target: string, line: Line): Promise<DistantLink> {
+/** @param target `host:port` */
+export async function openLink(
+  owner: Owner,
+  target: string,
+  shape: LineShape,
+): Promise<DistantLink> {
   const [host = '', port] = target.split(':');
-  const [there, back] = [new Way(line), new Way(line)];
+  const clock = new NodeClock();
+  const [there, back] = [new LongLine(clock, shape), new LongLine(clock, shape)];
+  let arrivedBytes = 0;
   const sockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (caller) => {
     const node = connect({ host, port: Number(port), noDelay: true });
@@ -62,14 +31,20 @@ export async function openLink(owner: Owner, target: string, line: Line): Promis
         for (const each of [caller, node]) sockets.delete(each.destroy());
       });
     }
-    caller.on('data', (bytes: Buffer) => there.carry(bytes, node));
-    node.on('data', (bytes: Buffer) => back.carry(bytes, caller));
+    caller.on('data', (bytes: Buffer) =>
+      there.carry(bytes.length, () => {
+        arrivedBytes += bytes.length;
+        node.write(bytes);
+      }),
+    );
+    node.on('data', (bytes: Buffer) => back.carry(bytes.length, () => caller.write(bytes)));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   owner.after(async () => {
     server.close();
+    for (const line of [there, back]) line.clear();
     for (const socket of sockets) socket.destroy();
   });
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { address, carriedBytes: () => there.carriedBytes };
+  return { address, arrivedBytes: () => arrivedBytes };
 }

@@ -3,7 +3,6 @@
  * (2+2+1). The sender and the leader are in the first one. A relay in front of each other node delays what goes to it by
  * the whole round trip; it does not limit throughput.
  */
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { aWorkingDirectory, mqRaft } from '../test/interop/helpers/dev-process.ts';
@@ -11,17 +10,17 @@ import { type Owner, owning } from '../test/interop/helpers/owner.ts';
 import { openSender } from '../test/interop/helpers/secured-sender.ts';
 import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { locationArgs } from '../test/interop/sites/located-cluster.ts';
+import { openLink } from './distant-link.ts';
 import { runLoad } from './load.ts';
 
 const ZONES = ['east-1', 'east-1', 'east-2', 'east-2', 'west-1'];
-const NO_DELAYS_MS = [0, 0, 0, 0, 0];
 const ROUND_TRIPS_MS = [0, 0, 2, 2, 30];
 const IN_FLIGHT = [1, 64];
 const SEGMENT_SIZE_BYTES = 16 * 2 ** 20;
 const RUN_TIMEOUT_MS = 900_000;
 
 const { values } = parseArgs({ options: { seconds: { type: 'string', default: '10' } } });
-let delaysMs = NO_DELAYS_MS;
+const shapes = ZONES.map(() => ({ delayMs: 0, bytesPerSecond: Number.POSITIVE_INFINITY }));
 
 await owning(async (owner) => {
   const cluster = await startBehindRelays(owner);
@@ -58,7 +57,7 @@ await owning(async (owner) => {
   };
   await measure('(warming up)');
   await measure('no delay');
-  delaysMs = ROUND_TRIPS_MS;
+  for (const [at, shape] of shapes.entries()) shape.delayMs = ROUND_TRIPS_MS[at] ?? 0;
   await measure('all sites up');
   await run('site set --commit-in-two region --yes');
   await measure('commits in two regions');
@@ -72,7 +71,9 @@ async function startBehindRelays(owner: Owner): Promise<TestCluster> {
   const cluster = await TestCluster.plan({ nodeCount: 5, argsOf: locationArgs(ZONES) });
   owner.after(() => cluster.close());
   const relays = await Promise.all(
-    cluster.nodes.map(({ raft }, at) => openRelay(owner, raft, () => delaysMs[at] ?? 0)),
+    shapes.map(
+      async (shape, at) => (await openLink(owner, cluster.node(`n${at + 1}`).raft, shape)).address,
+    ),
   );
   const members = cluster.nodes.map(({ nodeId }, at) => `${nodeId}=${relays[at]}`).join(',');
   const founding = ['--cluster-id', 'bench', '--group-id', 'broker-a', '--members', members];
@@ -85,32 +86,4 @@ async function startBehindRelays(owner: Owner): Promise<TestCluster> {
   );
   await cluster.leader();
   return cluster;
-}
-
-/** The delay must not shrink while bytes are on their way. @returns the relay's address */
-async function openRelay(owner: Owner, target: string, delayMs: () => number): Promise<string> {
-  const [host = '', port] = target.split(':');
-  const sockets = new Set<Socket>();
-  const server = createServer({ noDelay: true }, (caller) => {
-    const node = connect({ host, port: Number(port), noDelay: true });
-    for (const socket of [caller, node]) {
-      sockets.add(socket);
-      // A node may be killed at any moment; `close` follows.
-      socket.on('error', () => {});
-      socket.on('close', () => {
-        for (const each of [caller, node]) sockets.delete(each.destroy());
-      });
-    }
-    caller.on('data', (bytes) => {
-      if (delayMs() === 0) node.write(bytes);
-      else setTimeout(() => node.write(bytes), delayMs());
-    });
-    node.pipe(caller);
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  owner.after(async () => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  });
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
