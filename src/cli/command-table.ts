@@ -33,6 +33,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
     message: async () => (await import('./message/message.ts')).addMessageCommand,
     transaction: async () => (await import('./transaction/transaction.ts')).addTransactionCommand,
     dlq: async () => (await import('./dlq/dlq.ts')).addDlqCommand,
+    account: async () => (await import('./account/account.ts')).addAccountCommand,
     definitions: async () => (await import('./definitions/definitions.ts')).addDefinitionsCommand,
     import: async () => (await import('./import/import.ts')).addImportCommand,
   },

@@ -3,7 +3,7 @@
  * in memory.
  */
 
-import { Command, CommanderError, Option } from 'commander';
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { strayCharacterIn } from '../base/odd-characters.ts';
 import { LOCAL, loadCommands } from './command-table.ts';
 import {
@@ -12,6 +12,7 @@ import {
   type Trouble,
   troubleOf,
   troubleText,
+  usageError,
 } from './invocation/cli-error.ts';
 import { type CliEnvironment, Interrupted } from './invocation/environment.ts';
 import { CLI_EXIT, type CliExit, EXIT_MEANINGS } from './invocation/exit-codes.ts';
@@ -37,6 +38,8 @@ export async function runCli(
 async function runArguments(args: readonly string[], environment: CliEnvironment): Promise<number> {
   let exit: number = CLI_EXIT.ok;
   const run: Run = async (command, work, effect = 'none') => {
+    if (command.optsWithGlobals()['output'] === 'csv' && command.name() !== 'account')
+      throw usageError('Only `account` has -o csv', 'use -o table or -o json');
     const isDryRun = effect === 'write' && command.getOptionValue('dryRun') === true;
     exit = await runCommand(command, environment, work, isDryRun ? 'none' : effect);
   };
@@ -132,8 +135,9 @@ export async function buildProgram(
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError('(see --help for usage)')
     .addOption(
-      new Option('-o, --output <form>', 'output format')
-        .choices(['table', 'json'])
+      new Option('-o, --output <form>', 'output format; account also has csv')
+        .choices(FORMS)
+        .argParser(parseForm)
         .default('table'),
     )
     .option('--context <name>', 'a cluster by name, see `mq-raft context` (or MQ_RAFT_CONTEXT)')
@@ -159,6 +163,13 @@ export async function buildProgram(
   );
   for (const command of added) inheritSettings(command, program);
   return program;
+}
+
+const FORMS = ['table', 'json'];
+
+function parseForm(text: string): string {
+  if (text === 'csv' || FORMS.includes(text)) return text;
+  throw new InvalidArgumentError(`Allowed choices are ${FORMS.join(', ')}.`);
 }
 
 function inGroup(heading: string, commands: readonly Command[]): readonly Command[] {

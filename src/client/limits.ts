@@ -46,3 +46,6 @@ export const BACKUP_BEGIN_TIMEOUT_MS = 30_000;
 export const BACKUP_SILENCE_MS_MAX = 30_000;
 /** A chunk with the largest entry, and its envelope. */
 export const BACKUP_MESSAGE_SIZE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Requests for the accounts of single consumer groups that one broker group gets at a time. */
+export const ACCOUNT_CALLS_AT_ONCE_MAX = 4;

@@ -6,6 +6,7 @@
  */
 
 import type { TaskReport } from '../base/task-progress.ts';
+import type { ClusterAccount, ClusterLosses } from '../client/cluster-account.ts';
 import type { ClusterAudit } from '../client/cluster-audit.ts';
 import type { ClusterStatus } from '../client/cluster-status.ts';
 import type { Located } from '../client/every-group.ts';
@@ -26,6 +27,7 @@ import type {
   RoomReport,
   TopicDescription,
 } from '../protocol/broker-api.ts';
+import type { Outlook } from '../protocol/requests/outlook.ts';
 import type { FailureDomain, Lift, SitesReport } from '../protocol/requests/sites.ts';
 import type { StandbyReport } from '../protocol/requests/standby.ts';
 import type {
@@ -51,6 +53,12 @@ export interface Questions extends ClusterQuestions {
   search: { asks: SearchQuery; answer: SearchStep };
   letters: { asks: LetterQuery; answer: LetterPage };
   waiting: { asks: Nothing; answer: Waiting };
+  account: {
+    asks: AccountAsked & { readonly after?: string };
+    answer: ClusterAccount & Incomplete;
+  };
+  losses: { asks: AccountAsked; answer: ClusterLosses & Incomplete };
+  outlook: { asks: { readonly topic?: string }; answer: Outlook & Incomplete };
   operations: { asks: { readonly group: string }; answer: Operations };
   audit: { asks: { readonly find?: string; readonly only?: string }; answer: ClusterAudit };
 }
@@ -64,6 +72,13 @@ export interface Changes extends ClusterChanges {
   planReset: { asks: ResetRequest; answer: { readonly queues: readonly Located<QueueReset>[] } };
   reset: { asks: ResetOrder; answer: { readonly queues: readonly Located<QueueReset>[] } };
   decide: { asks: DecisionOrder; answer: { readonly repeated: boolean } };
+}
+
+export interface AccountAsked {
+  readonly topic: string;
+  readonly group?: string;
+  /** `2026-11-20`, in UTC. */
+  readonly day?: string;
 }
 
 type Nothing = Readonly<Record<string, never>>;

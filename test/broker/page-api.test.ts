@@ -80,6 +80,29 @@ test('the dead letters of all broker groups are paged together, each once', asyn
   equal((await ask('letters', { group: GROUP, brokerGroup: 'g2' })).letters.length, 40);
 });
 
+test('the account, the losses and the outlook are of all broker groups that answer', async (t) => {
+  const other = await openBroker({ groupId: 'g2' });
+  const { ask, broker, raw } = await openPage(t, other);
+  for (const each of [broker, other]) {
+    await each.send({});
+    await each.receive();
+    const reset = { group: GROUP, topic: TOPIC, queueId: null, dryRun: false };
+    await each.serve({ kind: 'resetOffset', ...reset, to: { kind: 'latest' } }, 'offsetReset');
+  }
+  const account = await ask('account', { topic: TOPIC, day: 'today' });
+  deepEqual([account.balanced, account.groups[0]?.counts.skipped], [true, 2]);
+  const losses = await ask('losses', { topic: TOPIC, group: GROUP });
+  equal(losses.losses.length, 2);
+  for (const { silent } of [account, losses, await ask('outlook', {})])
+    deepEqual(silent, [{ group: 'g3', why: 'No node answers.' }]);
+  for (const path of [
+    'account',
+    `account?topic=${TOPIC}&day=soon`,
+    `losses?topic=${TOPIC}&group=a+b`,
+  ])
+    equal((await raw(path)).status, 400, path);
+});
+
 test('a transaction gets the decision of the operator', async (t) => {
   const { ask, broker, change } = await openPage(t);
   await broker.send({ messageId: 'M1', isTransactional: true });

@@ -89,8 +89,10 @@ export type Run = (
   effect?: Effect,
 ) => Promise<void>;
 
+export type OutputForm = Invocation['output'] | 'csv';
+
 interface GlobalOptions extends TlsFlags, CredentialFlags {
-  readonly output: 'table' | 'json';
+  readonly output: OutputForm;
   readonly namesrv?: string;
   readonly endpoints?: string;
   readonly timeout?: number;
@@ -141,7 +143,7 @@ export function openInvocation(
       const { kind, addresses } = target().target;
       return kind === 'nameServers' ? addresses : [];
     },
-    output: options.output,
+    output: options.output === 'json' ? 'json' : 'table',
     paint: paintFor(environment.stdout, environment.variables),
     timeoutMs,
     hasTimeout: options.timeout !== undefined,

@@ -231,6 +231,15 @@ export function isBalanced(counts: GroupCounts): boolean {
   return counts.stored === ACCOUNT_TERMS.reduce((sum, term) => sum + counts[term], 0);
 }
 
+export function sumOfCounts<Counts extends Readonly<Record<string, number>>>(
+  a: Counts,
+  b: Counts,
+): Counts {
+  const sums = Object.entries(a).map(([name, count]) => [name, count + (b[name] ?? 0)]);
+  // It has the names of `a`.
+  return Object.fromEntries(sums) as Counts;
+}
+
 export type GroupCounts = ValueOf<typeof groupCounts>;
 export type TopicCounts = ValueOf<typeof topicCounts>;
 export type GroupAccount = ValueOf<typeof groupAccount>;

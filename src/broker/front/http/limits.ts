@@ -15,6 +15,7 @@ export const API_LIMITS = {
   tracedBytesMax: 128 * MIB,
   lettersMax: 50,
   eventsMax: 50,
+  lossesMax: 200,
   transactionsMax: 100,
   /** One step of a search by content ends at the first of these three. */
   searchedMessagesMax: 10_000,

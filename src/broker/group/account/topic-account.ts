@@ -6,6 +6,7 @@ import {
   type GroupCounts,
   type GroupNote,
   isBalanced,
+  sumOfCounts,
   type TopicAccount,
   type TopicAccountRequest,
   type TopicCounts,
@@ -104,7 +105,7 @@ function partsOf(state: DerivedState, parent: string, period: number): readonly 
   });
   if (parts[0]?.topic === parent) return parts;
   throw new BrokerError(
-    'badRequest',
+    'unsupported',
     'This broker group does not count messages yet. It begins when all its nodes are upgraded.',
   );
 }
@@ -145,7 +146,7 @@ function groupAccountOf(
       .map((part) =>
         countsOf(part, groupBooks.at({ topicNumber: part.topicNumber, group }, part.period)),
       )
-      .reduce(sum, groupCountsOf(0, EMPTY_BOOK));
+      .reduce(sumOfCounts, groupCountsOf(0, EMPTY_BOOK));
   const [counts, first] = [countsIn(closing), opening && countsIn(opening)];
   const notes: GroupNote[] = [];
   if (counts.byOffset > 0) notes.push('pulls');
@@ -189,15 +190,9 @@ function topicCountsOf(parts: readonly Part[]): TopicCounts {
       discarded,
     };
   });
-  return all.reduce(sum);
+  return all.reduce(sumOfCounts);
 }
 
 function isTopicBalanced({ stored, retained, purged, expired, before }: TopicCounts): boolean {
   return stored === retained + purged + expired + before;
-}
-
-function sum<Counts extends Readonly<Record<string, number>>>(a: Counts, b: Counts): Counts {
-  const sums = Object.entries(a).map(([name, count]) => [name, count + (b[name] ?? 0)]);
-  // It has the names of `a`.
-  return Object.fromEntries(sums) as Counts;
 }

@@ -5,6 +5,7 @@ import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
+import { accountQuestions } from './account-questions.ts';
 import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
 import { ContentSearch } from './content-search.ts';
@@ -67,6 +68,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
     search: (query) => search.step(query),
     ...clusterQuestions(sources, shared),
     ...messageQuestions(sources, topics),
+    ...accountQuestions(sources, shared),
     operations: ({ group: brokerGroup }) =>
       shared.get(`operations ${brokerGroup}`, () => operations(sources, String(brokerGroup))),
   };

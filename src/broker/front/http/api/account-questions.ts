@@ -1,0 +1,76 @@
+/** The account of a topic, its losses, and the outlook of retention. */
+import { parseDay } from '../../../../base/parse-day.ts';
+import {
+  type AccountQuery,
+  type AccountSource,
+  readAccountPage,
+  readLosses,
+} from '../../../../client/cluster-account.ts';
+import type { AccountAsked } from '../../../../page/api.ts';
+import { dayOf } from '../../../../protocol/requests/account.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
+import { checkGroupName, checkTopicName, quoted } from '../../../common/names.ts';
+import { API_LIMITS } from '../limits.ts';
+import type { PageSources, SilentGroup } from './page-sources.ts';
+import type { SharedAnswers } from './shared-answers.ts';
+import type { QuestionHandlers } from './visitors.ts';
+
+const { callMs, listMs, lossesMax, restPerWork } = API_LIMITS;
+
+export function accountQuestions(
+  { clock, cluster }: PageSources,
+  shared: SharedAnswers,
+): Pick<QuestionHandlers, 'account' | 'losses' | 'outlook'> {
+  const fromAll = <Answer>(key: string, read: (source: AccountSource) => Promise<Answer>) => {
+    const answer = async () => {
+      const silent: SilentGroup[] = [];
+      const found = await read({
+        brokerGroups: cluster.groups,
+        ask: (brokerGroup, request) => cluster.ask(brokerGroup, request, callMs),
+        onSilentGroup: (group, { code, message }) => {
+          // The sum of the others would pass for the whole.
+          if (code === 'badRequest' || code === 'unsupported') throw new BrokerError(code, message);
+          silent.push({ group, why: message });
+        },
+      });
+      return { ...found, silent };
+    };
+    return shared.get(key, answer, restPerWork);
+  };
+  return {
+    account: ({ after = '', ...asks }) => {
+      if (after !== '') checkGroupName(after);
+      const query = { ...queryOf(asks, clock.wallMs()), afterGroup: after };
+      return fromAll(`account ${JSON.stringify(query)}`, (source) =>
+        readAccountPage(source, query),
+      );
+    },
+    losses: (asks) => {
+      const query = queryOf(asks, clock.wallMs());
+      return fromAll(`losses ${JSON.stringify(query)}`, (source) =>
+        readLosses(source, query, lossesMax),
+      );
+    },
+    outlook: ({ topic = '' }) => {
+      if (topic !== '') checkTopicName(topic);
+      const request = { kind: 'retentionOutlook', ...(topic !== '' && { topic }) } as const;
+      return shared.get(`outlook ${topic}`, async () => {
+        const { answer, silent } = await cluster.askAll(request, listMs);
+        return { ...answer, silent };
+      });
+    },
+  };
+}
+
+/** An empty parameter counts as absent. */
+function queryOf(
+  { day = '', group = '', topic = '' }: Partial<AccountAsked>,
+  nowMs: number,
+): AccountQuery {
+  checkTopicName(topic);
+  if (group !== '') checkGroupName(group);
+  const parsed = day === '' ? null : parseDay(day, nowMs);
+  if (parsed !== null && 'why' in parsed)
+    throw new BrokerError('badRequest', `"${quoted(day)}" is not a day: ${parsed.why}.`);
+  return { topic, group: group || null, day: parsed && dayOf(parsed.startMs) };
+}

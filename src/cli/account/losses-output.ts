@@ -1,0 +1,102 @@
+/** What left a topic unconsumed, as text, JSON and CSV. */
+import { countText } from '../../base/count-text.ts';
+import type { AccountQuery, ClusterLoss, ClusterLosses } from '../../client/cluster-account.ts';
+import type { LossCause } from '../../protocol/requests/account.ts';
+import { csvText } from '../output/csv.ts';
+import { jsonLine } from '../output/json.ts';
+import {
+  cell,
+  leftColumns,
+  type Paint,
+  printable,
+  rightColumns,
+  tableLines,
+  timeText,
+} from '../output/text.ts';
+import { dateOf } from './figures.ts';
+
+const CAUSES: Readonly<Record<LossCause, string>> = {
+  age: 'expired: retention-hours',
+  size: 'expired: retention-bytes',
+  topicAge: 'expired: --max-retention',
+  purge: 'purged',
+  disaster: 'purged: disaster recovery',
+  reset: 'skipped: reset',
+  start: 'skipped: began later',
+  import: 'skipped: imported offset',
+  groupDeleted: 'group deleted',
+  topicDeleted: 'topic deleted',
+};
+
+export function lossesText(
+  losses: readonly ClusterLoss[],
+  hasSeveral: boolean,
+  paint: Paint,
+): string {
+  const columns = [
+    ...leftColumns('time (UTC)', 'group'),
+    ...rightColumns('messages'),
+    ...leftColumns('cause', 'by', ...(hasSeveral ? ['broker group'] : []), 'queue', 'offsets'),
+  ];
+  const rows = losses.map((loss) => [
+    cell(timeText(loss.firstAtMs)),
+    cell(loss.group || '(none)'),
+    cell(countText(loss.messageCount)),
+    cell(CAUSES[loss.cause]),
+    cell(printable(loss.actor) || '-'),
+    ...(hasSeveral ? [cell(loss.brokerGroup)] : []),
+    cell(loss.isLite === true ? 'lite' : (loss.queueId ?? 'held')),
+    cell(offsetsText(loss)),
+  ]);
+  return `${tableLines(columns, rows, paint).join('\n')}\n`;
+}
+
+function offsetsText({ fromOffset, queueId, toOffset }: ClusterLoss): string {
+  if (queueId === null) return '-';
+  return toOffset - fromOffset > 1 ? `${fromOffset} to ${toOffset - 1}` : String(fromOffset);
+}
+
+export function lossesJson(
+  { day, topic }: AccountQuery,
+  { droppedUntilMs, losses, omittedCount }: ClusterLosses,
+  missing: readonly string[],
+): string {
+  return jsonLine({
+    kind: 'losses',
+    topic,
+    day: dateOf(day),
+    losses: losses.map(lossObject),
+    omittedCount,
+    droppedUntilTime: droppedUntilMs === null ? null : new Date(droppedUntilMs).toISOString(),
+    missingBrokerGroups: missing,
+  });
+}
+
+const CSV_COLUMNS = [
+  ...(['firstAt', 'lastAt', 'group', 'messageCount', 'cause', 'actor'] as const),
+  ...(['brokerGroup', 'queueId', 'isLite', 'firstOffset', 'lastOffset'] as const),
+];
+
+export function lossesCsv(topic: string, losses: readonly ClusterLoss[]): string {
+  const rows = losses
+    .map(lossObject)
+    .map((loss) => [topic, ...CSV_COLUMNS.map((name) => loss[name])]);
+  return csvText([['topic', ...CSV_COLUMNS], ...rows]);
+}
+
+function lossObject(loss: ClusterLoss) {
+  const { actor, brokerGroup, cause, fromOffset, group, messageCount, queueId, toOffset } = loss;
+  return {
+    group: group || null,
+    messageCount,
+    cause,
+    actor: actor || null,
+    firstAt: new Date(loss.firstAtMs).toISOString(),
+    lastAt: new Date(loss.lastAtMs).toISOString(),
+    brokerGroup,
+    queueId,
+    isLite: loss.isLite === true,
+    firstOffset: queueId === null ? null : String(fromOffset),
+    lastOffset: queueId === null ? null : String(toOffset - 1),
+  };
+}
