@@ -99,6 +99,26 @@ test("an heir tells its own former queue from the home's by the name, or else by
   deepEqual(await codes(), [CODE.systemBusy, CODE.success, CODE.success]);
 });
 
+test("the offset of a retired home's queue is not saved for the heir's queue of a spread topic", async (t) => {
+  const { groups, clock, a, b, connect, list } = await openListed(t);
+  await groups.createSpread(1);
+  await groups.createFixed([b], 'ledger');
+  await a.send({ messageId: 'A0' }, { messageId: 'A1' }, { messageId: 'A2' });
+  const atA = await connect(a);
+  await pull(atA, 0, { bname: a.groupId });
+  await list(b, a.groupId);
+  await clock.advanceSettling(1);
+  const savedBy = async (bname: string, offset: number) => {
+    await save(atA, offset, { bname });
+    return a.replica.state.progress(GROUP, TOPIC, 0).consumerOffset;
+  };
+  equal((await pull(atA, 2, { bname: b.groupId })).code, CODE.systemBusy);
+  deepEqual([await savedBy(b.groupId, 2), await savedBy('', 2)], [0, 0]);
+  equal(await savedBy(a.groupId, 1), 1);
+  await clock.advanceSettling(PULL_LIMITS.formerRouteMs);
+  deepEqual([await savedBy(b.groupId, 3), await savedBy('', 2)], [1, 2]);
+});
+
 test('a POP message from another broker group is acknowledged there, also if the asked one gets the topic', async (t) => {
   const { groups, clock, a, b, connect } = await openListed(t);
   await b.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');

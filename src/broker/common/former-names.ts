@@ -1,7 +1,7 @@
 /**
  * A classic consumer names a queue by broker name and id. When a spread topic becomes fixed, only the home's name stays.
- * Until its route is new, a member still comes with the queues of the other names, and with their offsets. Taken for the
- * fixed queue, those would repeat or skip messages.
+ * When a home retires, its name leads to its heir, for all topics. Until its route is new, a member still comes with the
+ * queues of the former names, and with their offsets. Taken for another queue, those would repeat or skip messages.
  */
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import { BrokerError } from './broker-api.ts';
@@ -21,19 +21,21 @@ export function keeperOf({ listed }: Numbering, { placement }: TopicLayout): str
   return name;
 }
 
-/** Whether the client may mean a queue that this broker group had before the topic was fixed. */
+/** Whether the client may mean another queue than the one that this broker group would serve. */
 export function hasFormerName(
   here: Numbering,
   layout: TopicLayout | null,
   { brokerName }: NamedQueue,
   nowMs: number,
 ): boolean {
-  if (brokerName === undefined || !isFixed(layout)) return false;
-  const { home, stopped } = layout.placement;
-  if (here.groupId === home) return false;
+  if (brokerName === undefined) return false;
+  const home = isFixed(layout) ? layout.placement.home : here.groupId;
+  if (brokerName !== '' && brokerName !== home && here.listed(brokerName) !== null) return true;
+  if (!isFixed(layout) || here.groupId === home) return false;
   if (here.groupId !== keeperOf(here, layout)) return true;
+  if (brokerName !== '') return false;
   // An heir answers to its own name too. Old clients do not tell the two apart, so they wait until all routes are new.
-  if (brokerName !== '') return brokerName === here.groupId;
+  const { stopped } = layout.placement;
   const fixedAtMs = stopped.find(({ brokerGroup }) => brokerGroup === home)?.atMs;
   return fixedAtMs !== undefined && nowMs < fixedAtMs + PULL_LIMITS.formerRouteMs;
 }
@@ -42,6 +44,6 @@ export function hasFormerName(
 export function formerNameRefusal({ topic }: { readonly topic: string }): BrokerError {
   return new BrokerError(
     'busy',
-    `Topic "${topic}" has become fixed, and this queue is from its former route. The consumer goes on with the next route.`,
+    `The queues of topic "${topic}" have changed, and this one may be from a former route. The consumer goes on when its route is new.`,
   );
 }

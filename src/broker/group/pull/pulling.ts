@@ -1,13 +1,7 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
-import {
-  BrokerError,
-  type OffsetPutRequest,
-  type PopModeRequest,
-  type PullRequest,
-} from '../../common/broker-api.ts';
-import { formerNameRefusal, hasFormerName } from '../../common/former-names.ts';
+import { BrokerError, type PopModeRequest } from '../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../common/limits.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';
 import type { Meters } from '../../common/quota-meters.ts';
@@ -24,6 +18,7 @@ import { PullMessages } from './pull-messages.ts';
 import { PullPlaces } from './pull-places.ts';
 import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
+import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
 import { RetryHandOver } from './retry-hand-over.ts';
 import { SendBack } from './send-back.ts';
@@ -52,6 +47,7 @@ export class Pulling {
   readonly pulls: PullMessages;
   readonly #context: GroupContext;
   readonly #members: GroupMemberTable;
+  readonly #names: QueueNames;
 
   constructor(context: GroupContext, meters: Meters) {
     this.#context = context;
@@ -66,6 +62,7 @@ export class Pulling {
     this.places = new PullPlaces(context, this.reader, meters);
     this.pulls = new PullMessages(context, this.turns, this.reader, this.places);
     this.#members = new GroupMemberTable(context);
+    this.#names = new QueueNames(context);
     watchInheritance(context);
     // A pull that waits at the end of a span must go on when the span is sealed.
     context.state.watch((changes) => {
@@ -92,7 +89,7 @@ export class Pulling {
       // majority has to confirm `moved`.
       pull: {
         answer: async (request, call) => {
-          this.#refuseFormerName(request);
+          this.#names.requireCurrent(request);
           return pullAtSpan<never>(this.#context, request, (local) => this.pulls.pull(local, call));
         },
         isOnlyRead: ({ outcome }) => outcome === 'moved',
@@ -111,7 +108,7 @@ export class Pulling {
         return { kind: 'offsetOfGroup', queueOffset };
       }),
       offsetPut: read(async (request) => {
-        this.#refuseFormerName(request);
+        this.#names.requireCurrent(request);
         const queue = state.layout(request.topic)?.queues[request.queueId];
         if (queue !== undefined) return putAtSpans(this.#context, this, queue, request);
         checkGroupName(request.group);
@@ -149,18 +146,9 @@ export class Pulling {
       })),
       queueLock: read(async (request) => ({
         kind: 'queuesLocked',
-        queueIds: await lockQueues(request, this.#context),
+        queueIds: this.#names.isFormer(request) ? [] : await lockQueues(request, this.#context),
       })),
     };
-  }
-
-  /** The node that forwarded the request may not know yet that the topic is fixed. */
-  #refuseFormerName(request: PullRequest | OffsetPutRequest): void {
-    const { groupId, state, time } = this.#context;
-    const layout = state.layout(request.topic);
-    if (layout === null) return;
-    const here = { groupId, listed: (key: string | number) => state.listedGroup(key) };
-    if (hasFormerName(here, layout, request, time.nowMs())) throw formerNameRefusal(request);
   }
 
   /** Called on every change of leadership. */
