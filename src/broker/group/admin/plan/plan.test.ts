@@ -229,6 +229,23 @@ test('without an allowance no change survives fewer failures, or leaves an even 
   );
 });
 
+test("a leader's drain has the same plan at the next leader, which may get the request again", () => {
+  fc.assert(
+    fc.property(scene, (where) => {
+      const view = { ...viewOf(where), drained: [] };
+      const change = { kind: 'drain', nodeId: view.self } as const;
+      const departure = { state: 'leaving', userCount: 1 } as const;
+      const members = view.members.map((each) => ({
+        ...each,
+        isActive: true,
+        health: each.health && { ...each.health, departure },
+      }));
+      const later = { ...view, members, self: NodeId('next'), drained: [view.self] };
+      equal(planOf(change, later).hash, planOf(change, view).hash);
+    }),
+  );
+});
+
 test('the plan ends exactly at the desired membership, and its hash does not depend on who is live', () => {
   fc.assert(
     fc.property(scene, scene, desired, (where, elsewhere, change) => {

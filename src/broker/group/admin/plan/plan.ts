@@ -61,7 +61,10 @@ export function nextStepOf({ steps }: Plan): PlanStep | null {
 
 /** Covers what is decided, not what is observed: sizes, liveness and leadership change from second to second. */
 function hashOf(action: string, { configIndex }: GroupView, steps: readonly PlanStep[]): string {
-  const left = steps.filter(({ kind, status }) => status !== 'done' && kind !== 'handOver');
+  // A leader that drains itself may step down before it answers. The request then reaches the next one with that step done.
+  const left = steps.filter(
+    ({ kind, status }) => kind === 'drain' || (status !== 'done' && kind !== 'handOver'),
+  );
   const parts = [action, String(configIndex), ...left.map(({ kind, sentence }) => kind + sentence)];
   return crc32(encoder.encode(parts.join('\n')))
     .toString(16)
