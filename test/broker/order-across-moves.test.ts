@@ -174,16 +174,18 @@ test('an offset that is saved while the later owner asks about the earlier span 
   await a.ack(...handles(await a.receive()));
   const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
   let saving: Promise<unknown> | undefined;
+  let isAnswered = false;
   groups.intercept = async ({ request }, pass) => {
     const answer = await pass();
     if (request.kind !== 'spanStates' || saving !== undefined) return answer;
     saving = a.call({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(0) });
     while (!groups.calls.some((call) => call.request.kind === 'offsetPut')) await settled();
     await settled();
+    isAnswered = true;
     return answer;
   };
   await b.receive();
-  while (saving === undefined) await settled();
+  while (!isAnswered) await settled();
   await saving;
   await settled();
   assert.equal(spanReleaseOf(b.replica.state.tables, GROUP, TOPIC, 0).releasedEpoch, 0);
