@@ -433,7 +433,7 @@ export class MqClient {
         unreachable(route);
     }
     // Prefers a broker group that has the topic. The node passes the request on if it belongs elsewhere.
-    const find = (): Promise<KnownGroup> => this.directory.groupOf(topic);
+    const find = (): Promise<KnownGroup> => this.directory.groupOf(topic ?? null);
     return checkedAnswer(request, await this.#callGroup(find, request, options));
   }
 

@@ -25,10 +25,10 @@ export function useAct(): Act {
   const token = useSession()?.token ?? null;
   const words = useWords();
   const [isBusy, setBusy] = useState(false);
-  const [trouble, setTrouble] = useState<string | null>(null);
+  const [trouble, setTrouble] = useState<AskFailed | null>(null);
   return {
     isBusy,
-    trouble,
+    trouble: trouble && (troubleText(trouble, words) || words.common.outcomeUnknown),
     mayChange: token !== null,
     make: async (name, order) => {
       if (token === null) return null;
@@ -38,7 +38,7 @@ export function useAct(): Act {
         return await change(token, name, order);
       } catch (error) {
         if (!(error instanceof AskFailed)) throw error;
-        setTrouble(troubleText(error, words) || words.common.outcomeUnknown);
+        setTrouble(error);
         return null;
       } finally {
         setBusy(false);
@@ -78,6 +78,7 @@ export function Confirmation({
   act,
   children,
   isDanger = false,
+  isDone = false,
   onClose,
   onRun,
   run,
@@ -90,6 +91,8 @@ export function Confirmation({
   readonly run: string;
   readonly word?: string | null;
   readonly isDanger?: boolean;
+  /** It has run, and can run again. */
+  readonly isDone?: boolean;
   /** null: there is nothing to run. */
   readonly onRun: (() => void) | null;
   readonly onClose: () => void;
@@ -119,7 +122,7 @@ export function Confirmation({
         )}
         <div class="buttons">
           <button type="button" onClick={onClose}>
-            {onRun === null ? common.close : common.cancel}
+            {onRun === null || isDone ? common.close : common.cancel}
           </button>
           {onRun !== null && (
             <button

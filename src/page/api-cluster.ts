@@ -54,6 +54,10 @@ interface Secret {
 
 export interface ClusterChanges {
   topicCreate: { asks: NewTopic; answer: object };
+  topicKeep: {
+    asks: { readonly topic: string; readonly keepsUnconsumed: boolean };
+    answer: object;
+  };
   userAdd: { asks: OfUser & { readonly isSuper: boolean }; answer: Secret };
   userRotate: { asks: OfUser & { readonly keepOldMs: number }; answer: Secret };
   userSet: {

@@ -16,8 +16,9 @@ import {
 import { Answered } from './parts.tsx';
 import { linkTo, type Place, usePlace } from './place.ts';
 import { SessionContext } from './session.ts';
-import { VIEWS } from './view-names.ts';
+import { type MenuView, VIEWS } from './view-names.ts';
 import { Audit } from './views/audit.tsx';
+import { Books } from './views/books.tsx';
 import { Clients } from './views/clients.tsx';
 import { Group, Groups } from './views/groups.tsx';
 import { Letters, LettersOf } from './views/letters.tsx';
@@ -55,7 +56,7 @@ function Page(): VNode {
   useEffect(() => {
     document.documentElement.lang = words.locale;
   }, [words]);
-  useHeadline(place, mustSignIn ? words.account.signIn : words.views[place.view], session);
+  useHeadline(place, mustSignIn ? words.account.signIn : words.views[menuViewOf(place)], session);
   return (
     <LanguageContext.Provider value={words}>
       <SessionContext.Provider value={session}>
@@ -72,6 +73,10 @@ function Page(): VNode {
       </SessionContext.Provider>
     </LanguageContext.Provider>
   );
+}
+
+function menuViewOf({ view }: Place): MenuView {
+  return view === 'account' ? 'topics' : view;
 }
 
 function focusHeadline(): void {
@@ -118,7 +123,11 @@ function Side({
       </p>
       <nav aria-label={common.menu} hidden={session?.mustSignIn === true}>
         {VIEWS.map((view) => (
-          <a key={view} href={linkTo(view)} aria-current={view === place.view ? 'page' : undefined}>
+          <a
+            key={view}
+            href={linkTo(view)}
+            aria-current={view === menuViewOf(place) ? 'page' : undefined}
+          >
             {views[view]}
           </a>
         ))}
@@ -150,6 +159,8 @@ function Shown({ place }: { readonly place: Place }): VNode {
   switch (view) {
     case 'topics':
       return name === '' ? <Topics place={place} /> : <Topic key={name} name={name} />;
+    case 'account':
+      return <Books key={name} place={place} />;
     case 'groups':
       return name === '' ? <Groups place={place} /> : <Group key={name} name={name} />;
     case 'messages':

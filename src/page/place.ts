@@ -12,7 +12,8 @@ export interface Place {
 export function placeOf(hash: string): Place {
   const [path = '', query = ''] = hash.replace(/^#\/?/, '').split('?');
   const [first = '', name = ''] = path.split('/');
-  const view = VIEWS.find((each) => each === first) ?? 'safety';
+  const isAccount = first === 'account' && name !== '';
+  const view = isAccount ? first : (VIEWS.find((each) => each === first) ?? 'safety');
   return { view, name: decoded(name), asks: Object.fromEntries(new URLSearchParams(query)) };
 }
 

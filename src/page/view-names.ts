@@ -14,4 +14,6 @@ export const VIEWS = [
   'quotas',
   'audit',
 ] as const;
-export type View = (typeof VIEWS)[number];
+export type MenuView = (typeof VIEWS)[number];
+/** The account of a topic is reached from the topic. */
+export type View = MenuView | 'account';

@@ -1,6 +1,7 @@
 /** What the page says. Each file in words/ has both languages with the same entries, or it does not compile. */
 import { toChinese } from './sentences/chinese.ts';
 import { accessEn, accessZh } from './words/access.ts';
+import { booksEn, booksZh } from './words/books.ts';
 import { clientsEn, clientsZh } from './words/clients.ts';
 import { codesEn, codesZh } from './words/codes.ts';
 import { frameEn, frameZh } from './words/frame.ts';
@@ -32,6 +33,7 @@ export const en = {
   ...accessEn,
   trace: traceEn,
   sites: sitesEn,
+  books: booksEn,
   clients: clientsEn,
   history: historyEn,
   placement: placementEn,
@@ -57,6 +59,7 @@ export const zh: Words = {
   ...accessZh,
   trace: traceZh,
   sites: sitesZh,
+  books: booksZh,
   clients: clientsZh,
   history: historyZh,
   placement: placementZh,

@@ -10,6 +10,10 @@ import { serverSentences, textsIn } from './server-sentences.ts';
 
 /** Commands, keys, markers, and lines for the log. */
 const NOT_SHOWN = [
+  "account {}",
+  "losses {}",
+  "outlook {}",
+  "Error deserializing request",
   'no step of a change of members: {}',
   'Cannot list network interfaces: only loopback counts as this machine',
   'Cannot write the audit trail: {}',
@@ -38,6 +42,10 @@ const NOT_SHOWN = [
 
 /** Templates whose values have no sure end, and their pieces. parts.ts has the forms that they take. */
 const JOINED = [
+  'group {} holds {} with {} {} in topic {}',
+  'no {}',
+  '{} has {} that {} {} (topic {})',
+  'in {} {}s',
   '{} is a voter in place of {}{}',
   ', its disk is stalled',
   ' in region {}',
@@ -112,7 +120,14 @@ for (const [english, chinese] of [
     'survives the loss of any one zone; losing region east stops the group and can lose acknowledged messages',
     '可承受任意一个可用区故障；失去地域 east 会使该组停止服务，并可能丢失已确认的消息',
   ],
-  ['n2: nobody listens there; n3: the connection broke', 'n2：该地址没有进程监听；n3：连接已断开'],
+  [
+    'n2: 10.0.0.2:10912 did not answer: nobody listens there (ECONNREFUSED); n3: the connection broke',
+    'n2：10.0.0.2:10912 没有应答：该地址没有进程监听（ECONNREFUSED）；n3：连接已断开',
+  ],
+  [
+    'billing has 3,120 messages that expire in 6 hours (topic orders); node has 1 dead letter that expires now (topic zone)',
+    'billing 有 3,120 条消息将在 6 小时后过期（主题 orders）；node 有 1 条死信即将过期（主题 zone）',
+  ],
   [
     'There is no user "nobody is changing the group" with this secret.',
     '不存在使用该密钥的用户“nobody is changing the group”。',

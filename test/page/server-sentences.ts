@@ -6,12 +6,14 @@ const SOURCES = {
   'src/broker/group/': `admin/plan/ admin/changes/ admin/keepers/ admin/view/ admin/doctor.ts admin/admin.ts
     users/users.ts quotas/handlers.ts management/topics.ts metadata/capacity.ts metadata/metadata.ts
     leader/room-gate.ts leader/proposer.ts pull/reset-offset.ts transactions/end-transaction.ts produce/message-type.ts
-    dead-letters/dead-letters.ts produce/send-rights.ts moves/create-fixed.ts`,
+    account/ dead-letters/dead-letters.ts produce/send-rights.ts moves/create-fixed.ts`,
   'src/broker/': `front/http/api/ front/access/access-gate.ts front/access/authenticator.ts common/names.ts common/send-validation.ts
     cluster/gateway-errors.ts cluster/whole-cluster.ts cluster/other-groups.ts`,
-  'src/protocol/': 'admin/survival.ts admin/pause.ts requests/sites.ts requests/standby.ts',
+  'src/protocol/':
+    'outlook-text.ts admin/survival.ts admin/pause.ts requests/sites.ts requests/standby.ts',
   'src/node/': 'broker/security/node-access.ts',
-  'src/client/': 'every-group.ts short-reason.ts call-outcome.ts',
+  'src/client/':
+    'every-group.ts short-reason.ts call-outcome.ts call-client.ts call-stream.ts cluster-account.ts',
 };
 
 export function serverSentences(): ReadonlyMap<string, string> {

@@ -75,9 +75,19 @@ export const PARTS = {
   copy: '副本',
   transaction: '事务',
   delay: '定时',
-  expired: '未及时确认',
-  givenUp: '消费者放弃',
-  unwanted: '已无人订阅',
   'rolled back': '已回滚',
   '{} is a voter in place of {}, asked by {}': '{1} 已接替 {2} 成为投票成员，由 {3} 发起',
+  '{} (E{})': '<1>（E{2}）',
+  '{} has {} that expire {} (topic {})': '{1} 有 <2><3>过期（主题 {4}）',
+  '{} has {} that expires {} (topic {})': '{1} 有 <2><3>过期（主题 {4}）',
+  'in {} hours': '将在 {1} 小时后',
+  'in {} minutes': '将在 {1} 分钟后',
+  'in {} seconds': '将在 {1} 秒后',
+  now: '即将',
+  '{} dead letter': '{1} 条死信',
+  '{} dead letters': '{1} 条死信',
+  'group {} holds {} of log with {} unconsumed in topic {}':
+    '组 {1} 在主题 {4} 中有 <3>未消费，占用 {2} 日志',
+  'group {} holds {} of log with {} unread in topic {}':
+    '组 {1} 在主题 {4} 中有 <3>未读取，占用 {2} 日志',
 };

@@ -27,7 +27,6 @@ export const SITES = {
   'place the voters differently, or accept it with --allow lessSurvival':
     '请调整投票成员的位置，或用 --allow lessSurvival 接受',
   'no {} is recorded for {}': '没有记录 {2} 的<1>',
-  'no {}': '没有<1>',
   'healthy voters are in {}': '健康的投票成员位于 <1>',
   'every voter has a {}, and two {}s have healthy voters':
     '每个投票成员都有<1>，且两个<2>中都有健康的投票成员',
@@ -98,4 +97,6 @@ export const SITES = {
   '{} is silent and': '{1} 没有应答，',
   '{} has every message': '<1> 已有全部消息',
   '{} lacks {} ({} s)': '<1> 缺少 <2>（{3} 秒）',
+  "healthy standbys: {}": "健康的灾备节点：<1>",
+  "a second one while the first restarts, or sends stop after {} messages": "一个重启时须有另一个，否则发送会在 {1} 条消息后停止",
 };

@@ -1,47 +1,100 @@
 /** What puts messages at risk although the nodes are well. */
 import type { VNode } from 'preact';
+import type { Backlog, Outlook } from '../../protocol/requests/outlook.ts';
 import { unreplayedOf } from '../../protocol/unreplayed.ts';
 import type { Overview } from '../api.ts';
-import { durationText } from '../format.ts';
+import type { Subject } from '../api-cluster.ts';
+import { useAnswer } from '../ask.ts';
+import { durationText, sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Foreign } from '../parts.tsx';
+import { Answered, Foreign } from '../parts.tsx';
 import { linkTo } from '../place.ts';
+import type { Words } from '../words.ts';
 
+interface Item {
+  readonly text: string;
+  readonly href: string;
+}
+
+const PERIOD_MS = 10_000;
+/** For each kind of warning. */
+const ITEMS_MAX = 5;
+
+/** @param overview adds the transactions and dead letters of the whole cluster */
 export function Attention({
-  messaging,
-  nowMs,
+  overview,
+  subject: { group, topic } = {},
 }: {
-  readonly messaging: NonNullable<Overview['messaging']>;
-  readonly nowMs: number;
-}): VNode | null {
+  readonly subject?: Subject;
+  readonly overview?: Overview;
+}): VNode {
   const words = useWords();
+  const live = useAnswer('outlook', topic === undefined ? {} : { topic }, PERIOD_MS);
+  const items = [
+    ...(live.answer === null ? [] : outlookItems(live.answer, group, words)),
+    ...(overview === undefined ? [] : overviewItems(overview, words)),
+  ];
+  return (
+    <div>
+      {live.trouble !== null && <Answered live={{ ...live, answer: null }}>{() => null}</Answered>}
+      {items.length > 0 && (
+        <section class="card attention">
+          <h2>{words.safety.attention}</h2>
+          <ul class="bare">
+            {items.map(({ href, text }) => (
+              <li key={text}>
+                <a href={href}>
+                  <Foreign text={text} />
+                </a>
+              </li>
+            ))}
+          </ul>
+        </section>
+      )}
+    </div>
+  );
+}
+
+function counted(count: number, textOf: (count: number) => string, href: string): readonly Item[] {
+  return count <= 0 ? [] : [{ text: textOf(count), href }];
+}
+
+function outlookItems(outlook: Outlook, group: string | undefined, words: Words): readonly Item[] {
+  const { books, common } = words;
+  const isOwn = (each: Backlog): boolean => group === undefined || each.group === group;
+  const hrefOf = (each: Backlog): string =>
+    each.of === 'deadLetters' && each.group !== ''
+      ? linkTo('letters', each.group)
+      : linkTo('account', each.topic);
+  const expiring = outlook.expiring.filter(isOwn);
+  const count = group === undefined ? outlook.expiringCount : expiring.length;
+  const holders = outlook.holders.filter((each) => each.isOverdue && isOwn(each));
+  return [
+    ...expiring.slice(0, ITEMS_MAX).map((each) => {
+      const leftMs = each.firstAtMs - Date.now();
+      const when = leftMs > 0 ? common.in(durationText(leftMs, words)) : null;
+      return { text: books.expiring(each, when), href: hrefOf(each) };
+    }),
+    ...counted(count - ITEMS_MAX, books.moreExpiring, linkTo('groups', '', { sort: 'oldest' })),
+    ...holders.slice(0, ITEMS_MAX).map((each) => {
+      return { text: books.holding(each, sizeText(each.heldBytes)), href: hrefOf(each) };
+    }),
+    ...counted(holders.length - ITEMS_MAX, common.more, linkTo('operations')),
+  ];
+}
+
+function overviewItems({ atMs, messaging }: Overview, words: Words): readonly Item[] {
+  if (messaging === null) return [];
   const { common, safety } = words;
   const { failing, failingCount, parkedCount, strandedCount } = messaging;
-  const counted = (count: number, textOf: (count: number) => string, href: string) =>
-    count === 0 ? [] : [{ text: textOf(count), href }];
-  const items = [
+  return [
     ...counted(parkedCount, safety.parked, linkTo('waiting')),
     ...counted(strandedCount, safety.stranded, linkTo('waiting')),
     ...failing.map((row) => {
-      const ago = common.ago(durationText(nowMs - (row.deadLetters?.lastAtMs ?? 0), words));
+      const ago = common.ago(durationText(atMs - (row.deadLetters?.lastAtMs ?? 0), words));
       const text = safety.failing(row.group, unreplayedOf(row), ago);
       return { text, href: linkTo('letters', row.group) };
     }),
     ...counted(failingCount - failing.length, safety.moreFailing, linkTo('letters')),
   ];
-  if (items.length === 0) return null;
-  return (
-    <section class="card attention">
-      <h2>{safety.attention}</h2>
-      <ul class="bare">
-        {items.map(({ href, text }, at) => (
-          <li key={at}>
-            <a href={href}>
-              <Foreign text={text} />
-            </a>
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
 }

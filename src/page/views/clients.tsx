@@ -129,15 +129,20 @@ function clientColumns({ clients, common, groups }: Words): readonly Column<Clie
         </>
       ),
     },
-    { title: clients.role, cell: ({ role }) => <span class="whole">{clients.roles[role]}</span> },
     {
-      title: clients.group,
-      cell: ({ group, role }) =>
-        role === 'consumer' ? (
-          <NameLink view="groups" name={group} />
-        ) : (
-          <Foreign text={group || '–'} />
-        ),
+      title: clients.roleAndGroup,
+      cell: ({ group, role }) => (
+        <>
+          <span class="whole">{clients.roles[role]}</span>
+          <span class="detail">
+            {role === 'consumer' ? (
+              <NameLink view="groups" name={group} />
+            ) : (
+              <Foreign text={group} />
+            )}
+          </span>
+        </>
+      ),
     },
     {
       title: groups.topics,

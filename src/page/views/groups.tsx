@@ -19,6 +19,7 @@ import {
 } from '../parts.tsx';
 import { linkTo, type Place } from '../place.ts';
 import type { Words } from '../words.ts';
+import { Attention } from './attention.tsx';
 import { ClientsOf } from './clients.tsx';
 import { Finder } from './finder.tsx';
 import { GroupTable, LetterCount } from './group-table.tsx';
@@ -89,6 +90,7 @@ function GroupDetails({ view }: { readonly view: GroupView }): VNode {
   const queues = (consumerGroup.queues as readonly Queue[]).toSorted((a, b) => b.lag - a.lag);
   return (
     <>
+      <Attention subject={subject} />
       <GroupFacts queues={queues} view={view} />
       <LastHour live={history} rates={['delivered']} />
       <ClientsOf subject={subject} isNeeded={queues.some(({ lag }) => lag > 0)} />

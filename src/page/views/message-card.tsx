@@ -97,10 +97,10 @@ export function placeOf({ brokerGroup, message }: FoundView): string {
 
 export function MessageCard({
   found,
-  isFirst,
+  isOpen,
 }: {
   readonly found: FoundView;
-  readonly isFirst: boolean;
+  readonly isOpen: boolean;
 }): VNode {
   const { messages } = useWords();
   const { heldUntilMs, message } = found;
@@ -141,7 +141,7 @@ export function MessageCard({
           </dl>
         </details>
       )}
-      <Trace found={found} isOpen={isFirst} />
+      <Trace found={found} isOpen={isOpen} />
     </article>
   );
 }

@@ -12,7 +12,10 @@ import type { Words } from '../words.ts';
 /** A trace makes the leader read its log, so it is repeated rarely unless the message changes state. */
 const PERIOD_MS = 60_000;
 const ROWS_MAX = 200;
-const LOOKS: Partial<Record<TraceEvent['event'], 'open' | 'dead'>> = {
+const LOOKS: Partial<Record<TraceEvent['event'], 'open' | 'dead' | 'unknown'>> = {
+  filtered: 'unknown',
+  passed: 'unknown',
+  rewound: 'open',
   held: 'open',
   parked: 'open',
   deferred: 'open',
@@ -63,7 +66,7 @@ export function Trace({
         {consumerGroups.slice(0, ROWS_MAX).map((each) => (
           <GroupState key={each.group} {...each} fate={fateOf(events, each.group)} />
         ))}
-        {consumerGroups.length === 0 && heldUntilMs === null && (
+        {consumerGroups.length === 0 && heldUntilMs === null && message.deadLetterOf === null && (
           <li class="open">{messages.nobody}</li>
         )}
       </ul>
@@ -137,11 +140,12 @@ function Step({
   topic,
   untilMs,
 }: TraceEvent): VNode {
-  const { said, trace } = useWords();
+  const { letters, said, trace } = useWords();
+  const reasons: Readonly<Record<string, string>> = letters.reasons;
   const details = [
     attempt && trace.attempt(attempt),
     client,
-    event === 'stored' ? `${topic}/${detail}` : detail && said(detail),
+    event === 'stored' ? `${topic}/${detail}` : detail && (reasons[detail] ?? said(detail)),
     untilMs && trace.until(timeText(untilMs)),
     isApproximate && trace.approximate,
   ].filter(Boolean);

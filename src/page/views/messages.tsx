@@ -11,6 +11,8 @@ import { Search } from './search.tsx';
 
 /** The messages rarely change, but their delivery state does. */
 const PERIOD_MS = 5_000;
+/** Histories that are read without being asked for: a dead letter is found with its original. */
+const TRACED_MAX = 2;
 
 export function Messages({ place }: { readonly place: Place }): VNode {
   const { messages } = useWords();
@@ -121,7 +123,9 @@ function Found({ id }: { readonly id: string }): VNode {
   const live = useAnswer('find', { id }, PERIOD_MS);
   return (
     <Cards live={live} none={messages.none}>
-      {(found, index) => <MessageCard key={placeOf(found)} found={found} isFirst={index === 0} />}
+      {(found, index) => (
+        <MessageCard key={placeOf(found)} found={found} isOpen={index < TRACED_MAX} />
+      )}
     </Cards>
   );
 }

@@ -22,10 +22,10 @@ export function Quotas({ place }: { readonly place: Place }): VNode {
   const live = useAnswer('quotas', { find, from }, PERIOD_MS);
   const { mayChange } = useAct();
   const buttons: Column<QuotaRow> = {
-    title: quotas.change,
+    title: common.change,
     cell: (quota) => (
       <>
-        <Action text={quotas.change} look="plain">
+        <Action text={common.change} look="plain">
           {(close) => <SetQuota known={quota} onClose={close} />}
         </Action>
         <Action text={common.remove} look="plain">

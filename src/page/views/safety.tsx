@@ -39,7 +39,7 @@ function Seen({
   const rate = history.answer?.points.at(-1)?.stored ?? null;
   return (
     <>
-      {messaging !== null && <Attention messaging={messaging} nowMs={atMs} />}
+      {messaging !== null && <Attention overview={overview} />}
       {groups.map((group) => (
         <GroupSafety key={group.group} group={group} isOne={groups.length === 1} />
       ))}

@@ -1,4 +1,4 @@
-/** Creating a topic, and sending a message to one. */
+/** Creating a topic, changing what it keeps, and sending a message to it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
@@ -55,6 +55,38 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
   );
 }
 
+export function KeepUnconsumed({
+  isKept,
+  onClose,
+  topic,
+}: {
+  readonly topic: string;
+  readonly isKept: boolean;
+  readonly onClose: () => void;
+}): VNode {
+  const { books } = useWords();
+  const act = useAct();
+  // What the dialog offered stays, whatever a later answer says.
+  const [keepsUnconsumed] = useState(!isKept);
+  const run = async (): Promise<void> => {
+    if ((await act.make('topicKeep', { topic, keepsUnconsumed })) !== null) onClose();
+  };
+  const title = keepsUnconsumed ? books.keep : books.release;
+  return (
+    <Confirmation
+      title={`${title}: ${topic}`}
+      act={act}
+      run={title}
+      isDanger={!keepsUnconsumed}
+      word={keepsUnconsumed ? null : topic}
+      onRun={() => void run()}
+      onClose={onClose}
+    >
+      <p>{keepsUnconsumed ? books.keepPlan : books.releasePlan}</p>
+    </Confirmation>
+  );
+}
+
 const newIdentity = () => ({ messageId: newId(), bornAtMs: Date.now() });
 
 export function SendTest({
@@ -88,6 +120,7 @@ export function SendTest({
       title={topics.send}
       act={act}
       run={topics.sendRun}
+      isDone={sentId !== null}
       onRun={() => void send()}
       onClose={onClose}
     >

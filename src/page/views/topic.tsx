@@ -8,10 +8,11 @@ import { useWords } from '../language.ts';
 import { Answered, type Column, Facts, Foreign, Head, Rest, Table, Time } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import type { Words } from '../words.ts';
+import { Attention } from './attention.tsx';
 import { ClientsOf } from './clients.tsx';
 import { GroupTable } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
-import { SendTest } from './topic-forms.tsx';
+import { KeepUnconsumed, SendTest } from './topic-forms.tsx';
 import { acceptsText } from './topics.tsx';
 
 /** A topic may have a thousand queues in each broker group. */
@@ -19,13 +20,14 @@ const QUEUES_MAX = 256;
 
 export function Topic({ name }: { readonly name: string }): VNode {
   const live = useAnswer('topic', { name });
-  const { topics } = useWords();
+  const { books, topics } = useWords();
   return (
     <>
       <p class="back">
         <a href={linkTo('topics')}>{topics.title}</a>
       </p>
       <Head title={name}>
+        <a href={linkTo('account', name)}>{books.link}</a>
         <a href={linkTo('messages', '', { topic: name })}>{topics.look}</a>
         {live.answer !== null && (
           <Action text={topics.send}>{(close) => <SendTest topic={name} onClose={close} />}</Action>
@@ -58,12 +60,14 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
   ];
   return (
     <>
+      <Attention subject={{ topic: topic.topic }} />
       <Facts
         facts={[
           [topics.messages, countText(messageCount, words)],
           [topics.layout, <Layout key="layout" topic={topic} />],
           [topics.accepts, acceptsText(topic, words)],
           [topics.retention, retention.join(', ') || topics.keptAsGroup],
+          [words.books.unconsumed, <Keeping key="keeping" topic={topic} />],
           [topics.created, <Time key="created" atMs={topic.createdAtMs} />],
           ...(nextDeliveryAtMs === undefined
             ? []
@@ -97,6 +101,19 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
         />
         <Rest count={queues.length} shown={QUEUES_MAX} />
       </section>
+    </>
+  );
+}
+
+function Keeping({ topic }: Pick<TopicView, 'topic'>): VNode {
+  const { books, common } = useWords();
+  const isKept = topic.keepsUnconsumed === true;
+  return (
+    <>
+      {isKept ? books.kept : books.expire}{' '}
+      <Action text={common.change} look="plain">
+        {(close) => <KeepUnconsumed topic={topic.topic} isKept={isKept} onClose={close} />}
+      </Action>
     </>
   );
 }

@@ -21,6 +21,7 @@ const WAIT_MS = 20_000;
 const NAMES = [
   ...VIEWS,
   'topics/orders',
+  'account/orders',
   'groups/billing',
   'letters/mailing',
   'messages?id=order-10000',

@@ -27,6 +27,7 @@ const FORMS = {
     messageTypes: z.array(z.uint32()),
     isFixed: z.boolean(),
   }),
+  topicKeep: z.object({ topic: z.string(), keepsUnconsumed: z.boolean() }),
   userAdd: z.object({ user, isSuper: z.boolean() }),
   userRotate: z.object({ user, keepOldMs: z.int().min(0).max(TOKEN_VALIDITY_MS_MAX) }),
   userSet: z.object({ user, isSuper: z.boolean().optional(), isEnabled: z.boolean().optional() }),
@@ -76,6 +77,9 @@ export function catalogueChanges({
           ...(isFixed && { isFixed }),
         });
       },
+    ),
+    topicKeep: change<'topicKeep', Forms['topicKeep']>(FORMS.topicKeep, (order) =>
+      done({ kind: 'topicChange', mayCreate: false, messageTypes: [], ...order }),
     ),
     userAdd: change<'userAdd', Forms['userAdd']>(FORMS.userAdd, async (order) => {
       const { users } = await inAll({ kind: 'userList' });
