@@ -10,10 +10,10 @@ import { serverSentences, textsIn } from './server-sentences.ts';
 
 /** Commands, keys, markers, and lines for the log. */
 const NOT_SHOWN = [
-  "account {}",
-  "losses {}",
-  "outlook {}",
-  "Error deserializing request",
+  'account {}',
+  'losses {}',
+  'outlook {}',
+  'Error deserializing request',
   'no step of a change of members: {}',
   'Cannot list network interfaces: only loopback counts as this machine',
   'Cannot write the audit trail: {}',
@@ -122,7 +122,7 @@ for (const [english, chinese] of [
   ],
   [
     'n2: 10.0.0.2:10912 did not answer: nobody listens there (ECONNREFUSED); n3: the connection broke',
-    'n2：10.0.0.2:10912 没有应答：该地址没有进程监听（ECONNREFUSED）；n3：连接已断开',
+    'n2: 10.0.0.2:10912 没有应答：该地址没有进程监听（ECONNREFUSED）；n3：连接已断开',
   ],
   [
     'billing has 3,120 messages that expire in 6 hours (topic orders); node has 1 dead letter that expires now (topic zone)',

@@ -62,14 +62,19 @@ export const HEALTH = {
   'nothing is deleted by age or size': '不按时间或大小删除任何数据',
   'delayed messages and transaction checks wait': '定时消息和事务回查处于等待状态',
   'its fixed queues take no messages': '其固定队列不接收消息',
-  "nothing unconsumed expires soon": "没有未消费的消息即将过期",
-  "no unconsumed message expires within {} hours": "{1} 小时内没有未消费的消息过期",
-  "consume or replay them, or keep them: `mq-raft topic set TOPIC --keep-unconsumed`": "请消费或重放它们，或将其保留：`mq-raft topic set TOPIC --keep-unconsumed`",
-  "messages are consumed within the retention time; a full disk refuses sends": "消息应在保留期内被消费；磁盘写满后发送会被拒绝",
-  "{} of log": "{1} 日志",
-  "topic {} holds {} with {}, and has no consumer group": "主题 {1} 有 <3>，占用 <2>，且没有消费者组",
-  "start a consumer, or discard them: {}": "请启动消费者，或丢弃它们：<1>",
-  "replay them: `mq-raft dlq replay {} --all`, or discard them: {}": "请重放：`mq-raft dlq replay {1} --all`，或丢弃它们：<2>",
-  "run its consumers, or skip them: `mq-raft group reset-offset {} --topic {} --to latest`": "请运行其消费者，或跳过这些消息：`mq-raft group reset-offset {1} --topic {2} --to latest`",
-  "dead letter": "死信",
+  'nothing unconsumed expires soon': '没有未消费的消息即将过期',
+  'no unconsumed message expires within {} hours': '{1} 小时内没有未消费的消息过期',
+  'consume or replay them, or keep them: `mq-raft topic set TOPIC --keep-unconsumed`':
+    '请消费或重放它们，或将其保留：`mq-raft topic set TOPIC --keep-unconsumed`',
+  'messages are consumed within the retention time; a full disk refuses sends':
+    '消息应在保留期内被消费；磁盘写满后发送会被拒绝',
+  '{} of log': '{1} 日志',
+  'topic {} holds {} with {}, and has no consumer group':
+    '主题 {1} 有 <3>，占用 <2>，且没有消费者组',
+  'start a consumer, or discard them: {}': '请启动消费者，或丢弃它们：<1>',
+  'replay them: `mq-raft dlq replay {} --all`, or discard them: {}':
+    '请重放：`mq-raft dlq replay {1} --all`，或丢弃它们：<2>',
+  'run its consumers, or skip them: `mq-raft group reset-offset {} --topic {} --to latest`':
+    '请运行其消费者，或跳过这些消息：`mq-raft group reset-offset {1} --topic {2} --to latest`',
+  'dead letter': '死信',
 };

@@ -159,18 +159,23 @@ export const REFUSALS = {
     '产生时间 {1} 不是自 1970 年起的毫秒数。',
   'trace context': '追踪上下文',
   'Cannot read the audit trail: {}': '无法读取审计记录：{1}',
-  "That day has not begun. Days are in UTC.": "这一天尚未开始。日期按 UTC 计算。",
-  "That day is no longer kept. The account has the last {} days.": "这一天的数据已不再保留。对账只保留最近 {1} 天。",
-  "This broker group does not count messages yet. It begins when all its nodes are upgraded.": "该 Broker 组尚未开始计数。其所有节点升级后才会开始。",
-  "That page of losses is no longer kept. Begin with the first.": "这一页损失记录已不再保留。请从第一页开始。",
-  "Broker group {} is leaving, and replays no dead letter a second time. `mq-raft dlq export` saves them.": "Broker 组 {1} 正在退役，不会再次重放死信。可用 `mq-raft dlq export` 保存它们。",
-  "\"{}\" is not a day: {}.": "“{1}”不是日期：<2>。",
-  "The call to {} was cancelled": "对 {1} 的调用已取消",
-  "{} sent no answer": "{1} 没有返回应答",
-  "{} is not the raft port of a broker (10912 by default), but perhaps its client port": "{1} 不是 Broker 的 Raft 端口（默认 10912），可能是其客户端端口",
-  "{} did not answer: {}": "{1} 没有应答：<2>",
-  "it reads too slowly": "其读取速度过慢",
-  "this node closes": "本节点正在关闭",
-  "its version does not know the call": "其版本不支持该调用",
-  "Consumer group \"{}\" does not exist.": "消费者组“{1}”不存在。",
+  'That day has not begun. Days are in UTC.': '这一天尚未开始。日期按 UTC 计算。',
+  'That day is no longer kept. The account has the last {} days.':
+    '这一天的数据已不再保留。对账只保留最近 {1} 天。',
+  'This broker group does not count messages yet. It begins when all its nodes are upgraded.':
+    '该 Broker 组尚未开始计数。其所有节点升级后才会开始。',
+  'That page of losses is no longer kept. Begin with the first.':
+    '这一页损失记录已不再保留。请从第一页开始。',
+  'Broker group {} is leaving, and replays no dead letter a second time. `mq-raft dlq export` saves them.':
+    'Broker 组 {1} 正在退役，不会再次重放死信。可用 `mq-raft dlq export` 保存它们。',
+  '"{}" is not a day: {}.': '“{1}”不是日期：<2>。',
+  'The call to {} was cancelled': '对 {1} 的调用已取消',
+  '{} sent no answer': '{1} 没有返回应答',
+  '{} is not the raft port of a broker (10912 by default), but perhaps its client port':
+    '{1} 不是 Broker 的 Raft 端口（默认 10912），可能是其客户端端口',
+  '{} did not answer: {}': '{1} 没有应答：<2>',
+  'it reads too slowly': '其读取速度过慢',
+  'this node closes': '本节点正在关闭',
+  'its version does not know the call': '其版本不支持该调用',
+  'Consumer group "{}" does not exist.': '消费者组“{1}”不存在。',
 };

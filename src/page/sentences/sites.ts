@@ -97,6 +97,7 @@ export const SITES = {
   '{} is silent and': '{1} 没有应答，',
   '{} has every message': '<1> 已有全部消息',
   '{} lacks {} ({} s)': '<1> 缺少 <2>（{3} 秒）',
-  "healthy standbys: {}": "健康的灾备节点：<1>",
-  "a second one while the first restarts, or sends stop after {} messages": "一个重启时须有另一个，否则发送会在 {1} 条消息后停止",
+  'healthy standbys: {}': '健康的灾备节点：<1>',
+  'a second one while the first restarts, or sends stop after {} messages':
+    '一个重启时须有另一个，否则发送会在 {1} 条消息后停止',
 };
