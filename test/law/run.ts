@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
 import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
+import { auditAccounts, judgeAccounts } from './account/audit.ts';
 import { CLUSTER_NAMES, FEATURES, NAMES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
 import { SWEEP } from './features/moves.ts';
@@ -147,6 +148,7 @@ async function play(stage: Stage, seed: number, extra: readonly Feature[]): Prom
     judgeOrder(ledger);
     judgeFixedQueues(ledger);
     judgeRefusals(ledger);
+    judgeAccounts(stage);
     return;
   }
 }
@@ -172,9 +174,11 @@ async function act(stage: Stage, feature: Feature, seed: number): Promise<void> 
   await Promise.all(begun);
 }
 
-/** After a pause, looks at the lag and the dead letters of each group. */
-async function audit({ groups, ledger, operator, timeline }: Stage) {
+/** After a pause, looks at the accounts, and at the lag and the dead letters of each group. */
+async function audit(stage: Stage) {
+  const { groups, ledger, operator, timeline } = stage;
   await timeline.sleep(AUDIT_MS);
+  auditAccounts(stage);
   const listedMs = ledger.nowMs();
   let lag = 0;
   for (const group of groups) {

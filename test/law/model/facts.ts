@@ -182,6 +182,7 @@ export const VIOLATIONS = {
   stuck: 'a move or a retirement did not end, although faults had',
   unlisted: 'a fail-over lost something that was acknowledged, and `site reconcile` omits it',
   misListed: '`site reconcile` lists what was not lost, or calls committed what was not',
+  miscounted: 'the account of a topic does not balance, or differs from what happened',
   crash: 'a broker or a client failed on a bug',
 } as const;
 

@@ -12,7 +12,6 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { losses as lossRows } from '../../../store/state/tables/account/forms.ts';
 import {
   type LossRow,
-  mirrored,
   NO_QUEUE,
 } from '../../../store/state/tables/account/loss-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -35,7 +34,7 @@ export function topicLossesOf(
   let readCount = 0;
   for (const row of rowsOf(state, request)) {
     if (losses.length === ACCOUNT_LIMITS.pageCountMax || readCount++ === READ_ROWS_MAX) {
-      next = mirrored(row.rank);
+      next = row.number;
       break;
     }
     if (group === null || row.group === group) losses.push(lossOf(row, row.topic !== topic));

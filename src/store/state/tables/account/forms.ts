@@ -98,7 +98,7 @@ export type GroupBook = RowOf<typeof groupBooks.valueColumns>;
 
 const lossPlace = { topic: textColumn, day: u32Column, group: textColumn, queueId: u32Column };
 
-/** The rank falls as the number rises, so the newest loss of a queue is found first. */
+/** The newest loss of a queue and day has rank 0, so it is found without a search. The ranks of the others rise with their age. */
 export const losses = defineTable({
   letter: '/',
   name: 'losses',
@@ -106,6 +106,7 @@ export const losses = defineTable({
   topicAt: null,
   keyColumns: { ...lossPlace, rank: u64Column },
   valueColumns: {
+    number: u64Column,
     fromOffset: u64Column,
     toOffset: u64Column,
     messageCount: u64Column,

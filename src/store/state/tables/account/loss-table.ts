@@ -28,9 +28,10 @@ export interface LostRange {
 
 export type LossRow = RowOf<typeof losses.keyColumns & typeof losses.valueColumns>;
 
-/** From a number to its rank, and back. */
-export function mirrored(value: number): number {
-  return Number.MAX_SAFE_INTEGER - value;
+const NEWEST_RANK = 0;
+
+function rankOf(number: number): number {
+  return Number.MAX_SAFE_INTEGER - number;
 }
 
 export class LossTable {
@@ -49,15 +50,17 @@ export class LossTable {
     const { topic, group, queueId, fromOffset, toOffset, messageCount } = range;
     const { day, lossCount } = this.#calendar.present;
     const place = { topic, day, group, queueId };
-    const [last] = this.#losses.rows(place);
+    const newest = { ...place, rank: NEWEST_RANK };
+    const last = this.#losses.get(newest);
     if (last?.toOffset === fromOffset && last.cause === cause && last.actor === actor) {
       const sum = last.messageCount + messageCount;
-      this.#losses.put({ ...last, toOffset, messageCount: sum, lastAtMs: atMs });
+      this.#losses.put({ ...newest, ...last, toOffset, messageCount: sum, lastAtMs: atMs });
       return;
     }
+    if (last !== null) this.#losses.put({ ...place, rank: rankOf(last.number), ...last });
     const number = lossCount + 1;
     const when = { firstAtMs: atMs, lastAtMs: atMs };
-    this.#losses.put({ ...range, day, rank: mirrored(number), cause, actor, ...when });
+    this.#losses.put({ ...range, ...newest, number, cause, actor, ...when });
     this.#numbers.put({ number, ...place });
     const droppedUntilMs = this.#drop(number - ACCOUNT_LIMITS.keptLossCount);
     this.#calendar.noteLosses({ lossCount: number, droppedUntilMs });
@@ -66,7 +69,9 @@ export class LossTable {
   /** null: it is no longer kept, or never was. */
   keyOf(number: number): RowOf<typeof losses.keyColumns> | null {
     const place = this.#numbers.get({ number });
-    return place && { ...place, rank: mirrored(number) };
+    if (place === null) return null;
+    const newest = { ...place, rank: NEWEST_RANK };
+    return this.#losses.get(newest)?.number === number ? newest : { ...place, rank: rankOf(number) };
   }
 
   /** @returns the latest time of all dropped losses */

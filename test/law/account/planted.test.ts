@@ -1,0 +1,149 @@
+/** The simulation finds each bug that is planted in the counting. */
+import { fail } from 'node:assert/strict';
+import { test } from 'node:test';
+import { concatBytes } from '../../../src/base/bytes.ts';
+import { type BrokerOptions, createBroker } from '../../../src/broker/group/broker.ts';
+import { type Command, encodeCommandRecord } from '../../../src/store/state/features/commands.ts';
+import { recordsOf } from '../../../src/store/state/features/records.ts';
+import type { Tables } from '../../../src/store/state/tables/tables.ts';
+import { withOverrides } from '../../stack/planted/with-overrides.ts';
+import { runSeed } from '../run.ts';
+import type { Plant } from '../world/broker-node.ts';
+
+/** For the day on which a change moves the runs. */
+const SEED_COUNT_MAX = 20;
+
+/** The nodes of a broker group share their state, so it is changed once. */
+function inState(change: (tables: Tables) => void): Plant {
+  const changed = new WeakSet<Tables>();
+  return (options) => {
+    const { tables } = options.replica.state;
+    if (!changed.has(tables)) change(tables);
+    changed.add(tables);
+    return createBroker(options);
+  };
+}
+
+/** The log itself is wrong, so only what clients did can tell. Commands must follow the messages of their entry. */
+function inLog(change: (command: Command) => Command): Plant {
+  return (options) => {
+    const propose: BrokerOptions['replica']['propose'] = (proposal, onQueued) => {
+      const { records } = proposal;
+      const all = [...recordsOf(records)];
+      const lastMessageAt = all.findLast(({ kind }) => kind === 'message')?.at ?? -1;
+      const parts = all.map((record) =>
+        record.kind === 'command' && record.at > lastMessageAt
+          ? encodeCommandRecord(change(record.command))
+          : records.subarray(record.at, record.at + record.sizeBytes),
+      );
+      return options.replica.propose({ ...proposal, records: concatBytes(parts) }, onQueued);
+    };
+    return createBroker({ ...options, replica: withOverrides(options.replica, { propose }) });
+  };
+}
+
+interface Canary {
+  readonly bug: string;
+  readonly only: readonly string[];
+  readonly plant: () => Plant;
+  readonly finding: RegExp;
+}
+
+const PLAIN = ['grpc sends', 'grpc simple'];
+const FAILING = [...PLAIN, 'failing listeners'];
+
+const CANARIES: readonly Canary[] = [
+  {
+    bug: 'a purge forgets the messages in flight',
+    only: [...FAILING, 'purge'],
+    finding: /does not balance/,
+    plant: () =>
+      inState(({ consumerOffsets: offsets }) => {
+        offsets.unfinished = (key, min, end) => {
+          const { nextOffset: from } = offsets.position(key, min);
+          return { from, end, count: Math.max(0, end - from) };
+        };
+      }),
+  },
+  {
+    bug: 'a reset backwards is not counted',
+    only: [...PLAIN, 'reset'],
+    finding: /does not balance/,
+    plant: () =>
+      inState(({ consumerOffsets: offsets }) => {
+        const reset = offsets.reset.bind(offsets);
+        offsets.reset = (...args) => ({ ...reset(...args), rewoundCount: 0 });
+      }),
+  },
+  {
+    bug: 'a commit of the database loses counts',
+    only: PLAIN,
+    finding: /does not balance/,
+    plant: () =>
+      inState(({ groupBooks: books }) => {
+        const [turn, writeDirty] = [books.turn.bind(books), books.writeDirty.bind(books)];
+        let last: ReturnType<typeof turn> = null;
+        books.turn = (...args) => {
+          last = turn(...args);
+          return last;
+        };
+        books.writeDirty = () => {
+          if (last !== null && last.acknowledged > 0) last.acknowledged--;
+          writeDirty();
+        };
+      }),
+  },
+  {
+    bug: 'a loss is counted, and not recorded',
+    only: [...PLAIN, 'late consumers', 'failing listeners', 'purge'],
+    finding: /the list of losses/,
+    plant: () =>
+      inState(({ losses }) => {
+        losses.add = () => undefined;
+      }),
+  },
+  {
+    bug: 'a recall is counted as a rollback',
+    only: ['grpc delays', 'recall', 'grpc simple'],
+    finding: /should have .*"recalled":[1-9]/,
+    plant: () =>
+      inState(({ topicBooks: books }) => {
+        const add = books.add.bind(books);
+        books.add = (topic, total, count) =>
+          add(topic, total === 'recalled' ? 'rolledBack' : total, count);
+      }),
+  },
+  {
+    bug: 'a dead letter is counted as acknowledged',
+    only: FAILING,
+    finding: /has (dead|acknowledged) \d+, not/,
+    plant: () =>
+      inLog((each) => (each.kind === 'acknowledge' ? { ...each, isDead: undefined } : each)),
+  },
+  {
+    bug: 'a reset is counted as consumption',
+    only: [...FAILING, 'late consumers', 'reset'],
+    finding: /has (byOffset|acknowledged) \d+, not/,
+    plant: () =>
+      inLog((each) => (each.kind === 'offsetSave' ? { ...each, cause: undefined } : each)),
+  },
+  {
+    bug: 'a purge is counted as expiry',
+    only: [...PLAIN, 'purge'],
+    finding: /has expired \d+, not/,
+    plant: () => inLog((each) => (each.kind === 'topicPurge' ? { ...each, cause: 'age' } : each)),
+  },
+];
+
+for (const { bug, finding, only, plant } of CANARIES) {
+  test(`found: ${bug}`, async (t) => {
+    for (let seed = 1; seed <= SEED_COUNT_MAX; seed++) {
+      const { ledger } = await runSeed(seed, { only, plant: plant(), pace: 3 });
+      const found = ledger.violations.find(
+        ({ kind, sentence }) => kind === 'miscounted' && finding.test(sentence),
+      );
+      if (found !== undefined) return t.diagnostic(`seed ${seed}: ${found.sentence}`);
+    }
+    fail(`not found in ${SEED_COUNT_MAX} seeds`);
+  });
+}
