@@ -10,10 +10,7 @@ import {
 } from '../../../protocol/requests/account.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { losses as lossRows } from '../../../store/state/tables/account/forms.ts';
-import {
-  type LossRow,
-  NO_QUEUE,
-} from '../../../store/state/tables/account/loss-table.ts';
+import { type LossRow, NO_QUEUE } from '../../../store/state/tables/account/loss-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { checkGroupName, checkTopicName, liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';

@@ -55,7 +55,13 @@ export function removeOldest(
   if (tables.topicBooks.turn(topic.number, messageCount) !== null) {
     const isExpiry = TERM_BY_CAUSE[occasion.cause] === 'expired';
     tables.topicBooks.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
-    countRemoved(tables, topic, queues, occasion);
+    // Their order depends on when this replica started, and losses are numbered.
+    countRemoved(
+      tables,
+      topic,
+      queues.toSorted((a, b) => a.queueId - b.queueId),
+      occasion,
+    );
   }
   return { messageCount, deliveryCount: tables.consumerOffsets.advanceMin(topic.number, queues) };
 }

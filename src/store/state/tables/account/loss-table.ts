@@ -71,7 +71,9 @@ export class LossTable {
     const place = this.#numbers.get({ number });
     if (place === null) return null;
     const newest = { ...place, rank: NEWEST_RANK };
-    return this.#losses.get(newest)?.number === number ? newest : { ...place, rank: rankOf(number) };
+    return this.#losses.get(newest)?.number === number
+      ? newest
+      : { ...place, rank: rankOf(number) };
   }
 
   /** @returns the latest time of all dropped losses */
