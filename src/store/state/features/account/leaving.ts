@@ -39,7 +39,13 @@ export function occasionOf(
 ): Occasion {
   const { atMs = calendar.present.day * DAY_MS, actor = '' } = command;
   calendar.pass(atMs);
-  return { cause, actor, atMs, shownQueue };
+  const known = new Map<string, ReturnType<typeof shownQueue>>();
+  const once: typeof shownQueue = (topic, queueId) => {
+    const queue = known.get(`${queueId} ${topic}`) ?? shownQueue(topic, queueId);
+    known.set(`${queueId} ${topic}`, queue);
+    return queue;
+  };
+  return { cause, actor, atMs, shownQueue: once };
 }
 
 /** Removes the topic's messages before the offset from its queues. */
@@ -190,6 +196,9 @@ function record(tables: Tables, key: ProgressKey, range: LocalRange, occasion: O
   if (range.count <= 0 || topic === undefined) return;
   if (tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting === true) return;
   const queue = occasion.shownQueue(topic, queueId);
-  const shown = { fromOffset: queue.shown(range.from), toOffset: queue.shown(range.end - 1) + 1 };
-  tables.losses.add({ topic, group, queueId, ...shown, messageCount: range.count }, occasion);
+  const [fromOffset, toOffset] = [queue.shown(range.from), queue.shown(range.end - 1) + 1];
+  tables.losses.add(
+    { topic, group, queueId, fromOffset, toOffset, messageCount: range.count },
+    occasion,
+  );
 }

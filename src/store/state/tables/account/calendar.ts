@@ -66,9 +66,10 @@ export class Calendar {
     return this.#kept[0]?.period === 1 ? 1 : null;
   }
 
-  noteLosses(counts: Pick<Period, 'lossCount' | 'droppedUntilMs'>): void {
+  noteLosses(lossCount: number, droppedUntilMs: number): void {
+    const { period, day } = this.#present;
     this.#kept.pop();
-    this.#put({ ...this.#present, ...counts });
+    this.#put({ period, day, lossCount, droppedUntilMs });
   }
 
   #open(atMs: number): void {

@@ -49,31 +49,47 @@ export class LossTable {
   add(range: LostRange, { cause, actor, atMs }: Reason): void {
     const { topic, group, queueId, fromOffset, toOffset, messageCount } = range;
     const { day, lossCount } = this.#calendar.present;
-    const place = { topic, day, group, queueId };
-    const newest = { ...place, rank: NEWEST_RANK };
-    const last = this.#losses.get(newest);
+    const number = lossCount + 1;
+    // Each field is named, because a spread that adds one takes microseconds, and one command may add thousands of rows.
+    const loss = {
+      topic,
+      day,
+      group,
+      queueId,
+      rank: NEWEST_RANK,
+      number,
+      fromOffset,
+      toOffset,
+      messageCount,
+      cause,
+      actor,
+      firstAtMs: atMs,
+      lastAtMs: atMs,
+    };
+    const last = this.#losses.get(loss);
     if (last?.toOffset === fromOffset && last.cause === cause && last.actor === actor) {
-      const sum = last.messageCount + messageCount;
-      this.#losses.put({ ...newest, ...last, toOffset, messageCount: sum, lastAtMs: atMs });
+      Object.assign(loss, last, {
+        toOffset,
+        messageCount: last.messageCount + messageCount,
+        lastAtMs: atMs,
+      });
+      this.#losses.put(loss);
       return;
     }
-    if (last !== null) this.#losses.put({ ...place, rank: rankOf(last.number), ...last });
-    const number = lossCount + 1;
-    const when = { firstAtMs: atMs, lastAtMs: atMs };
-    this.#losses.put({ ...range, ...newest, number, cause, actor, ...when });
-    this.#numbers.put({ number, ...place });
-    const droppedUntilMs = this.#drop(number - ACCOUNT_LIMITS.keptLossCount);
-    this.#calendar.noteLosses({ lossCount: number, droppedUntilMs });
+    if (last !== null) this.#losses.put({ ...loss, ...last, rank: rankOf(last.number) });
+    this.#losses.put(loss);
+    this.#numbers.put(loss);
+    this.#calendar.noteLosses(number, this.#drop(number - ACCOUNT_LIMITS.keptLossCount));
   }
 
   /** null: it is no longer kept, or never was. */
   keyOf(number: number): RowOf<typeof losses.keyColumns> | null {
     const place = this.#numbers.get({ number });
     if (place === null) return null;
-    const newest = { ...place, rank: NEWEST_RANK };
-    return this.#losses.get(newest)?.number === number
-      ? newest
-      : { ...place, rank: rankOf(number) };
+    const { topic, day, group, queueId } = place;
+    const key = { topic, day, group, queueId, rank: NEWEST_RANK };
+    if (this.#losses.get(key)?.number !== number) key.rank = rankOf(number);
+    return key;
   }
 
   /** @returns the latest time of all dropped losses */
