@@ -1,7 +1,8 @@
 /**
- * `node dist/bench/apply-against.js OTHER/dist [--rounds 60] [--batch 1]`: the CPU time that this build needs to apply a
- * send, a delivery and an acknowledgement, against that of another build. Both run in this process, in short alternating
- * rounds, so that the load of the machine hits them alike. Give it its own `dist` to see the noise.
+ * `node dist/bench/apply-against.js NEW/dist OLD/dist [--rounds 200] [--batch 1]`: the CPU time that two builds need to
+ * apply a send, a delivery and an acknowledgement. Both run in this process, in short alternating rounds, so that the load
+ * of the machine hits them alike. Give it copies: the build that runs it also encodes the entries, which slows its code.
+ * Two copies of one build show the noise.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,36 +18,40 @@ import { medianBy } from './median.ts';
 
 const NAMES = { topic: 'bench', group: 'bench' };
 const QUEUE_COUNT = 8;
-const MESSAGES_PER_ROUND = 4_096;
-const WARM_UP_ROUNDS = 10;
+const MESSAGES_PER_ROUND = 1_024;
+const WARM_UP_ROUNDS = 30;
 const BODY = randomBytes(100);
 const STEPS = ['send', 'deliver', 'acknowledge'] as const;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { rounds: { type: 'string', default: '60' }, batch: { type: 'string', default: '1' } },
+  options: { rounds: { type: 'string', default: '200' }, batch: { type: 'string', default: '1' } },
 });
 const batchCount = Number(values.batch);
 const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-'));
 const log = new TestLog();
-const own = await stateOf(new URL('..', import.meta.url).pathname, 'own');
-const other = await stateOf(resolve(positionals[0] ?? 'dist'), 'other');
+const own = await stateOf(resolve(positionals[0] ?? 'dist'), 'own');
+const other = await stateOf(resolve(positionals[1] ?? 'dist'), 'other');
 try {
-  for (const command of setup()) await both([log.append(command)], 0);
+  const firsts = setup().map((command) => log.append(command));
+  for (const state of [own, other]) await microsOf(state, firsts);
   const costs = STEPS.map(() => [] as (readonly [own: number, other: number])[]);
   for (let round = 0; round < WARM_UP_ROUNDS + Number(values.rounds); round++) {
     for (const [at, step] of STEPS.entries()) {
-      const pair = await both(entriesOf(step, round), round);
-      if (round >= WARM_UP_ROUNDS) costs[at]?.push(pair);
+      // Each goes first once, because the second finds the entries in the processor's cache.
+      const [first, second] = [entriesOf(step, 2 * round), entriesOf(step, 2 * round + 1)];
+      const [a, b] = [await microsOf(own, first), await microsOf(other, first)];
+      const [c, d] = [await microsOf(other, second), await microsOf(own, second)];
+      if (round >= WARM_UP_ROUNDS) costs[at]?.push([a + d, b + c]);
     }
+    // The log needs only their number.
+    log.entries.fill(firsts[0]!, -6 * MESSAGES_PER_ROUND);
   }
   for (const [at, pairs] of costs.entries()) {
     const [ownMicros, otherMicros] = medianBy(pairs, ([a, b]) => a / b);
     const percent = (100 * (ownMicros / otherMicros - 1)).toFixed(1);
-    const micros = (medianBy(pairs, ([, b]) => b)[1] / MESSAGES_PER_ROUND).toFixed(2);
-    process.stdout.write(
-      `${STEPS[at]}: the other build ${micros} us, this one ${percent} % more\n`,
-    );
+    const micros = (medianBy(pairs, ([, b]) => b)[1] / (2 * MESSAGES_PER_ROUND)).toFixed(2);
+    process.stdout.write(`${STEPS[at]}: old ${micros} us, new ${percent} % more\n`);
   }
 } finally {
   await Promise.all([own.close(), other.close()]);
@@ -76,18 +81,13 @@ function setup(): readonly Command[] {
 }
 
 /** @returns microseconds of all threads, with the commit of the database */
-async function both(entries: readonly CommittedEntry[], round: number) {
-  const microsOf = async (state: DerivedState): Promise<number> => {
-    const before = process.cpuUsage();
-    for (const entry of entries) state.apply(entry);
-    state.flush();
-    await state.flushed();
-    const { system, user } = process.cpuUsage(before);
-    return system + user;
-  };
-  if (round % 2 === 0) return [await microsOf(own), await microsOf(other)] as const;
-  const otherMicros = await microsOf(other);
-  return [await microsOf(own), otherMicros] as const;
+async function microsOf(state: DerivedState, entries: readonly CommittedEntry[]): Promise<number> {
+  const before = process.cpuUsage();
+  for (const entry of entries) state.apply(entry);
+  state.flush();
+  await state.flushed();
+  const { system, user } = process.cpuUsage(before);
+  return system + user;
 }
 
 /** Each entry has one batch of one queue. */

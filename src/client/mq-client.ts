@@ -52,7 +52,6 @@ import {
   checkedAnswer,
   routeOf,
   splitHandle,
-  withActor,
 } from '../protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../protocol/requests/follower-reads.ts';
 import { chosenGroup, GroupUnclear } from './admin-client.ts';
@@ -77,8 +76,6 @@ export interface MqClientOptions {
   readonly clock: Clock;
   /** For a whole call, including all attempts. */
   readonly timeoutMs: number;
-  /** Named in the record of what a reset, purge or deletion removes, unless the caller is an authenticated user. */
-  readonly actor?: string;
 }
 
 export interface CallOptions {
@@ -482,9 +479,7 @@ export class MqClient {
     if (retried && BROKER_CALLS.formOf(request).repeat === 'never') throw unknownOutcome(request);
     const remainingMs = Math.ceil(Math.min(leftMs, attemptMsOf(request, leftMs)));
     const chosen = brokerGroup === undefined ? {} : { group: brokerGroup };
-    const { actor } = this.#options;
-    const signed = actor === undefined ? request : withActor(request, actor);
-    const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request: signed, ...chosen };
+    const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request, ...chosen };
     try {
       return outcomeOf(await this.#connections.to(node.raft).call(call, signal));
     } catch (error) {

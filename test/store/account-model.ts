@@ -17,13 +17,34 @@ type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 type Unfinished = Map<string, 'waiting' | 'inFlight'>;
 
 export const NO_COUNTS: GroupCounts = {
-  ...{ stored: 0, acknowledged: 0, waiting: 0, inFlight: 0, dead: 0, filteredOut: 0, skipped: 0 },
-  ...{ purged: 0, expired: 0, replayed: 0, rewound: 0, before: 0, byOffset: 0, atStart: 0 },
-  ...{ sentBack: 0, sentBackDead: 0 },
+  stored: 0,
+  acknowledged: 0,
+  waiting: 0,
+  inFlight: 0,
+  dead: 0,
+  filteredOut: 0,
+  skipped: 0,
+  purged: 0,
+  expired: 0,
+  replayed: 0,
+  rewound: 0,
+  before: 0,
+  byOffset: 0,
+  atStart: 0,
+  sentBack: 0,
+  sentBackDead: 0,
 };
 export const NO_TOPIC_COUNTS: TopicCounts = {
-  ...{ stored: 0, retained: 0, purged: 0, expired: 0, before: 0, delayed: 0, undecided: 0 },
-  ...{ rolledBack: 0, recalled: 0, discarded: 0 },
+  stored: 0,
+  retained: 0,
+  purged: 0,
+  expired: 0,
+  before: 0,
+  delayed: 0,
+  undecided: 0,
+  rolledBack: 0,
+  recalled: 0,
+  discarded: 0,
 };
 
 class Books {

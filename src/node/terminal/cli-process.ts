@@ -24,7 +24,7 @@ import { CLI_EXIT } from '../../cli/invocation/exit-codes.ts';
 import { runCli } from '../../cli/main.ts';
 import { AdminClient, createAdminCallClient } from '../../client/admin-client.ts';
 import { createBackupNode } from '../../client/backup-client.ts';
-import { createBrokerCallClient } from '../../client/broker-call-client.ts';
+import { actingAs, createBrokerCallClient } from '../../client/broker-call-client.ts';
 import { MqClient } from '../../client/mq-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDirectory } from '../../client/node-directory.ts';
@@ -229,7 +229,8 @@ function environmentOf(
     newId,
     openClient: (target, timeoutMs) => {
       const directory = directoryOf(target, timeoutMs);
-      return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs, actor });
+      const connect = (address: string) => actingAs(actor, createBrokerCallClient(address));
+      return new MqClient({ directory, connect, clock, timeoutMs });
     },
     connectWithTls,
     signAs: (credentials) =>

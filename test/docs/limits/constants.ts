@@ -23,6 +23,7 @@ import * as framesModule from '../../../src/protocol/compression/frame-sequence.
 import * as zstdModule from '../../../src/protocol/compression/zstd-frame.ts';
 import * as forkModule from '../../../src/protocol/fork-offsets.ts';
 import * as remotingModule from '../../../src/protocol/remoting/limits.ts';
+import * as accountModule from '../../../src/protocol/requests/account.ts';
 import * as reconcileModule from '../../../src/protocol/requests/reconcile.ts';
 import * as unusedModule from '../../../src/protocol/requests/unused-groups.ts';
 import * as tokenModule from '../../../src/protocol/security/access-token.ts';
@@ -60,6 +61,7 @@ export const grpc = recording('broker/front/grpc/limits.ts ', grpcModule);
 export const http = recording('broker/front/http/limits.ts ', httpModule);
 export const link = recording('broker/front/link/limits.ts ', linkModule);
 export const admin = recording('broker/group/admin/limits.ts ', adminModule);
+export const account = recording('protocol/requests/account.ts ', accountModule);
 export const trace = recording('broker/group/message-trace/limits.ts ', traceModule);
 export const delay = recording('broker/group/messages/delivery-time.ts ', delayModule);
 export const transaction = recording(

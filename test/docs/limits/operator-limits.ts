@@ -3,6 +3,7 @@
 import { OUTLOOK_LISTED_MAX } from '../../../src/protocol/requests/outlook.ts';
 import {
   access,
+  account,
   admin,
   audit,
   backup,
@@ -32,6 +33,7 @@ import { count, type Section, size, time } from './page.ts';
 
 const { DEAD_LETTERS, FOUND, IMPORT_LIMITS: IMPORT, LAG_WATCH, USER_LIMITS: USER } = common;
 const { ACCESS_LIMITS: ACCESS } = access;
+const { ACCOUNT_LIMITS: ACCOUNT } = account;
 const { API_LIMITS: API, SESSION_LIMITS: SESSION } = http;
 const { AUDIT_LIMITS: AUDIT } = audit;
 const { QUOTA_LIMITS: QUOTA } = quota;
@@ -243,6 +245,22 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         size(API.tracedBytesMax),
         '`mq-raft message trace` reads further',
       ],
+      [
+        'Days of the account',
+        count(ACCOUNT.keptDayCount),
+        'older ones are refused; the totals stay',
+      ],
+      [
+        'Recorded losses of a broker group',
+        count(ACCOUNT.keptLossCount),
+        'the oldest are dropped, and stay counted',
+      ],
+      [
+        'Consumer groups or losses in one answer',
+        count(ACCOUNT.pageCountMax),
+        'the rest follows in pages',
+      ],
+      ['Actor of a loss', `${count(ACCOUNT.actorLengthMax)} characters`, 'shortened'],
       [
         'Backlogs that expire soon or hold the log, in one answer',
         `${count(OUTLOOK_LISTED_MAX)} of each, from each broker group`,

@@ -14,6 +14,12 @@ import type { CommandPlace } from '../define-command.ts';
 
 export type Occasion = Reason & Pick<CommandPlace, 'shownQueue'>;
 
+interface Removed {
+  readonly messageCount: number;
+  /** Unacknowledged deliveries of those messages. */
+  readonly deliveryCount: number;
+}
+
 /** The group of a loss in a topic that has no consumer group. No group has an empty name. */
 const NOBODY = '';
 
@@ -54,7 +60,7 @@ export function removeOldest(
   topic: Topic,
   cut: { readonly beforeOffset: PhysicalOffset; readonly ids?: QueueIds },
   occasion: Occasion,
-): { readonly messageCount: number; readonly deliveryCount: number } {
+): Removed {
   const queues = tables.queues.advanceMin(topic.number, cut.beforeOffset, cut.ids);
   if (queues.length === 0) return { messageCount: 0, deliveryCount: 0 };
   const messageCount = queues.reduce((sum, queue) => sum + queue.messageCount, 0);
