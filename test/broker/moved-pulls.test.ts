@@ -134,6 +134,35 @@ test('a reset forward takes a member past the spans between', async (t) => {
   equal(await pull(4), 'found A4@4 A5@5 6');
 });
 
+test('a member that has taken up a reset in one group skips none of its later spans', async (t) => {
+  const { a, b, groups, pull, reset, store, thereAndBack } = await openQueue(t);
+  await thereAndBack();
+  const { plans } = await b.call({ kind: 'topicPurgePlan', topic: TOPIC });
+  for (const { beforeOffset } of plans)
+    await b.call({ kind: 'topicPurge', topic: TOPIC, beforeOffset, withDelayed: false });
+  await pull(0);
+  await groups.move(0, b);
+  await store(b, 'B6');
+  await reset({ kind: 'earliest' });
+  equal(await pull(0, {}, a), 'found A0@0 A1@1 2');
+  equal(await pull(2), 'moved 4');
+});
+
+test('a member at the end of a span finds a reset, whether the queue moved before it or after', async (t) => {
+  for (const order of ['move pull reset', 'pull reset move']) {
+    const { a, b, groups, pull, reset, store } = await openQueue(t);
+    await b.call({ kind: 'subscribe', group: QUEUE.group, topics: [TOPIC] });
+    await store(a, 'A0');
+    for (const step of order.split(' ')) {
+      if (step === 'move') await groups.move(0, b);
+      else await (step === 'pull' ? pull(0) : reset({ kind: 'earliest' }));
+    }
+    await store(b, 'B1');
+    equal(await pull(1), 'moved 0', order);
+    deepEqual([await pull(0), await pull(1)], ['found A0@0 1', 'found B1@1 2']);
+  }
+});
+
 test('a member finds a reset after its queue has moved there and back, and skips nothing', async (t) => {
   for (const [to, first] of [
     ['earliest', 0],

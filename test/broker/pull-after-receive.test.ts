@@ -1,6 +1,7 @@
 /** A member that pulls takes over what members that receive have left. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
 import { GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { PullingMember } from './pulling-member.ts';
 
@@ -17,4 +18,23 @@ test('ordered messages that waited are consumed once the member has saved its of
   const { group } = await serve({ kind: 'groupDescribe', group: GROUP }, 'group');
   equal(group.queues[0]?.lag, 0);
   deepEqual(await member.take(TOPIC), []);
+});
+
+test('a reset that no member took up does not outlive the next one', async () => {
+  const fixture = await openBroker();
+  const { clock, receive, send, serve } = fixture;
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  const reset = (kind: 'latest' | 'earliest') =>
+    serve({ kind: 'resetOffset', ...queue, to: { kind }, dryRun: false }, 'offsetReset');
+  await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  const member = new PullingMember(fixture);
+  await member.take(TOPIC);
+  await send({});
+  await reset('latest');
+  await clock.advanceSettling(PULL_LIMITS.silenceMsMax);
+  await receive();
+  await clock.advanceSettling(1);
+  equal(fixture.replica.state.pulling.isPulled(queue), false);
+  await reset('earliest');
+  equal((await member.take(TOPIC)).length, 1);
 });

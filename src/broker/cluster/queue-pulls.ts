@@ -81,7 +81,7 @@ async function askSpan(
 }
 
 /**
- * Where a reset or a fail-over sends the member. A span at which it has arrived already does not count.
+ * Where a reset or a fail-over sends the member. A span that it has just read does not count: its offset there may be unsaved.
  * @returns null while the reset has not reached all earlier spans
  */
 async function resetTargetOf(
@@ -112,5 +112,11 @@ async function resetTargetOf(
   const open = chain.filter(
     (span) => span.isReset || isLater(span) || (span.hasOffset && !span.isPulled),
   );
-  return QueueOffset((firstUnfinished(open, 'consumerOffset') ?? pending).consumerOffset);
+  const target = (firstUnfinished(open, 'consumerOffset') ?? pending).consumerOffset;
+  // A member arrives at a broker group once, for all its spans, and may still have some of them ahead.
+  const ahead = chain.find(
+    ({ consumerOffset, end, first, hasOffset }) =>
+      hasOffset && consumerOffset < end && (first >= queueOffset || queueOffset > target),
+  );
+  return QueueOffset(Math.min(target, ahead?.consumerOffset ?? target));
 }

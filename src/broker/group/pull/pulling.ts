@@ -22,7 +22,7 @@ import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
 import { RetryHandOver } from './retry-hand-over.ts';
 import { SendBack } from './send-back.ts';
-import { expectMembers, putAtSpans } from './span-offsets.ts';
+import { expectMembers, expectReset, putAtSpans } from './span-offsets.ts';
 import { pullAtSpan } from './span-pulls.ts';
 
 type Kind =
@@ -94,11 +94,13 @@ export class Pulling {
         },
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
-      subscribe: decided(async ({ group, topics, pulledQueueIds = [] }) => {
+      subscribe: decided(async ({ group, topics, pulledQueueIds = [], resetQueueIds = [] }) => {
         await subscribers.announce(group, topics);
         const [topic = ''] = topics;
         for (const queueId of new Set(pulledQueueIds))
           await expectMembers(this.#context, this.turns, { group, topic, queueId });
+        for (const queueId of new Set(resetQueueIds))
+          await expectReset(this.#context, { group, topic, queueId });
         return { kind: 'subscribed' };
       }),
       offsetGet: read((request) => {

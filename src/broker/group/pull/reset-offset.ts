@@ -9,6 +9,7 @@ import { QueueOffset } from '../../../base/units.ts';
 import { ACCOUNT_LEVEL } from '../../../protocol/requests/account.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
+import { queueResets } from '../../../store/state/features/consumers/queue-resets.ts';
 import {
   BrokerError,
   type QueueReset,
@@ -128,8 +129,11 @@ async function move(
     return from === to && also.length === 0 ? [] : [{ ...save, queueOffset: to }];
   });
   const pulled = state.pulling.queues(group, name);
+  // An earlier reset stays pending when pop consumers take the queue over, and must not outlive this one.
+  const isPending = (queueId: number): boolean =>
+    state.rows(queueResets).get({ topicNumber: state.topicNumber(name), group, queueId }) !== null;
   const queues = resets
-    .filter((each) => pulled.has(each.queueId))
+    .filter(({ queueId }) => pulled.has(queueId) || isPending(queueId))
     .map((each) => ({ queueId: each.queueId, queueOffset: each.to }));
   if (queues.length > 0) {
     commands.push({ kind: 'queueReset', group, topic: name, queues, isDone: false });

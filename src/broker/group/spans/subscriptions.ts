@@ -29,9 +29,12 @@ export async function shareSubscriptions(
     const asked = groups.slice(at, at + LIMITS.subscriptionsAtOnce).map((group) => {
       const pulled = state.pulling.queues(group, topic);
       const pulledQueueIds = queueIds.filter((queueId) => pulled.has(queueId));
+      const resetQueueIds = pulledQueueIds.filter(
+        (queueId) => state.pulling.reset({ group, topic, queueId }) !== null,
+      );
       return brokerGroups().ask(
         to,
-        { kind: 'subscribe', group, topics: [topic], pulledQueueIds },
+        { kind: 'subscribe', group, topics: [topic], pulledQueueIds, resetQueueIds },
         LIMITS.callMs,
       );
     });
