@@ -4,7 +4,8 @@
  *     node dist/test/law/main.js [--minutes N] [--from S] [--keep-going]   until the time is up
  *     node dist/test/law/main.js --seed S                                  the replay line of a failure
  *
- * Each seed runs with one broker group and with several, unless --groups is `one`, `several` or `sites`: one that loses its site.
+ * Each seed runs with one broker group and with several, unless --groups is `one`, `several`, `sites` (one that loses its
+ * site) or `several-sites`.
  * --only and --without take names of features, with commas between them. Exit code 1 after a violation.
  */
 import { parseArgs } from 'node:util';
@@ -47,9 +48,9 @@ async function main(): Promise<number> {
   const sizes =
     groups === undefined
       ? ['one', 'several']
-      : ['one', 'several', 'sites'].filter((each) => each === groups);
+      : ['one', 'several', 'sites', 'several-sites'].filter((each) => each === groups);
   if (sizes.length === 0) {
-    console.error('--groups is "one", "several" or "sites".');
+    console.error('--groups is "one", "several", "sites" or "several-sites".');
     return 2;
   }
   // Another stretch of seeds in every run; the number is printed and can be given with --from.
@@ -61,15 +62,15 @@ async function main(): Promise<number> {
   let [seed, sendCount] = [firstSeed, 0];
   for (; ; seed++) {
     for (const size of sizes) {
-      const drawn = featuresOf(seed, size === 'several');
-      const all = only ?? (size === 'sites' ? withSites(drawn) : drawn);
+      const drawn = featuresOf(seed, size.startsWith('several'));
+      const all = only ?? (size.endsWith('sites') ? withSites(drawn) : drawn);
       const features = all.filter((name) => without?.includes(name) !== true);
       const result = await runSeed(seed, { only: features, pace: Number(options.pace) });
       const kinds = new Set(result.ledger.violations.map(({ kind }) => kind));
       sendCount += result.ledger.sends.length;
       for (const mark of result.marks.keys()) reached.add(mark);
       for (const kind of kinds) failedRuns.set(kind, (failedRuns.get(kind) ?? 0) + 1);
-      const isChosen = (only ?? without) !== undefined || size === 'sites';
+      const isChosen = (only ?? without) !== undefined || size.endsWith('sites');
       if (kinds.size > 0) console.log(reportOf(result, isChosen ? features : undefined));
       if (options.marks)
         console.log(`seed ${seed} misses: ${wanted.filter((mark) => !result.marks.has(mark))}`);

@@ -21,6 +21,8 @@ export function judgeFixedQueues(ledger: Ledger): void {
           : send.asked.length;
       unseenCount += Math.max(0, copiesMax - seenCount);
     }
+    // Offsets jump at a fail-over, and the lost ones stay empty.
+    if (ledger.hasLostSite) continue;
     const gaps = [...queues].flatMap(([queueId, offsets]) => {
       const first = fixing.isNew ? 0 : Math.min(...offsets.keys());
       return Array.from({ length: Math.max(...offsets.keys()) - first }, (_, at) => first + at)

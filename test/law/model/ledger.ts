@@ -51,6 +51,7 @@ export class Ledger {
   readonly events: Line[] = [];
   readonly violations: Violation[] = [];
   lastDeliveryMs = 0;
+  hasLostSite = false;
   readonly nowMs: () => number;
   /** Whether the run has several broker groups. */
   readonly hasSeveral: boolean;

@@ -1,5 +1,5 @@
 /**
- * The main site dies while its standby lags, once or twice in a run. Afterwards an operator reconciles the old disks with
+ * The main site of some or all broker groups dies while its standby lags, once or twice in a run. Afterwards an operator reconciles the old disks with
  * the production code, and sends the lost messages again, while clients and other faults go on.
  */
 import { Term } from '../../../src/base/units.ts';
@@ -15,10 +15,12 @@ import { MemoryKvStore } from '../../memory/memory-kv-store.ts';
 import { writeOldDirectory } from '../../store/old-directory.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
+import { SWEEP } from '../features/moves.ts';
 import { sendBurst } from '../features/sends.ts';
+import type { BrokerGroup } from '../world/broker-group.ts';
 import { CLUSTER_NAME } from '../world/names.ts';
 import { TOPICS } from '../world/world.ts';
-import { allowForLoss, judgeList, type Loss, noteResent } from './loss.ts';
+import { allowForLoss, judgeLists, type Loss, type LostGroup, noteResent } from './loss.ts';
 
 const LAGS_MS = [0, 300, 5_000, 15_000, 30_000];
 const PAUSE_MS_MAX = 20_000;
@@ -29,8 +31,17 @@ const AIM_MS = 2_000;
 export type Tamper = (items: readonly JudgedItem[]) => readonly JudgedItem[];
 
 export const SITE_LOST = 'site lost';
-/** The model cannot tell whether a deletion was lost, and so which topic or group of that name a message belongs to. */
-const NOT_WITH_SITES = ['topic made anew', 'group made anew'];
+/**
+ * The model cannot tell whether a deletion was lost, and so which topic or group of that name a message belongs to. A
+ * broker group that begins or ends while the standby lags has no standby to fail over to.
+ */
+const NOT_WITH_SITES = [
+  'topic made anew',
+  'group made anew',
+  'group added',
+  'retirement',
+  SWEEP.name,
+];
 
 export function withSites(features: readonly string[]): readonly string[] {
   return [...features.filter((name) => !NOT_WITH_SITES.includes(name)), SITE_LOST];
@@ -57,72 +68,124 @@ async function play(stage: Stage, tamper: Tamper): Promise<boolean> {
     await timeline.sleep(random.below(PAUSE_MS_MAX));
     // The disks of the first site may return after the second fail-over.
     if (losses.length < count && random.chance(1, 2)) continue;
-    if (random.chance(1, 3)) {
-      stage.saw('worse disk first');
-      const { disk, keptCount } = loss;
-      // It may lack the recall of a message that it has.
-      for (const send of loss.recalled) send.recall = 'asked';
-      await reconcile(stage, [
-        disk.slice(0, keptCount + random.below(disk.length - keptCount + 1)),
-      ]);
+    const lost = losses.flatMap(({ groups }) => groups);
+    const lists = new Map<string, readonly JudgedItem[]>();
+    for (const name of new Set(lost.map((each) => each.name))) {
+      const own = lost.filter((each) => each.name === name);
+      lists.set(name, tamper(await reconcileTwice(stage, name, own)));
     }
-    const disks = losses.map(({ disk }) => disk);
-    judgeList(stage.ledger, losses, tamper(await reconcile(stage, disks)));
-    const again = await reconcile(stage, disks);
-    for (const item of again) {
-      if (item.kind !== 'message' || item.state !== 'resent') continue;
-      stage.ledger.violate('twice', `entry ${item.index} was sent again twice`, null, null);
-    }
+    judgeLists(stage.ledger, losses, lists);
   }
   return true;
 }
 
+/** @returns the list of the first run with the best disks */
+async function reconcileTwice(stage: Stage, name: string, lost: readonly LostGroup[]) {
+  const { ledger, random } = stage;
+  if (random.chance(1, 3)) {
+    stage.saw('worse disk first');
+    const { disk, keptCount } = lost.at(-1)!;
+    const worse = disk.slice(0, keptCount + random.below(disk.length - keptCount + 1));
+    await reconcile(stage, name, [worse], true);
+  }
+  const disks = lost.map(({ disk }) => disk);
+  const items = await reconcile(stage, name, disks, false);
+  for (const item of await reconcile(stage, name, disks, false)) {
+    if (item.kind !== 'message' || item.state !== 'resent') continue;
+    ledger.violate('twice', `entry ${item.index} was sent again twice`, null, null);
+  }
+  return items;
+}
+
 async function loseSite(stage: Stage): Promise<Loss> {
-  const { cluster, groups, ledger, operator, random, timeline } = stage;
-  const brokers = cluster.pick();
-  const { log, copy } = brokers.options;
-  const standby = { log: await MemoryReplica.open(), copy: copy && (await MemoryReplica.open()) };
+  const { cluster, groups, ledger, random, timeline } = stage;
+  const first = cluster.pick();
+  const doomed = cluster.groups.filter((each) => each === first || random.chance(2, 3));
+  const standbys = [];
+  for (const { options } of doomed) {
+    standbys.push({
+      log: await MemoryReplica.open(),
+      copy: options.copy && (await MemoryReplica.open()),
+    });
+  }
   // A backlog that the standby has is consumed in entries that it lacks.
   const resting = random.pick(groups);
   const seats = resting.seats.filter(({ program }) => program !== null && random.chance(1, 2));
   for (const seat of seats) resting.stop(seat);
   await sendBurst(stage);
   if (!resting.isClosed) for (const seat of seats) resting.start(seat);
-  const [fromMs, keptCount] = [ledger.nowMs(), log.applied.length];
-  ledger.tell(null, `the standby hears nothing after entry ${keptCount}`);
+  const fromMs = ledger.nowMs();
+  const keptCounts = doomed.map(({ options }) => options.log.applied.length);
+  const names = doomed.map(({ options }) => options.name);
+  ledger.tell(null, `the standbys of ${names} hear nothing after entries ${keptCounts}`);
   await timeline.sleep(random.pick(LAGS_MS));
   stage.spawn(() => sendBurst(stage));
   // Other faults end by starting a node or electing a leader.
-  const isReady = () => brokers.isWhole && brokers.leader !== null && brokers.lagging === null;
-  for (let ms = 0; !isReady() || (ms < AIM_MS && log.openCount === 0); ms++) {
+  const isReady = () =>
+    doomed.every((each) => each.isWhole && each.leader !== null && each.lagging === null);
+  for (let ms = 0; !isReady() || (ms < AIM_MS && first.options.log.openCount === 0); ms++) {
     await timeline.sleep(isReady() ? 1 : 100);
   }
-  const term = log.term();
-  const disk = [...log.storedEntries()];
-  trouble(stage, `the site is lost with ${log.applied.length} committed entries of ${disk.length}`);
-  brokers.moveToStandby(standby, log.applied.slice(0, keptCount));
-  const loss = allowForLoss(ledger, { fromMs, keptCount, disk, old: log, survivor: standby.log });
-  await asFault(stage, async () => {
-    await timeline.sleep(random.pick([50, 1_500, 6_000]));
-    const leader = brokers.elect(Term(firstTermOf(incarnationOf(term) + 1) + 1));
-    trouble(stage, `${leader.nodeId} leads at the standby`);
-    ledger.electionsMs.push(ledger.nowMs());
-    // Their creation may be lost.
-    for (const topic of TOPICS) await operator.extendTopic(topic);
-    for (const group of groups) await operator.createGroup(group);
+  const terms = cluster.groups.map(({ options }) => options.log.term());
+  const lost: LostGroup[] = [];
+  for (const [at, brokers] of doomed.entries()) {
+    const [{ log: old, name }, standby, keptCount] = [
+      brokers.options,
+      standbys[at]!,
+      keptCounts[at]!,
+    ];
+    const disk = [...old.storedEntries()];
+    trouble(
+      stage,
+      `${name} is lost with ${old.applied.length} committed entries of ${disk.length}`,
+    );
+    brokers.moveToStandby(standby, old.applied.slice(0, keptCount));
+    lost.push({ name, keptCount, disk, old, survivor: standby.log });
+  }
+  const spared = cluster.groups.filter((each) => !doomed.includes(each));
+  const loss = allowForLoss(ledger, {
+    fromMs,
+    groups: lost,
+    spared: spared.map(({ options }) => options.log),
   });
+  await asFault(stage, () => failOver(stage, doomed, Math.max(...terms.map(incarnationOf))));
   return loss;
 }
 
-/** `site reconcile --resend --into-new-topics`, until nothing is refused. */
+/** What `site fail-over` does, and then the operator, for changes that may be lost. */
+async function failOver(stage: Stage, doomed: readonly BrokerGroup[], incarnationMax: number) {
+  const { groups, ledger, operator, random, timeline } = stage;
+  const finish = {
+    kind: 'failOverFinish',
+    to: 'west',
+    actor: 'ann',
+    loss: { sentence: 'Some' },
+  } as const;
+  await Promise.all(
+    doomed.map(async (brokers) => {
+      await timeline.sleep(random.pick([50, 1_500, 6_000]));
+      const leader = brokers.elect(Term(firstTermOf(incarnationMax + 1 + random.below(3)) + 1));
+      trouble(stage, `${leader.nodeId} leads at the standby`);
+      ledger.electionsMs.push(ledger.nowMs());
+      const { findings } = known(await operator.ask(finish, brokers.options.name));
+      trouble(stage, `${brokers.options.name} has failed over. ${findings}`);
+    }),
+  );
+  for (const topic of TOPICS) await operator.extendTopic(topic);
+  for (const group of groups) await operator.createGroup(group);
+}
+
+/** `site reconcile --resend --into-new-topics`, until nothing is refused but for a missing disk. */
 async function reconcile(
   stage: Stage,
+  groupId: string,
   disks: readonly (readonly StoredEntry[])[],
+  mayLackRecalls: boolean,
 ): Promise<readonly JudgedItem[]> {
-  const { cluster, ledger, operator, timeline } = stage;
+  const { ledger, operator, timeline } = stage;
   const [disk, { signal }] = [new MemoryDisk(), new AbortController()];
-  const names = { clusterId: CLUSTER_NAME, groupId: cluster.pick().options.name, nodeId: 'old' };
-  const history = new SurvivingHistory(known(await operator.ask({ kind: 'termHistory' })));
+  const names = { clusterId: CLUSTER_NAME, groupId, nodeId: 'old' };
+  const history = new SurvivingHistory(known(await operator.ask({ kind: 'termHistory' }, groupId)));
   const logs = [];
   for (const [at, entries] of disks.entries()) {
     await writeOldDirectory(disk, { ...names, directory: `/${at}`, entries });
@@ -136,8 +199,8 @@ async function reconcile(
       scratch: new MemoryKvStore(),
       isResending: true,
       allowsNewTopics: true,
-      mayLackRecalls: false,
-      ask: async (request) => known(await operator.ask(request)).outcomes,
+      mayLackRecalls,
+      ask: async (request) => known(await operator.ask(request, groupId)).outcomes,
       onItem: async (item) => void items.push(item),
     });
     for (const item of items) {
@@ -147,9 +210,10 @@ async function reconcile(
       if (item.kind !== 'message') continue;
       stage.saw(`state ${item.state}`);
       stage.saw(`role ${item.found.role}`);
-      noteResent(ledger, item);
+      noteResent(ledger, groupId, item);
     }
-    if (!items.some((item) => item.kind === 'message' && item.state === 'refused')) return items;
+    const isRefused = items.some((item) => item.kind === 'message' && item.state === 'refused');
+    if (mayLackRecalls || !isRefused) return items;
     await timeline.sleep(2_000);
   }
 }

@@ -1,7 +1,6 @@
 /** What a fail-over has really lost, told from the two logs and the ledger, and what follows for the law and the list. */
 import { topicOfLiteHome } from '../../../src/broker/common/names.ts';
 import type { JudgedItem, JudgedMessage } from '../../../src/cli/site/reconcile/run.ts';
-import { incarnationOfOffset, withoutJumps } from '../../../src/protocol/fork-offsets.ts';
 import { messageIdOf, type StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import { incarnationOf } from '../../../src/raft/incarnation.ts';
 import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
@@ -9,16 +8,22 @@ import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import { codecOfFlags, tokenOf } from '../clients/bodies.ts';
-import { type Account, type Reader, type Send, SKEW_MS_MAX, type Span } from '../model/facts.ts';
+import {
+  type Account,
+  type Place,
+  type Reader,
+  type Send,
+  SKEW_MS_MAX,
+  type Span,
+} from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 
 const GZIP_FIRST_BYTE = 0x1f;
 /** Shorter than any invisible time, also after a frozen connection. */
 const PROMPT_MS = 500;
 
-interface Disaster {
-  /** When the standby stopped. */
-  readonly fromMs: number;
+export interface LostGroup {
+  readonly name: string;
   readonly keptCount: number;
   /** The log of the lost leader, with entries that were never committed. */
   readonly disk: readonly StoredEntry[];
@@ -26,12 +31,18 @@ interface Disaster {
   readonly survivor: MemoryReplica;
 }
 
+interface Disaster {
+  /** When the standbys stopped. */
+  readonly fromMs: number;
+  readonly groups: readonly LostGroup[];
+  /** The logs of the other broker groups. */
+  readonly spared: readonly MemoryReplica[];
+}
+
 export interface Loss extends Disaster {
-  readonly incarnation: number;
-  /** The tries that the survivors have a record of. */
-  readonly keptTries: ReadonlySet<string>;
-  /** Acknowledged sends of which they have none. */
+  /** Acknowledged sends of which no broker group has a record any more. */
   readonly lost: readonly Send[];
+  /** These two leave out what a spared broker group may have recorded. */
   readonly acknowledged: readonly (readonly [Reader, Send])[];
   readonly recalled: readonly Send[];
   readonly idsOf: ReadonlyMap<Send, string | null>;
@@ -39,17 +50,20 @@ export interface Loss extends Disaster {
 
 /** Takes back from the ledger what the lost entries had promised. The messages themselves stay owed. */
 export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
-  const { fromMs, keptCount, old, survivor } = disaster;
-  const incarnation = incarnationOf(old.term());
-  const keptMessages = messagesIn(old.applied.slice(0, keptCount));
-  const kept = new Set(keptMessages.map((message) => sendOf(ledger, message)));
-  const tail = messagesIn(old.applied.slice(keptCount));
-  const idsOf = new Map<Send, string | null>();
-  for (const message of [...keptMessages, ...tail]) {
-    const send = sendOf(ledger, message);
-    if (send !== null) idsOf.set(send, messageIdOf(message));
-  }
-  const lost = [...idsOf.keys()].filter((send) => !kept.has(send) && send.okMs !== null);
+  const { fromMs, groups, spared } = disaster;
+  const sendsIn = (entries: readonly CommittedEntry[]) =>
+    new Map(
+      messagesIn(entries).flatMap((message) => {
+        const send = sendOf(ledger, message);
+        return send === null ? [] : [[send, messageIdOf(message)] as const];
+      }),
+    );
+  const elsewhere = sendsIn(spared.flatMap(({ applied }) => applied));
+  const keptIn = new Map(groups.map(({ name, survivor }) => [name, sendsIn(survivor.applied)]));
+  const kept = new Map([elsewhere, ...keptIn.values()].flatMap((each) => [...each]));
+  const tail = sendsIn(groups.flatMap(({ keptCount, old }) => old.applied.slice(keptCount)));
+  const idsOf = new Map([...kept, ...tail]);
+  const lost = [...tail.keys()].filter((send) => !kept.has(send) && send.okMs !== null);
   const acknowledged: [Reader, Send][] = [];
   const recalled = ledger.sends.filter(
     ({ recall, story }) =>
@@ -59,18 +73,19 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
     // It comes again late, and out of order.
     if (!kept.has(send) && idsOf.has(send)) send.key = null;
     if (kept.has(send) && recalled.includes(send)) send.recall = 'asked';
-    const topic = send.isLite ? `%LITE%${send.topic}` : send.topic;
-    const places = send.places.filter(
-      ({ queueId, queueOffset }) =>
-        incarnationOfOffset(queueOffset) < incarnation ||
-        (withoutJumps(queueOffset) < survivor.state.queueRange(topic, queueId).next &&
-          kept.has(send)),
-    );
+    const places = send.places.filter((place) => {
+      const survivor = groups.find(({ name }) => name === place.brokerGroup)?.survivor;
+      return (
+        survivor === undefined ||
+        (keptIn.get(place.brokerGroup)?.has(send) && holds(survivor, send, place))
+      );
+    });
     send.places.splice(0, Infinity, ...places);
     for (const reader of ledger.readers) {
       const account = ledger.accountOf(reader, send);
       const { acknowledged: ack, letters, replays } = account;
-      if (isWrittenAfter(ledger, reader, ack, fromMs)) acknowledged.push([reader, send]);
+      if (!elsewhere.has(send) && isWrittenAfter(ledger, reader, ack, fromMs))
+        acknowledged.push([reader, send]);
       for (const replay of replays) if (replay.untilMs >= fromMs) replay.isDone = false;
       const anew = { fromMs: ledger.nowMs(), untilMs: ledger.nowMs() };
       // As after a reset, it may come again, and an old handle gets an OK that means nothing.
@@ -84,13 +99,30 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
       }
     }
   }
-  // The survivors do not know of these readers yet.
-  ledger.polls.splice(0, Infinity, ...ledger.polls.filter(({ untilMs }) => untilMs < fromMs));
+  ledger.hasLostSite = true;
+  forgetSince(ledger, fromMs);
+  const lostRecalls = recalled.filter((send) => !elsewhere.has(send));
+  return { ...disaster, lost, acknowledged, recalled: lostRecalls, idsOf };
+}
+
+/** What was true only in the lost entries. */
+function forgetSince(ledger: Ledger, fromMs: number): void {
+  const keep = <Each extends Span>(all: Each[]) =>
+    all.splice(0, Infinity, ...all.filter(({ untilMs }) => untilMs < fromMs));
+  // The survivors do not know of these readers yet, nor of a purge that has emptied their lag.
+  keep(ledger.polls);
+  keep(ledger.lagReports);
+  keep(ledger.fixings);
   for (const decision of ledger.decisions) {
     if (decision.kind === 'reset' && decision.untilMs >= fromMs) decision.to.length = 0;
   }
-  const keptTries = new Set(keptMessages.map(tryOf));
-  return { ...disaster, incarnation, keptTries, lost, acknowledged, recalled, idsOf };
+}
+
+function holds({ state }: MemoryReplica, send: Send, { queueId, queueOffset }: Place): boolean {
+  const topic = send.isLite ? `%LITE%${send.topic}` : send.topic;
+  const queue = state.shownQueue(topic, queueId);
+  const local = queue.local(queueOffset);
+  return local < state.queueRange(topic, queueId).next && queue.shown(local) === queueOffset;
 }
 
 /** An acknowledgement also gets an OK, and writes nothing, if its delivery has expired or a decision has ended it. */
@@ -107,30 +139,27 @@ function isWrittenAfter(
 }
 
 /** To the law it is one more try of the send. */
-export function noteResent(ledger: Ledger, { found, index, state }: JudgedMessage): void {
-  const send = sendOf(ledger, found.message);
+export function noteResent(ledger: Ledger, name: string, item: JudgedMessage): void {
+  const send = sendOf(ledger, item.found.message);
   if (send === null) return;
-  ledger.tell(send, `reconcile finds it in entry ${index}: ${state}`);
+  ledger.tell(
+    send,
+    `reconcile finds it in entry ${item.index} of ${name}: ${item.state} ${item.reason}`,
+  );
   send.lastTryMs = ledger.nowMs();
 }
 
-/** @param items from the best disk of every lost site */
-export function judgeList(ledger: Ledger, losses: readonly Loss[], items: readonly JudgedItem[]) {
-  for (const { acknowledged, idsOf, incarnation, keptTries, lost, old, recalled } of losses) {
-    const own = items.filter((item) => 'term' in item && incarnationOf(item.term) === incarnation);
-    const listed = new Set<Send | null>();
-    for (const item of own) {
-      if (item.kind === 'unreadable') continue;
-      const send = item.kind === 'message' ? sendOf(ledger, item.found.message) : null;
-      if (item.isCommitted && item.index > old.applied.length) {
-        ledger.violate('misListed', `entry ${item.index} was never committed`, send, null);
-      }
-      if (item.kind !== 'message' || item.found.role === 'sentBack') continue;
-      listed.add(send);
-      if (send === null || keptTries.has(tryOf(item.found.message))) {
-        ledger.violate('misListed', `entry ${item.index} has only a copy`, send, null);
-      }
-    }
+/** @param lists by broker group, from the best disk of every lost site */
+export function judgeLists(
+  ledger: Ledger,
+  losses: readonly Loss[],
+  lists: ReadonlyMap<string, readonly JudgedItem[]>,
+): void {
+  for (const { acknowledged, groups, idsOf, lost, recalled } of losses) {
+    const own = groups.flatMap((group) => trueItemsOf(ledger, group, lists.get(group.name) ?? []));
+    const listed = new Set(
+      own.map((item) => (item.kind === 'message' ? sendOf(ledger, item.found.message) : null)),
+    );
     for (const send of lost.filter((each) => !listed.has(each))) {
       ledger.violate('unlisted', `the list lacks ${send.name}`, send, null);
     }
@@ -152,6 +181,25 @@ export function judgeList(ledger: Ledger, losses: readonly Loss[], items: readon
       ledger.violate('unlisted', `the list lacks the recall of ${send.name}`, send, null);
     }
   }
+}
+
+/** Checks the items of one loss of a broker group. @returns them, without retries and dead letters */
+function trueItemsOf(ledger: Ledger, { old, keptCount }: LostGroup, all: readonly JudgedItem[]) {
+  const keptTries = new Set(messagesIn(old.applied.slice(0, keptCount)).map(tryOf));
+  return all.filter((item) => {
+    if (item.kind === 'unreadable' || incarnationOf(item.term) !== incarnationOf(old.term()))
+      return false;
+    const send = item.kind === 'message' ? sendOf(ledger, item.found.message) : null;
+    if (item.isCommitted && item.index > old.applied.length) {
+      ledger.violate('misListed', `entry ${item.index} was never committed`, send, null);
+    }
+    if (item.kind !== 'message') return true;
+    if (item.found.role === 'sentBack') return false;
+    if (send === null || keptTries.has(tryOf(item.found.message))) {
+      ledger.violate('misListed', `entry ${item.index} has only a copy`, send, null);
+    }
+    return true;
+  });
 }
 
 function messagesIn(entries: readonly CommittedEntry[]): readonly StoredMessage[] {
