@@ -24,7 +24,7 @@ export const LATER_LEVEL = FEATURE_LEVEL_MAX + 1;
 
 /** Why the retention of a topic was set. */
 export const RETENTION_REASONS = defineTable({
-  letter: '}',
+  letter: '|',
   name: 'reasons of retention',
   since: LATER_LEVEL,
   topicAt: 'first',

@@ -52,8 +52,9 @@ async function openScene(owner: Owner) {
   const nameServers = [await plan({}), await plan({})] as const;
   await Promise.all(nameServers.map((each) => each.startNameServer(secured)));
   const nameServer = nameServers.map((each) => each.nameServer).join();
-  const a = await plan({ nameServer, directoryOf: (id) => join(cwd, 'old', id) });
-  const b = await plan({ nameServer, groupId: 'broker-b', nodePrefix: 'm' });
+  const directoryOf = (id: string) => join(cwd, 'old', id);
+  const a = await plan({ nameServer, directoryOf });
+  const b = await plan({ nameServer, directoryOf, groupId: 'broker-b', nodePrefix: 'm' });
   const shell = localShell(owner, cwd, {
     MQ_RAFT_NAMESRV: nameServer,
     MQ_RAFT_CREDENTIALS: key,
@@ -150,6 +151,14 @@ test(
 
       match(await runNext(), /lacking.*sent again/);
       equal(blocks.length, 0);
+      match(await shell('mq-raft site reconcile old/m1 --resend'), /is complete/);
+      for (const each of clients) {
+        await each.client.until(
+          'every lost message',
+          () => hasAllAfter(each, 0),
+          KEYED_CATCH_UP_MS,
+        );
+      }
 
       // The first old node meets a survivor or the name server. The second can meet only the name server.
       inRegion('main');

@@ -10,7 +10,7 @@ const SIZE_LIMIT_BYTES = 8 * KIB;
 /** The broker forgets the members of a group so long after they have gone. */
 const DEPARTURE_MS = 15_000;
 /** What the leader has decided to remove commits within this time, also across a stall. */
-const SETTLE_MS = 5_000;
+export const SETTLE_MS = 5_000;
 
 type Subject<Each = Decision> = Each extends Decision ? Omit<Each, keyof Span> : never;
 

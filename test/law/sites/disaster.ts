@@ -13,6 +13,7 @@ import { MemoryReplica } from '../../broker/memory-replica.ts';
 import { MemoryDisk } from '../../memory/memory-disk.ts';
 import { MemoryKvStore } from '../../memory/memory-kv-store.ts';
 import { writeOldDirectory } from '../../store/old-directory.ts';
+import { SETTLE_MS } from '../features/decisions.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { SWEEP } from '../features/moves.ts';
@@ -149,12 +150,13 @@ async function loseSite(stage: Stage): Promise<Loss> {
     spared: spared.map(({ options }) => options.log),
   });
   await asFault(stage, () => failOver(stage, doomed, Math.max(...terms.map(incarnationOf))));
+  await repeatChanges(stage, fromMs);
   return loss;
 }
 
-/** What `site fail-over` does, and then the operator, for changes that may be lost. */
+/** As `site fail-over` does it. */
 async function failOver(stage: Stage, doomed: readonly BrokerGroup[], incarnationMax: number) {
-  const { groups, ledger, operator, random, timeline } = stage;
+  const { ledger, operator, random, timeline } = stage;
   const finish = {
     kind: 'failOverFinish',
     to: 'west',
@@ -171,8 +173,24 @@ async function failOver(stage: Stage, doomed: readonly BrokerGroup[], incarnatio
       trouble(stage, `${brokers.options.name} has failed over. ${findings}`);
     }),
   );
-  for (const topic of TOPICS) await operator.extendTopic(topic);
-  for (const group of groups) await operator.createGroup(group);
+}
+
+/** The creation of a topic or consumer group may be lost, and so may the end of a topic's retention. */
+async function repeatChanges(stage: Stage, fromMs: number): Promise<void> {
+  const { groups, ledger, operator, timeline } = stage;
+  await asFault(stage, async () => {
+    for (const topic of TOPICS) await operator.extendTopic(topic);
+    for (const group of groups) await operator.createGroup(group);
+  });
+  for (const each of [...ledger.decisions]) {
+    if (each.kind !== 'expiry' || each.topic === null || each.untilMs < fromMs) continue;
+    const again = { ...each, untilMs: Infinity };
+    ledger.decisions.push(again);
+    const change = { topic: each.topic, mayCreate: false, messageTypes: [], maxRetentionMs: 0 };
+    await operator.ask({ kind: 'topicChange', ...change });
+    await timeline.sleep(SETTLE_MS);
+    again.untilMs = ledger.nowMs();
+  }
 }
 
 /** `site reconcile --resend --into-new-topics`, until nothing is refused but for a missing disk. */

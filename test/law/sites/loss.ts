@@ -146,6 +146,14 @@ export function noteResent(ledger: Ledger, name: string, item: JudgedMessage): v
     send,
     `reconcile finds it in entry ${item.index} of ${name}: ${item.state} ${item.reason}`,
   );
+  const mayHaveExpired = ledger.decisions.some(
+    (each) =>
+      each.kind === 'expiry' &&
+      each.topic === null &&
+      send.firstTryMs + each.ageMs <= ledger.nowMs(),
+  );
+  // Nothing is left of a retry that has expired.
+  if (item.state === 'resent' && send.asked.length > 1 && mayHaveExpired) send.isSingle = false;
   send.lastTryMs = ledger.nowMs();
 }
 

@@ -26,6 +26,7 @@ import { priorityQueues, topicTypes } from '../tables/topics/topic-table.ts';
 import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
 import { formerQueues } from './consumers/former-queues.ts';
 import { popModes } from './consumers/pop-modes.ts';
+import { pullRewinds } from './consumers/pull-rewinds.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
@@ -314,6 +315,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   losses,
   lossNumbers,
   seats,
+  pullRewinds,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

@@ -7,6 +7,7 @@ import { field, flag, text, u32List, u64 } from '../../../../protocol/wire/recor
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
+import { endRewind } from './pull-rewinds.ts';
 
 export const pulledQueues = defineTable({
   letter: 'p',
@@ -44,7 +45,10 @@ export const pullSwitch = defineCommand(pullSwitchFormat, {
       if (topic === null || queueId >= topic.config.queueCount) continue;
       const key = { topicNumber: topic.number, group: command.group, queueId };
       if (!command.isPulled) rows.delete(key);
-      else if (rows.get(key) === null) rows.put({ ...key, sinceMs: command.atMs });
+      else if (rows.get(key) === null) {
+        rows.put({ ...key, sinceMs: command.atMs });
+        endRewind(tables, key);
+      }
     }
     return { kind: 'pullSwitched' };
   },

@@ -8,6 +8,7 @@ import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { QueueOfGroup } from '../../tables/values.ts';
 import { formerQueues } from './former-queues.ts';
+import { awaitsRewind, pullRewinds } from './pull-rewinds.ts';
 import { pulledQueues } from './pulled-queues.ts';
 import { queueLocks } from './queue-locks.ts';
 import { queueResets } from './queue-resets.ts';
@@ -21,6 +22,7 @@ interface QueueState {
   readonly isPulled: boolean;
   readonly reset: QueueOffset | null;
   readonly isFormer: boolean;
+  readonly isRewound: boolean;
 }
 
 type PullingTables = Pick<Tables, 'of' | 'topics' | 'queues' | 'consumerOffsets'>;
@@ -75,8 +77,8 @@ export class PullingView {
 
   /** The offset of a pending reset; null if there is none. Retention may have passed it. */
   reset(queue: QueueOfGroup): QueueOffset | null {
-    const { reset, isFormer } = this.#stateOf(queue);
-    if (reset !== null || !isFormer) return reset;
+    const { reset, isFormer, isRewound } = this.#stateOf(queue);
+    if (reset !== null || !(isFormer || isRewound)) return reset;
     const { consumerOffsets, queues } = this.#tables;
     const { group, queueId } = queue;
     const topicNumber = this.#numberOf(queue.topic) ?? 0;
@@ -86,12 +88,17 @@ export class PullingView {
 
   #stateOf({ group, topic, queueId }: QueueOfGroup): QueueState {
     const topicNumber = this.#numberOf(topic);
-    if (topicNumber === null) return { isPulled: false, reset: null, isFormer: false };
+    if (topicNumber === null)
+      return { isPulled: false, reset: null, isFormer: false, isRewound: false };
     const key = { topicNumber, group, queueId };
     return this.#cached(this.#queueStates, suffixOf(key), () => {
       const reset = this.#tables.of(queueResets).get(key);
+      const isPulled = this.#tables.of(pulledQueues).get(key) !== null;
       return {
-        isPulled: this.#tables.of(pulledQueues).get(key) !== null,
+        isPulled,
+        // Broadcasting members send nothing back.
+        isRewound:
+          isPulled && awaitsRewind(this.#tables, key) && this.isBroadcasting(group, topic) !== true,
         reset: reset === null ? null : QueueOffset(reset.queueOffset),
         isFormer: this.#tables.of(formerQueues).get({ group, topic, queueId }) !== null,
       };
@@ -104,6 +111,7 @@ export class PullingView {
       tables.of(pulledQueues).version +
       tables.of(queueResets).version +
       tables.of(formerQueues).version +
+      tables.of(pullRewinds).version +
       tables.of(subscribedTopics).version;
     if (version !== this.#cachedVersion) {
       this.#cachedVersion = version;

@@ -15,6 +15,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
 import { formerQueues } from './former-queues.ts';
+import { endRewind } from './pull-rewinds.ts';
 
 export const queueResets = defineTable({
   letter: 'r',
@@ -53,6 +54,7 @@ export const queueReset = defineCommand(queueResetFormat, {
       const key = { topicNumber: topic.number, group, queueId };
       if (!isDone) rows.put({ ...key, queueOffset });
       else if (rows.get(key)?.queueOffset === queueOffset) rows.delete(key);
+      if (isDone) endRewind(tables, key);
       const former = { group, topic: name, queueId };
       if (isDone && formerRows.get(former) !== null) formerRows.delete(former);
     }

@@ -4,11 +4,11 @@ import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
+import { rewindPulls } from '../consumers/pull-rewinds.ts';
 import { defineCommand } from '../define-command.ts';
 import { histories, partsOf } from '../placement/histories.ts';
 import { ownSpans } from '../placement/own-spans.ts';
 import { placedSpans } from '../placement/placements.ts';
-import { rewindPulls } from './rewind-pulls.ts';
 
 const historyPutFormat = commandFormat(
   'historyPut',
@@ -23,7 +23,7 @@ export interface HistoryPutResult {
 
 export const historyPut = defineCommand(historyPutFormat, {
   summary:
-    'makes a new history count for a broker group, marks its others in that cluster as former, and after a fail-over rewinds pulls of queues that came from it',
+    'makes a new history count for a broker group, marks its others in that cluster as former, and after a fail-over rewinds pulls of topics with queues that came from it',
   apply: (tables, { brokerGroup, clusterId }): HistoryPutResult => {
     const rows = tables.of(histories);
     if (rows.get({ brokerGroup, clusterId }) !== null) return { kind: 'historyPut' };
@@ -50,21 +50,23 @@ export const historyPut = defineCommand(historyPutFormat, {
 
 /**
  * A member that has gone on to a span here would never meet the rewind in an earlier span of a group that has failed
- * over. A pending reset here makes its next pull look at the whole chain (cluster/queue-pulls.ts).
+ * over. A rewind here makes its next pull look at the whole chain (cluster/queue-pulls.ts).
  */
 function rewindMovedQueues(tables: Tables, failedOver: string): void {
+  const numbers = tables.topics.all().map(({ number }) => number);
   // The digest depends on the order.
-  for (const { number: topicNumber, config } of tables.topics
-    .all()
-    .toSorted((a, b) => a.number - b.number)) {
-    const later = [...tables.of(ownSpans).rows({ topicNumber })].filter(({ epoch }) => epoch > 0);
-    if (later.length === 0) continue;
-    const follows = ({ epoch, from, queueId }: (typeof later)[number]): boolean =>
-      from === failedOver ||
-      [...tables.of(placedSpans).rows({ topicNumber, queueId })].some(
-        (each) => each.epoch < epoch && each.brokerGroup === failedOver,
-      );
-    const queueIds = new Set(later.filter(follows).map(({ queueId }) => queueId));
-    rewindPulls(tables, topicNumber, config.topic, (queueId) => queueIds.has(queueId));
+  for (const topicNumber of numbers.sort((a, b) => a - b)) {
+    if (followsSpanOf(tables, topicNumber, failedOver)) rewindPulls(tables, topicNumber);
   }
+}
+
+/** This copy of the catalogue may lack the latest moves, and an own span knows only the one before it. */
+function followsSpanOf(tables: Tables, topicNumber: number, other: string): boolean {
+  for (const { epoch, from, queueId } of tables.of(ownSpans).rows({ topicNumber })) {
+    if (epoch === 0) continue;
+    const chain = [...tables.of(placedSpans).rows({ topicNumber, queueId })];
+    if (from === other || chain.some((each) => each.epoch < epoch && each.brokerGroup === other))
+      return true;
+  }
+  return false;
 }

@@ -6,7 +6,7 @@
 import type { LogIndex, PhysicalOffset } from '../../../../base/units.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { rewindPulls } from './rewind-pulls.ts';
+import { rewindPulls } from '../consumers/pull-rewinds.ts';
 
 export const incarnationEnds = defineTable({
   letter: '(',
@@ -53,6 +53,6 @@ export function endIncarnation(
       const end = tables.queues.range(topicNumber, queueId).next;
       if (end > 0) rows.put({ topicNumber, queueId, incarnation, end });
     }
-    rewindPulls(tables, topicNumber, config.topic, () => true);
+    rewindPulls(tables, topicNumber);
   }
 }

@@ -11,6 +11,7 @@ import { closeGroupBooks, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
+import { pullRewinds } from '../consumers/pull-rewinds.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
@@ -97,6 +98,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
       tables.of(pulledQueues).clear({ topicNumber, group });
       tables.of(queueLocks).clear({ topicNumber, group });
       tables.of(queueResets).clear({ topicNumber, group });
+      tables.of(pullRewinds).clear({ topicNumber, group });
       tables.of(popModes).clear({ topicNumber, group });
     }
     return { kind: 'groupDeleted', existed };

@@ -1,0 +1,49 @@
+/**
+ * A pull consumer may have passed a message because it had sent it back, and a fail-over may have lost that copy. So it
+ * returns to its saved offset, as if a reset to that were pending (pulling-view.ts).
+ *
+ * A rewind writes one row for its topic, however many queues and consumer groups that has. A queue whose own row has a
+ * lower count is still to be rewound.
+ */
+import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
+import type { Tables } from '../../tables/tables.ts';
+
+export const pullRewinds = defineTable({
+  letter: '}',
+  name: 'pull rewinds',
+  since: 3,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, group: textColumn, queueId: u32Column },
+  valueColumns: { count: u32Column },
+});
+
+interface Key {
+  readonly topicNumber: number;
+  readonly group: string;
+  readonly queueId: number;
+}
+
+/** No consumer group has an empty name. */
+function keyOfTopic(topicNumber: number): Key {
+  return { topicNumber, group: '', queueId: 0 };
+}
+
+function countAt(tables: Pick<Tables, 'of'>, key: Key): number {
+  return tables.of(pullRewinds).get(key)?.count ?? 0;
+}
+
+export function rewindPulls(tables: Tables, topicNumber: number): void {
+  const key = keyOfTopic(topicNumber);
+  tables.of(pullRewinds).put({ ...key, count: countAt(tables, key) + 1 });
+}
+
+export function awaitsRewind(tables: Pick<Tables, 'of'>, key: Key): boolean {
+  const count = countAt(tables, keyOfTopic(key.topicNumber));
+  return count > 0 && countAt(tables, key) < count;
+}
+
+/** A member has arrived where it was sent, or the queue is pulled only from now on. */
+export function endRewind(tables: Tables, key: Key): void {
+  if (!awaitsRewind(tables, key)) return;
+  tables.of(pullRewinds).put({ ...key, count: countAt(tables, keyOfTopic(key.topicNumber)) });
+}
