@@ -64,7 +64,7 @@ export function summaryOf(
   if (code === 'busy' && cause?.code === 'quotaExceeded') return cause;
   return new BrokerError(
     attempts.length === 0 ? 'timeout' : code,
-    `No answer to ${request.kind} within ${timeoutMs} ms after ${attempts.length} attempts` +
+    `No answer to ${request.kind} within ${Math.round(timeoutMs)} ms after ${attempts.length} attempts` +
       (tried === '' ? '' : `; ${tried}`),
     cause === undefined ? {} : { cause },
   );

@@ -43,9 +43,10 @@ export interface Questions extends ClusterQuestions {
   /** Requested first: identifies the node and the session's permissions. */
   session: { asks: Nothing; answer: Session };
   overview: { asks: Nothing; answer: Overview };
+  totals: { asks: Nothing; answer: Totals };
   topics: { asks: ListQuery & { readonly system?: string }; answer: TopicPage };
   topic: { asks: { readonly name: string }; answer: TopicView };
-  groups: { asks: ListQuery; answer: GroupPage };
+  groups: { asks: ListQuery & { readonly withLetters?: string }; answer: GroupPage };
   group: { asks: { readonly name: string }; answer: GroupView };
   find: { asks: { readonly id: string; readonly topic?: string }; answer: MessagePage };
   trace: { asks: TraceQuery; answer: MessageTrace };
@@ -98,12 +99,15 @@ export interface Session {
   readonly maySignOut: boolean;
 }
 
-export interface Overview extends Incomplete {
+export interface Overview {
   readonly groups: readonly BrokerGroupView[];
   readonly nameServers: ClusterStatus['nameServers'];
-  readonly atMs: number;
+}
+
+export interface Totals extends Incomplete {
   /** null if unknown. */
   readonly messaging: {
+    readonly atMs: number;
     readonly topicCount: number;
     readonly messageCount: number;
     readonly delayedCount: number;

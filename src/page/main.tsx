@@ -166,7 +166,7 @@ function Shown({ place }: { readonly place: Place }): VNode {
     case 'messages':
       return <Messages place={place} />;
     case 'letters':
-      return name === '' ? <Letters /> : <LettersOf key={name} place={place} />;
+      return name === '' ? <Letters place={place} /> : <LettersOf key={name} place={place} />;
     case 'waiting':
       return <Waiting />;
     case 'clients':

@@ -169,9 +169,10 @@ export function Answered<Answer>({
           </p>
         )}
         {silent.map(({ group, why }) => (
-          <p class="notice warn" key={group}>
-            {common.silent(group)}: <Said text={why} />
-          </p>
+          <details class="notice warn" key={group}>
+            <summary>{common.silent(group)}</summary>
+            <Said text={why} />
+          </details>
         ))}
         {answer === null && trouble === null && <p class="loading">{common.loading}</p>}
       </div>

@@ -158,10 +158,15 @@ test('a secret is in one answer only, and in no audit record', async (t) => {
 });
 
 test('rules, users and quotas are changed and removed', async (t) => {
-  const { ask, change } = await openPage(t);
+  const own = await openBroker({ accessMode: 'observe' });
+  const { ask, change } = await openPage(t, undefined, own);
   const [user, on] = ['app', { resource: 'topic', pattern: 'pay*' } as const];
   await change('userAdd', { user, isSuper: false });
   await change('ruleAdd', { user, ...on, actions: ['pub', 'sub'], isDenied: false, sources: [] });
+  equal(
+    own.accessEvents.at(-1)?.about,
+    'user=app resource=topic pattern=pay* actions=["pub","sub"] isDenied=false sources=[]',
+  );
   await change('ruleRemove', { user, ...on, actions: ['pub'] });
   await change('userSet', { user, isEnabled: false });
   const [row] = (await ask('users', { name: user })).rows;

@@ -8,8 +8,8 @@ import { browserPath, startBrowser } from './browser.ts';
 import { aMessage, openShop } from './shop.ts';
 
 const FOLDER = 'docs/images';
-/** Messages between two looks of the page, so that its chart has a shape. */
-const TRAFFIC = [4, 9, 14, 12, 18, 26, 22, 30, 24, 28, 20, 25] as const;
+/** Messages in each five seconds, so that the chart has a shape. */
+const TRAFFIC = [4, 9, 14, 12, 18, 26, 22, 30, 24, 28, 20, 25, 31, 36, 33, 40, 35, 38] as const;
 
 interface Picture {
   readonly name: string;
@@ -24,7 +24,7 @@ const HOME: Picture = {
   view: 'safety',
   colorScheme: 'light',
   width: 1_280,
-  height: 900,
+  height: 1_120,
 };
 const MORE: readonly Picture[] = [
   {
@@ -69,7 +69,7 @@ await owning(async (owner) => {
   const home = await openAt(browser, url, HOME);
   for (const count of TRAFFIC) {
     await client.send(Array.from({ length: count }, (_, i) => aMessage('orders', `{"i":${i}}`)));
-    await home.waitForResponse((response) => response.url().endsWith('/api/overview'));
+    await home.waitForResponse((response) => response.url().endsWith('/api/history'));
   }
   await save(home, HOME);
   for (const picture of MORE) await save(await openAt(browser, url, picture), picture);

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import type { Backlog, Outlook } from '../../protocol/requests/outlook.ts';
 import { unreplayedOf } from '../../protocol/unreplayed.ts';
-import type { Overview } from '../api.ts';
+import type { Totals } from '../api.ts';
 import type { Subject } from '../api-cluster.ts';
 import { useAnswer } from '../ask.ts';
 import { durationText, sizeText } from '../format.ts';
@@ -20,23 +20,25 @@ const PERIOD_MS = 10_000;
 /** For each kind of warning. */
 const ITEMS_MAX = 5;
 
-/** @param overview adds the transactions and dead letters of the whole cluster */
+/** @param messaging adds the transactions and dead letters of the whole cluster */
 export function Attention({
-  overview,
+  messaging = null,
   subject: { group, topic } = {},
 }: {
   readonly subject?: Subject;
-  readonly overview?: Overview;
+  readonly messaging?: Totals['messaging'];
 }): VNode {
   const words = useWords();
   const live = useAnswer('outlook', topic === undefined ? {} : { topic }, PERIOD_MS);
+  // During an upgrade, an older leader has no outlook.
+  const isFailed = live.trouble !== null && live.trouble.code !== 'unsupported';
   const items = [
     ...(live.answer === null ? [] : outlookItems(live.answer, group, words)),
-    ...(overview === undefined ? [] : overviewItems(overview, words)),
+    ...totalItems(messaging, words),
   ];
   return (
     <div>
-      {live.trouble !== null && <Answered live={{ ...live, answer: null }}>{() => null}</Answered>}
+      {isFailed && <Answered live={{ ...live, answer: null }}>{() => null}</Answered>}
       {items.length > 0 && (
         <section class="card attention">
           <h2>{words.safety.attention}</h2>
@@ -83,10 +85,10 @@ function outlookItems(outlook: Outlook, group: string | undefined, words: Words)
   ];
 }
 
-function overviewItems({ atMs, messaging }: Overview, words: Words): readonly Item[] {
+function totalItems(messaging: Totals['messaging'], words: Words): readonly Item[] {
   if (messaging === null) return [];
   const { common, safety } = words;
-  const { failing, failingCount, parkedCount, strandedCount } = messaging;
+  const { atMs, failing, failingCount, parkedCount, strandedCount } = messaging;
   return [
     ...counted(parkedCount, safety.parked, linkTo('waiting')),
     ...counted(strandedCount, safety.stranded, linkTo('waiting')),

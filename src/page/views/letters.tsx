@@ -7,27 +7,30 @@ import type { LetterPage, LetterView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { countText, newId } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, Empty, Foreign, NameLink, Table, Time } from '../parts.tsx';
+import { Answered, Empty, Foreign, NameLink, Pager, Table, Time } from '../parts.tsx';
 import { linkTo, type Place, stayWith } from '../place.ts';
 import type { Words } from '../words.ts';
 import { Body } from './message-card.tsx';
 
-export function Letters(): VNode {
+export function Letters({ place }: { readonly place: Place }): VNode {
   const words = useWords();
   const { letters } = words;
-  const live = useAnswer('groups', { sort: 'letters' });
+  const live = useAnswer('groups', {
+    sort: 'letters',
+    withLetters: 'yes',
+    from: place.asks['from'] ?? '0',
+  });
   return (
     <>
       <h1 tabIndex={-1}>{letters.title}</h1>
       <p class="intro">{letters.intro}</p>
       <Answered live={live} silent={live.answer?.silent ?? []}>
         {({ rows }) => {
-          const having = rows.filter(({ deadLetters }) => deadLetters !== null);
-          if (having.length === 0) return <Empty>{letters.none}</Empty>;
+          if (rows.length === 0) return <Empty>{letters.none}</Empty>;
           return (
             <Table
               label={letters.choose}
-              rows={having}
+              rows={rows}
               keyOf={({ group: consumerGroup }) => consumerGroup}
               columns={[
                 {
@@ -56,6 +59,7 @@ export function Letters(): VNode {
           );
         }}
       </Answered>
+      {live.answer !== null && <Pager page={live.answer} place={place} />}
     </>
   );
 }

@@ -19,7 +19,7 @@ export function Losses({ asks }: { readonly asks: AccountAsked }): VNode {
     <section class="card">
       <h2>{books.losses}</h2>
       <Answered live={live} silent={live.answer?.silent ?? []}>
-        {({ droppedUntilMs, losses, omittedCount }) => (
+        {({ droppedUntilMs, losses, omittedCount, silent }) => (
           <>
             {losses.length > 0 && (
               <Table
@@ -29,7 +29,7 @@ export function Losses({ asks }: { readonly asks: AccountAsked }): VNode {
                 keyOf={(loss) => JSON.stringify(loss)}
               />
             )}
-            {losses.length === 0 && droppedUntilMs === null && (
+            {losses.length + silent.length === 0 && droppedUntilMs === null && (
               <p class="quiet">{books.noLosses}</p>
             )}
             {omittedCount > 0 && (

@@ -196,7 +196,14 @@ function Events({ events }: { readonly events: readonly AdminEvent[] }): VNode {
             { title: operations.when, cell: ({ atMs }) => <Time atMs={atMs} /> },
             { title: operations.who, isExtra: true, cell: ({ actor }) => <Foreign text={actor} /> },
             { title: operations.what, cell: ({ action }) => <Foreign text={action} /> },
-            { title: operations.phase, cell: ({ phase }) => <Said text={phase} /> },
+            {
+              title: operations.phase,
+              cell: ({ phase }) => (
+                <span class="whole">
+                  <Said text={phase} />
+                </span>
+              ),
+            },
             {
               title: operations.details,
               isExtra: true,

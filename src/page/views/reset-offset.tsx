@@ -1,6 +1,7 @@
 /** Resets a consumer group's offsets in a topic, after a preview for each queue. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { withoutJumps } from '../../protocol/fork-offsets.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { Changes, ResetRequest } from '../api.ts';
 import { countText } from '../format.ts';
@@ -107,7 +108,8 @@ function PlanTable({ plan }: { readonly plan: Plan }): VNode {
   const { reset } = words;
   const difference = (from: number, to: number): string => {
     if (from === to) return reset.same;
-    return to < from ? reset.again(from - to) : reset.skipped(to - from);
+    const count = withoutJumps(Math.abs(to - from));
+    return to < from ? reset.again(count) : reset.skipped(count);
   };
   return (
     <Table

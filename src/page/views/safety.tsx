@@ -1,7 +1,7 @@
 /** The home view: one sentence on the safety of each broker group. */
 
 import type { VNode } from 'preact';
-import type { NodeRow, Overview } from '../api.ts';
+import type { NodeRow, Overview, Totals } from '../api.ts';
 import type { History } from '../api-cluster.ts';
 import { type Live, useAnswer } from '../ask.ts';
 import { rateText, timeText } from '../format.ts';
@@ -16,12 +16,13 @@ import { LastHour, useHistory } from './last-hour.tsx';
 export function Safety(): VNode {
   const words = useWords();
   const live = useAnswer('overview', {});
+  const totals = useAnswer('totals', {});
   const history = useHistory({});
   return (
     <>
       <h1 tabIndex={-1}>{words.safety.title}</h1>
-      <Answered live={live} silent={live.answer?.silent ?? []}>
-        {(overview) => <Seen overview={overview} history={history} />}
+      <Answered live={live}>
+        {(overview) => <Seen overview={overview} totals={totals} history={history} />}
       </Answered>
     </>
   );
@@ -30,21 +31,28 @@ export function Safety(): VNode {
 function Seen({
   history,
   overview,
+  totals,
 }: {
   readonly overview: Overview;
+  readonly totals: Live<Totals>;
   readonly history: Live<History>;
 }): VNode {
   const { safety } = useWords();
-  const { atMs, groups, messaging, nameServers } = overview;
-  const rate = history.answer?.points.at(-1)?.stored ?? null;
+  const { groups, nameServers } = overview;
+  const messaging = totals.answer?.messaging ?? null;
+  const rate = history.trouble === null ? history.answer?.points.at(-1)?.stored : null;
   return (
     <>
-      {messaging !== null && <Attention overview={overview} />}
+      {groups.some(({ leader }) => leader !== null) && <Attention messaging={messaging} />}
       {groups.map((group) => (
         <GroupSafety key={group.group} group={group} isOne={groups.length === 1} />
       ))}
       <SecurityWarnings nodes={groups.flatMap(({ nodes }) => nodes)} />
-      {messaging !== null && <Figures messaging={messaging} rate={rate} />}
+      <div>
+        <Answered live={totals} silent={totals.answer?.silent ?? []}>
+          {() => messaging !== null && <Figures messaging={messaging} rate={rate ?? null} />}
+        </Answered>
+      </div>
       <LastHour live={history} />
       {messaging !== null && (
         <section class="card">
@@ -52,7 +60,7 @@ function Seen({
           {messaging.behind.length === 0 ? (
             <p class="quiet">{safety.nobodyBehind}</p>
           ) : (
-            <GroupTable rows={messaging.behind} nowMs={atMs} />
+            <GroupTable rows={messaging.behind} nowMs={messaging.atMs} />
           )}
         </section>
       )}
@@ -105,7 +113,7 @@ function Figures({
   messaging,
   rate,
 }: {
-  readonly messaging: NonNullable<Overview['messaging']>;
+  readonly messaging: NonNullable<Totals['messaging']>;
   readonly rate: number | null;
 }): VNode {
   const words = useWords();

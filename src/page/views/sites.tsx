@@ -15,7 +15,7 @@ export function Sites(): VNode {
     <>
       <h1 tabIndex={-1}>{views.sites}</h1>
       <p class="intro">{sites.intro}</p>
-      <Answered live={live} silent={live.answer?.silent ?? []}>
+      <Answered live={live}>
         {({ groups }) =>
           groups.map((group) => (
             <OfGroup key={group.group} group={group} isOne={groups.length === 1} />
@@ -119,16 +119,16 @@ function Policy({
   readonly sites: SitesView;
   readonly hasStandby: boolean;
 }) {
-  const { common, sites: words } = useWords();
+  const { sites: words } = useWords();
   const { incarnation, policy } = sites;
   const { commitsInTwo, leaderZones, standbyLagMaxMessages: lagMax, survives } = policy;
   const bound = lagMax === undefined ? words.unbounded : words.messages(lagMax);
   return (
     <Facts
       facts={[
-        [words.declared, survives === undefined ? common.none : words.domains[survives]],
+        [words.declared, survives === undefined ? words.undeclared : words.domains[survives]],
         [words.commits, commitsInTwo === undefined ? words.majority : words.inTwo(commitsInTwo)],
-        [words.leaders, leaderZones.join(', ') || common.none],
+        [words.leaders, leaderZones.join(', ') || words.undeclared],
         ...(hasStandby ? [[words.bound, bound] as const] : []),
         ...(incarnation === null ? [] : [[words.incarnation, incarnation] as const]),
       ]}

@@ -31,6 +31,7 @@ export const sitesEn = {
   unknown: 'not recorded',
   declared: 'Must survive',
   domains: { node: 'a node', zone: 'a zone', region: 'a region' },
+  undeclared: 'not declared',
   commits: 'A message is stored in',
   inTwo: (rule: SiteKind) => `two ${rule}s`,
   majority: 'any majority',
@@ -44,7 +45,7 @@ export const sitesEn = {
     `lacks ${isExact ? '' : 'at most '}${plural(count, 'message')}, the oldest for ${duration}`,
   standbySilent: (nodes: string) => `Standby does not answer: ${nodes}.`,
   standby: (region: string, count: number) =>
-    `A fail-over to the standby in ${region} now would lose ${count === 0 ? 'no message' : `up to ${plural(count, 'acknowledged message')}`}.`,
+    `A fail-over to region ${region} would now lose ${count === 0 ? 'no message' : `up to ${plural(count, 'acknowledged message')}`}.`,
 };
 
 const DOMAINS_ZH = { node: '节点', zone: '可用区', region: '地域' } as const;
@@ -73,6 +74,7 @@ export const sitesZh: typeof sitesEn = {
   unknown: '未记录',
   declared: '须能承受的故障',
   domains: { node: '一个节点', zone: '一个可用区', region: '一个地域' },
+  undeclared: '未声明',
   commits: '消息写入',
   inTwo: (rule) => `两个${DOMAINS_ZH[rule]}`,
   majority: '任意多数派',
@@ -86,5 +88,5 @@ export const sitesZh: typeof sitesEn = {
     `${isExact ? '' : '最多'}缺少 ${number(count)} 条消息，最早的已有 ${duration}`,
   standbySilent: (nodes) => `灾备节点没有应答：${nodes}。`,
   standby: (region, count) =>
-    `若现在故障切换到 ${region} 的灾备节点，${count === 0 ? '不会丢失消息' : `最多丢失 ${number(count)} 条已确认的消息`}。`,
+    `若现在故障切换到地域 ${region}，${count === 0 ? '不会丢失消息' : `最多丢失 ${number(count)} 条已确认的消息`}。`,
 };

@@ -391,6 +391,8 @@ const TOLD = [
   'pattern',
   'actions',
   'rules',
+  'isDenied',
+  'sources',
   'isSuper',
   'isEnabled',
   'permission',

@@ -17,6 +17,7 @@ import type {
   Overview,
   SitesView,
   TopicRow,
+  Totals,
 } from '../../../../page/api.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../../protocol/admin/admin-report.ts';
@@ -39,24 +40,17 @@ export interface Lists {
   transactions(): ReturnType<typeof strandedOf>;
 }
 
-export async function overview(sources: PageSources, lists: Lists): Promise<Overview> {
-  const status = await sources.status();
+/** Waits for no list, so that it says at once when a broker group is lost. */
+export async function overview(sources: PageSources, status: ClusterStatus): Promise<Overview> {
   const brokerGroups = await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     return groupView(brokerGroup, await membersOf(sources, brokerGroup));
   });
-  const always = {
-    groups: brokerGroups,
-    nameServers: status.nameServers,
-    atMs: sources.clock.wallMs(),
-  };
-  // Without a leader anywhere, lists would wait for one.
-  if (brokerGroups.every(({ leader }) => leader === null)) {
-    return { ...always, messaging: null, silent: [] };
-  }
-  return { ...always, ...(await messagingOf(status, lists)) };
+  return { groups: brokerGroups, nameServers: status.nameServers };
 }
 
-async function messagingOf({ groups }: ClusterStatus, lists: Lists) {
+export async function totalsOf({ groups }: ClusterStatus, lists: Lists): Promise<Totals> {
+  // Without a leader anywhere, lists would wait for one.
+  if (groups.every(({ leader }) => leader === null)) return { messaging: null, silent: [] };
   const counts = groups.flatMap((brokerGroup) => leaderOf(brokerGroup)?.transactions ?? []);
   const openCount = sumOf(counts, (each) => each.openCount);
   const [topics, consumerGroups, transactions] = await Promise.all([
@@ -69,6 +63,7 @@ async function messagingOf({ groups }: ClusterStatus, lists: Lists) {
   const failing = rows.filter((row) => unreplayedOf(row) > 0);
   const lastAtMs = ({ deadLetters }: GroupRow) => deadLetters?.lastAtMs ?? 0;
   const messaging = {
+    atMs: consumerGroups.atMs,
     topicCount: shown.length,
     messageCount: sumOf(shown, ({ messageCount }) => messageCount),
     delayedCount: sumOf(shown, ({ delayedCount }) => delayedCount),
@@ -107,7 +102,7 @@ async function membersOf(
   sources: PageSources,
   { group: brokerGroup, leader, nodes }: GroupStatus,
 ): Promise<MembersReport | null> {
-  if (nodes.length === 0) return null;
+  if (nodes.every(({ report }) => report === null)) return null;
   try {
     return (await askAdmin(sources, brokerGroup, { kind: 'members' }, leader === null)).report;
   } catch (error) {

@@ -1,6 +1,7 @@
 /** The page's read-only queries, served by the same requests as the command line. */
 
 import type { GroupRow, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
+import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -11,7 +12,7 @@ import { clusterQuestions } from './cluster-questions.ts';
 import { ContentSearch } from './content-search.ts';
 import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
-import { overview, strandedOf } from './overview.ts';
+import { overview, strandedOf, totalsOf } from './overview.ts';
 import type { PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
@@ -28,6 +29,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
   const { cluster } = sources;
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
   const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
+  const status = () => shared.get('status', () => sources.status());
   const search = new ContentSearch(sources);
   const transactions = () => shared.get('stranded', () => strandedOf(sources), restPerWork);
   return {
@@ -39,9 +41,10 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
         "The audit trail is shown to super users, and on the broker's machine.",
       );
     },
-    overview: () =>
-      shared.get('overview', () =>
-        overview(sources, { topics, groups: consumerGroups, transactions }),
+    overview: () => shared.get('overview', async () => overview(sources, await status())),
+    totals: () =>
+      shared.get('totals', async () =>
+        totalsOf(await status(), { topics, groups: consumerGroups, transactions }),
       ),
     topics: async ({ find = '', from, sort = 'topic', system }) => {
       const { rows, ...rest } = await topics();
@@ -55,9 +58,11 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
         () => topicView(sources, String(name), consumerGroups),
         restPerWork,
       ),
-    groups: async ({ find = '', from, sort = 'lag' }) => {
+    groups: async ({ find = '', from, sort = 'lag', withLetters }) => {
       const { rows, ...rest } = await consumerGroups();
-      const fitting = rows.filter(({ group: consumerGroup }) => fits(consumerGroup, find));
+      const fitting = rows.filter(
+        (row) => fits(row.group, find) && (withLetters === undefined || row.deadLetters !== null),
+      );
       return { ...pageOf(sorted(fitting, GROUP_ORDERS[sort]), from), ...rest };
     },
     group: async ({ name }) => {
@@ -108,7 +113,7 @@ async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow
     let [messageCount, storedCount] = [0, 0];
     for (const queue of queues) {
       messageCount += messageCountIn(queue);
-      storedCount += queue.nextOffset;
+      storedCount += withoutJumps(queue.nextOffset);
     }
     const counts = { queueCount, messageCount, storedCount, delayedCount: topic.delayedCount ?? 0 };
     return { topic: topic.topic, ...counts, nextDeliveryAtMs, messageTypes, permission };
