@@ -106,27 +106,29 @@ export interface Overview {
 
 export interface Totals extends Incomplete {
   /** null if unknown. */
-  readonly messaging: {
-    readonly atMs: number;
-    readonly topicCount: number;
-    readonly messageCount: number;
-    readonly delayedCount: number;
-    /** Undecided transactions. */
-    readonly openCount: number;
-    /** Those about which no producer is asked any more. */
-    readonly parkedCount: number;
-    /** At least so many have no producer to ask. */
-    readonly strandedCount: number;
-    readonly groupCount: number;
-    readonly lag: number;
-    /** Those that were not replayed. */
-    readonly deadLetterCount: number;
-    /** The consumer groups with the largest lag. */
-    readonly behind: readonly GroupRow[];
-    /** The consumer groups with the newest of those dead letters. */
-    readonly failing: readonly GroupRow[];
-    readonly failingCount: number;
-  } | null;
+  readonly messaging:
+    | (LagAge & {
+        readonly atMs: number;
+        readonly topicCount: number;
+        readonly messageCount: number;
+        readonly delayedCount: number;
+        /** Undecided transactions. */
+        readonly openCount: number;
+        /** Those about which no producer is asked any more. */
+        readonly parkedCount: number;
+        /** At least so many have no producer to ask. */
+        readonly strandedCount: number;
+        readonly groupCount: number;
+        readonly lag: number;
+        /** Those that were not replayed. */
+        readonly deadLetterCount: number;
+        /** The consumer groups with the largest lag. */
+        readonly behind: readonly GroupRow[];
+        /** The consumer groups with the newest of those dead letters. */
+        readonly failing: readonly GroupRow[];
+        readonly failingCount: number;
+      })
+    | null;
 }
 
 export interface BrokerGroupView {
@@ -198,15 +200,15 @@ export interface TopicRow {
   readonly nextDeliveryAtMs: number | null;
   readonly messageTypes: readonly number[];
   readonly permission: number;
-  /** Cumulative; two samples give a rate. */
-  readonly storedCount: number;
+  /** A moving average; null if unknown. */
+  readonly storedPerMinute: number | null;
 }
 
 export interface TopicPage extends Paged<TopicRow> {
   readonly atMs: number;
 }
 
-export interface TopicView extends Incomplete {
+export interface TopicView extends Incomplete, LagAge {
   readonly topic: TopicDescription;
   /** The consumer groups with the largest lag. */
   readonly groups: readonly GroupRow[];
@@ -220,7 +222,12 @@ export interface GroupRow extends GroupLag {
   readonly deadLetterTopic: string | null;
 }
 
-export interface GroupPage extends Paged<GroupRow> {
+export interface LagAge {
+  /** How long ago the lag of the listed consumer groups was computed; null: a moment ago. */
+  readonly lagAgeMs: number | null;
+}
+
+export interface GroupPage extends Paged<GroupRow>, LagAge {
   readonly atMs: number;
 }
 

@@ -119,7 +119,7 @@ function optionsOf(element: HTMLElement, lineCount: number, locale: string): uPl
     font: `12px ${style.fontFamily}`,
   };
   const line = { width: 2, points: { show: false } };
-  const short = new Intl.NumberFormat(locale, { notation: 'compact', maximumFractionDigits: 1 });
+  const short = new Intl.NumberFormat(locale, { notation: 'compact', maximumFractionDigits: 2 });
   return {
     width: element.clientWidth,
     height: HEIGHT,

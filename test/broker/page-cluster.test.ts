@@ -115,6 +115,43 @@ test('a period that one broker group lacks is a gap, not a smaller sum', async (
   deepEqual([points.map(({ stored }) => stored), silent], [[null, 2], SILENT]);
 });
 
+test('the list of topics has the rates of all broker groups in its first answer', async (t) => {
+  const other = await openBroker();
+  const { ask, broker } = await openPage(t, other);
+  await broker.send({ topic: 'calm' }, { topic: 'calm' });
+  for (const each of [broker, other]) await each.send(...new Array(30).fill({}));
+  const { rows } = await ask('topics', { sort: 'rate' });
+  deepEqual(
+    rows.map((row) => [row.topic, row.storedPerMinute]),
+    [
+      [TOPIC, 60],
+      ['calm', 2],
+    ],
+  );
+});
+
+test('lag from a slow scan has its age, and is a gap once it is a minute old', async (t) => {
+  const { ask, broker } = await openPage(t);
+  const { clock, replica } = broker;
+  await broker.send({});
+  await broker.receive();
+  const { groups } = replica.state;
+  replica.state.groups = () => {
+    replica.state.groups = groups;
+    clock.advance(5_000);
+    return groups.call(replica.state);
+  };
+  const scanned = broker.broker.lags.groups();
+  await clock.advanceSettling(1);
+  await scanned;
+  await broker.send({});
+  broker.broker.history.record();
+  for (let i = 0; i < 6; i++) await clock.advanceSettling(PERIOD_MS);
+  const lags = (await ask('history', {})).points.map(({ lag }) => lag);
+  deepEqual([lags[0], lags.at(-1)], [1, null]);
+  equal((await ask('groups', {})).lagAgeMs, 95_001);
+});
+
 test('a topic is created once, and a repeated test message is stored once', async (t) => {
   const { ask, change, raw } = await openPage(t);
   await change('topicCreate', NEW_TOPIC);

@@ -231,6 +231,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'topicLosses':
       case 'trafficHistory':
       case 'clientList':
+      case 'topicRates':
       case 'importProgress':
       case 'userChange':
       case 'userDelete':

@@ -533,6 +533,8 @@ export const LAG_WATCH = {
   samplesMax: 240,
   /** For each figure, a sample keeps the topics and the consumer groups with the largest values. */
   sampledNamesMax: 500,
+  /** A sample has no lag if the last scan is older. */
+  sampledAgeMsMax: 60_000,
   namedTopicsMax: 3,
 } as const;
 

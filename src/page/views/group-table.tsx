@@ -1,7 +1,7 @@
 /** Consumer groups and how far they are behind. */
 import type { VNode } from 'preact';
 import { unreplayedOf } from '../../protocol/unreplayed.ts';
-import type { GroupRow } from '../api.ts';
+import type { GroupRow, LagAge } from '../api.ts';
 import { countText, durationText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { type Column, Mark, NameLink, Table } from '../parts.tsx';
@@ -42,6 +42,13 @@ export function GroupTable({
     { title: groups.topics, isExtra: true, cell: (row) => <TopicNames row={row} /> },
   ];
   return <Table label={groups.title} columns={columns} rows={rows} keyOf={({ group }) => group} />;
+}
+
+export function LagNote({ lagAgeMs }: LagAge): VNode | null {
+  const words = useWords();
+  if (lagAgeMs === null) return null;
+  const ago = words.common.ago(durationText(lagAgeMs, words));
+  return <p class="notice warn">{words.groups.lagAge(ago)}</p>;
 }
 
 export function LetterCount({

@@ -22,7 +22,7 @@ import type { Words } from '../words.ts';
 import { Attention } from './attention.tsx';
 import { ClientsOf } from './clients.tsx';
 import { Finder } from './finder.tsx';
-import { GroupTable, LetterCount } from './group-table.tsx';
+import { GroupTable, LagNote, LetterCount } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 import { ResetOffset } from './reset-offset.tsx';
 
@@ -43,6 +43,7 @@ export function Groups({ place }: { readonly place: Place }): VNode {
             </Empty>
           ) : (
             <>
+              <LagNote lagAgeMs={page.lagAgeMs} />
               <GroupTable rows={page.rows} nowMs={page.atMs} />
               <Pager page={page} place={place} />
             </>

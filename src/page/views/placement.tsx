@@ -125,7 +125,13 @@ function Part({ part }: { readonly part: TopicPart }): VNode {
   ];
   return (
     <div>
-      <span class="whole">{brokerGroup}</span> <span class="quiet">{facts.join(' · ')}</span>
+      <span class="whole">{brokerGroup}</span>{' '}
+      {facts.map((fact, at) => (
+        <span class="quiet part" key={fact}>
+          {at > 0 && '· '}
+          {fact}
+        </span>
+      ))}
     </div>
   );
 }

@@ -10,7 +10,7 @@ import { Answered, Figure, Mark, Said, type Tone } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Attention } from './attention.tsx';
 import { GroupSafety } from './group-safety.tsx';
-import { GroupTable } from './group-table.tsx';
+import { GroupTable, LagNote } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 
 export function Safety(): VNode {
@@ -53,6 +53,7 @@ function Seen({
           {() => messaging !== null && <Figures messaging={messaging} rate={rate ?? null} />}
         </Answered>
       </div>
+      <LagNote lagAgeMs={messaging?.lagAgeMs ?? null} />
       <LastHour live={history} />
       {messaging !== null && (
         <section class="card">

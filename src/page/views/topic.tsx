@@ -10,7 +10,7 @@ import { linkTo } from '../place.ts';
 import type { Words } from '../words.ts';
 import { Attention } from './attention.tsx';
 import { ClientsOf } from './clients.tsx';
-import { GroupTable } from './group-table.tsx';
+import { GroupTable, LagNote } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 import { KeepUnconsumed, SendTest } from './topic-forms.tsx';
 import { acceptsText } from './topics.tsx';
@@ -84,6 +84,7 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
           <p class="quiet">{topics.noConsumers}</p>
         ) : (
           <>
+            <LagNote lagAgeMs={view.lagAgeMs} />
             <GroupTable rows={consumerGroups} nowMs={Date.now()} />
             <Rest count={groupCount} shown={consumerGroups.length} />
             <p class="note">{topics.allTopics}</p>

@@ -1,12 +1,11 @@
 /** All topics. */
 
 import type { VNode } from 'preact';
-import { useRef } from 'preact/hooks';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { Action } from '../act.tsx';
-import type { TopicPage, TopicRow } from '../api.ts';
+import type { TopicRow } from '../api.ts';
 import { useAnswer } from '../ask.ts';
-import { countText, rateText } from '../format.ts';
+import { countText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, type Column, Command, Empty, Head, NameLink, Pager, Table } from '../parts.tsx';
 import { type Place, stayWith } from '../place.ts';
@@ -20,7 +19,6 @@ export function Topics({ place }: { readonly place: Place }): VNode {
   const { find = '', from = '0', sort = 'topic', system = '' } = place.asks;
   const wanted = system === '' ? { find, from, sort } : { find, from, sort, system };
   const live = useAnswer('topics', wanted);
-  const rates = useRates(live.answer);
   return (
     <>
       <Head title={topics.title}>
@@ -49,7 +47,7 @@ export function Topics({ place }: { readonly place: Place }): VNode {
             <>
               <Table
                 label={topics.title}
-                columns={topicColumns(words, rates)}
+                columns={topicColumns(words)}
                 rows={page.rows}
                 keyOf={({ topic }) => topic}
               />
@@ -62,34 +60,7 @@ export function Topics({ place }: { readonly place: Place }): VNode {
   );
 }
 
-type Rates = ReadonlyMap<string, number>;
-
-/** Messages per second between the last two samples. */
-function useRates(page: TopicPage | null): Rates {
-  const before = useRef<TopicPage | null>(null);
-  const rates = useRef<Rates>(new Map());
-  const { current: known } = before;
-  if (page !== null && page.atMs !== known?.atMs) {
-    if (known !== null && page.atMs > known.atMs) rates.current = ratesBetween(known, page);
-    before.current = page;
-  }
-  return rates.current;
-}
-
-function ratesBetween(before: TopicPage, after: TopicPage): Rates {
-  // The counts leave out a broker group that does not answer.
-  if (before.silent.length + after.silent.length > 0) return new Map();
-  const counts = new Map(before.rows.map(({ storedCount, topic }) => [topic, storedCount]));
-  const seconds = (after.atMs - before.atMs) / 1_000;
-  return new Map(
-    after.rows.flatMap(({ storedCount, topic }) => {
-      const known = counts.get(topic);
-      return known === undefined ? [] : [[topic, Math.max(0, storedCount - known) / seconds]];
-    }),
-  );
-}
-
-function topicColumns(words: Words, rates: Rates): readonly Column<TopicRow>[] {
+function topicColumns(words: Words): readonly Column<TopicRow>[] {
   const { topics } = words;
   return [
     {
@@ -104,10 +75,7 @@ function topicColumns(words: Words, rates: Rates): readonly Column<TopicRow>[] {
     {
       title: topics.rate,
       isNumber: true,
-      cell: ({ topic }) => {
-        const rate = rates.get(topic);
-        return rate === undefined ? '–' : rateText(rate, words);
-      },
+      cell: ({ storedPerMinute: count }) => (count === null ? '–' : countText(count, words)),
     },
     {
       title: topics.delayed,

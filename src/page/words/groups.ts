@@ -28,6 +28,8 @@ export const groupsEn = {
     noQueues: 'It has not consumed anything yet.',
     firstQueues: (count: number) => `The ${count} queues with the largest lag`,
     reset: 'Reset offsets',
+    lagAge: (ago: string) =>
+      `With this many groups, lag is computed less often. These figures are from ${ago}; the view of a group has its present lag.`,
     unreplayed: (count: number) => `${number(count)} not replayed`,
     allReplayed: (count: number) => `${number(count)}, all replayed`,
     nobody: 'Messages are waiting, and no consumer of this group is connected.',
@@ -74,6 +76,8 @@ export const groupsZh: typeof groupsEn = {
     noQueues: '它还没有消费过任何消息。',
     firstQueues: (count) => `堆积最多的 ${count} 个队列`,
     reset: '重置消费位点',
+    lagAge: (ago) =>
+      `消费者组较多时，堆积的计算频率会降低。这些数据来自 ${ago}；各组的详情页显示当前堆积。`,
     unreplayed: (count) => `${number(count)} 条未重放`,
     allReplayed: (count) => `${number(count)} 条，均已重放`,
     nobody: '有消息在等待，但该组没有已连接的消费者。',

@@ -98,7 +98,7 @@ import {
   transactionProducers,
 } from './transactions.ts';
 import { groupPrune, groupUsages } from './unused-groups.ts';
-import { clientList, trafficHistory } from './watching.ts';
+import { clientList, topicRates, trafficHistory } from './watching.ts';
 
 /** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
 const reply = defineRequest('reply', 70, {
@@ -213,6 +213,7 @@ const REQUESTS = [
   retentionOutlook,
   lagHistory,
   trafficHistory,
+  topicRates,
   clientList,
   nodeConsumers,
   frontRelays,

@@ -1,7 +1,7 @@
 /** How far all consumer groups are behind, as the asked node knows it: for overviews, without a leader. */
 import { onCluster, onGroup } from '../security/access.ts';
 import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
-import { listOf, orNull } from './call-fields.ts';
+import { listOf, optional, orNull } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 import { mergeByName } from './route-by.ts';
 
@@ -23,10 +23,14 @@ export const groupLags = defineRequest('groupLags', 98, {
   answeredBy: 'askedNode',
   needs: [onCluster('list')],
   fields: {},
-  answer: answer('groupLags', 98, { groups: field(1, list(groupLag)) }),
+  answer: answer('groupLags', 98, {
+    groups: field(1, list(groupLag)),
+    /** How long ago they were computed. Absent: a moment ago. */
+    ageMs: field(2, optional(u64)),
+  }),
   routeBy: 'everyGroup',
   merge: (a, b) => ({
-    ...a,
+    ...((a.ageMs ?? 0) >= (b.ageMs ?? 0) ? a : b),
     groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeLags),
   }),
 });

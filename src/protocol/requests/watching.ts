@@ -1,8 +1,9 @@
-/** For the web page: who is connected, and the last hour. Any node asks the others of its group, so no leader is needed. */
+/** For the web page: who is connected, the last hour, and present rates. For the first two any node asks the others, so they need no leader. */
 import { onCluster } from '../security/access.ts';
 import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { mergeByName } from './route-by.ts';
 
 /** A classic client has one row for each of its producer groups and consumer groups. */
 const client = {
@@ -71,6 +72,25 @@ export const trafficHistory = defineRequest('trafficHistory', 1034, {
   },
   answer: answer('trafficHistory', 1034, { samples: field(1, list(sample)) }),
   routeBy: 'askedGroup',
+});
+
+/** Moving averages over about a minute, of the topics that get messages. */
+export const topicRates = defineRequest('topicRates', 1035, {
+  since: 3,
+  needs: [onCluster('list')],
+  fields: {},
+  answer: answer('topicRates', 1035, {
+    topics: field(1, list({ topic: field(1, text), storedPerMinute: field(2, u64) })),
+  }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({
+    ...a,
+    topics: mergeByName(
+      [...a.topics, ...b.topics],
+      ({ topic }) => topic,
+      (x, y) => ({ ...x, storedPerMinute: x.storedPerMinute + y.storedPerMinute }),
+    ),
+  }),
 });
 
 export type ListedClient = ValueOf<typeof client>;

@@ -190,6 +190,20 @@ async function loseNodes({ cluster, open, page }: Shop): Promise<void> {
   equal(await page.locator('html').getAttribute('lang'), 'zh-CN');
 }
 
+/** It ends the session, and the new secret must stay on the screen all the same. */
+async function rotateOwnSecret(page: Page): Promise<string> {
+  await page.getByRole('link', { name: 'Users' }).click();
+  await page.getByRole('link', { name: 'admin' }).click();
+  await page.getByRole('button', { name: 'New secret' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'New secret' }).click();
+  await page.locator('.secret').waitFor();
+  await page.evaluate(`dispatchEvent(new Event('mq-raft-session'))`);
+  deepEqual(await findingsOf(page), []);
+  const secret = await page.locator('.secret').textContent();
+  await page.keyboard.press('Escape');
+  return secret ?? '';
+}
+
 async function signInAndOut(owner: Owner): Promise<void> {
   const scene = await AccessScene.start(1, []);
   owner.after(() => scene.close());
@@ -220,6 +234,12 @@ async function signInAndOut(owner: Owner): Promise<void> {
   deepEqual([cookie?.httpOnly, cookie?.secure, cookie?.sameSite], [true, true, 'Strict']);
   await page.getByLabel('Show').selectOption('operated');
   await page.getByText('<img src=x>').waitFor({ state: 'detached' });
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await heading('Sign in');
+  await signIn('admin', 'correct horse');
+  await signIn('admin', await rotateOwnSecret(page));
+  await page.getByRole('link', { name: 'Audit' }).click();
+  await page.locator('.audit').getByText('POST /api/userRotate').waitFor();
   await page.getByRole('button', { name: 'Sign out' }).click();
   await heading('Sign in');
   await signIn('', (await scene.mqRaft('user', 'token', 'admin')).trim());

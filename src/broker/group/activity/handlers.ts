@@ -1,4 +1,4 @@
-/** Answers the requests behind `group describe`, `group list`, `top`, `support-bundle` and the page's clients. */
+/** Answers the requests behind `group describe`, `group list`, `top`, `support-bundle` and the page's clients and rates. */
 
 import { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -19,6 +19,8 @@ import { listClients } from './list-clients.ts';
 import { mergeMembers, type Poller } from './merge-members.ts';
 import { askAllNodes } from './node-consumers.ts';
 
+const SECONDS_PER_MINUTE = 60;
+
 /** What only the broker knows about consumers and about this node. */
 export interface ActivitySources {
   readonly lags: LagWatch;
@@ -29,7 +31,7 @@ export interface ActivitySources {
 export function activityHandlers(
   context: GroupContext,
   sources: ActivitySources,
-): Handlers<'groupDetails' | 'activity' | 'diagnostics' | 'clientList'> {
+): Handlers<'groupDetails' | 'activity' | 'diagnostics' | 'clientList' | 'topicRates'> {
   return {
     groupDetails: read(({ group }) => detailsOf(context, sources, group)),
     activity: read(async ({ withTopics }) => ({
@@ -40,6 +42,7 @@ export function activityHandlers(
       monotonicMs: Math.round(context.clock.monotonicMs()),
     })),
     clientList: decided((request) => listClients(context, sources.pollers(), request)),
+    topicRates: read(() => ({ kind: 'topicRates', topics: topicRatesOf(context) })),
     diagnostics: decided(async () => ({ kind: 'diagnostics', files: await sources.diagnostics() })),
   };
 }
@@ -120,6 +123,14 @@ function topicActivities(traffic: Traffic): readonly TopicActivity[] {
     storedBytes: stored.get(topic)?.sizeBytes ?? 0,
     deliveredCount: delivered.get(topic) ?? 0,
   }));
+}
+
+function topicRatesOf({ clock, counters: { traffic } }: GroupContext) {
+  const nowMs = clock.monotonicMs();
+  return [...traffic.topics().keys()].flatMap((topic) => {
+    const storedPerMinute = Math.round(traffic.rateOf(topic, nowMs) * SECONDS_PER_MINUTE);
+    return storedPerMinute === 0 ? [] : { topic, storedPerMinute };
+  });
 }
 
 function ageOf(clock: Clock, storedAtMs: number): number {

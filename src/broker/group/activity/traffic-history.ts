@@ -110,8 +110,9 @@ export class TrafficHistory {
     this.#standing = after;
     const counts = this.#countsSinceLast();
     if (before === null) return;
-    const behind = (await this.#lags.topics()).filter(({ lag }) => lag > 0);
-    const sample = { atMs, before, after, ...counts, lag: figureOf(behind, ({ lag }) => lag) };
+    const { ageMs, topics } = await this.#lags.latest();
+    const lag = ageMs > LIMITS.sampledAgeMsMax ? {} : figureOf(topics, (each) => each.lag);
+    const sample = { atMs, before, after, ...counts, lag };
     // The wall clock may have been set back.
     const earlier = this.#samples.filter((each) => each.atMs < atMs);
     this.#samples = [...earlier, sample].slice(-LIMITS.samplesMax);

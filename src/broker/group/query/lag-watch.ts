@@ -27,25 +27,41 @@ export interface TopicLag {
 interface Look {
   readonly groups: readonly GroupLag[];
   readonly topics: readonly TopicLag[];
+  /** When the scan began. */
+  readonly appliedIndex: number;
+  readonly monotonicMs: number;
 }
 
 export class LagWatch {
+  readonly #options: LagWatchOptions;
   readonly #scan: PacedScan<Look>;
 
   constructor(options: LagWatchOptions) {
     const { clock, state } = options;
+    this.#options = options;
     this.#scan = new PacedScan({
       clock,
-      scan: () => scanLags(state),
-      empty: { groups: [], topics: [] },
+      scan: () => scanLags(state, clock.monotonicMs()),
+      empty: { groups: [], topics: [], appliedIndex: 0, monotonicMs: 0 },
       version: () => state.appliedIndex,
     });
   }
 
   handlers(): Handlers<'groupLags'> {
     return {
-      groupLags: decided(async () => ({ kind: 'groupLags', groups: await this.groups() })),
+      groupLags: decided(async () => {
+        const { ageMs, groups } = await this.latest();
+        return { kind: 'groupLags', groups, ...(ageMs > LIMITS.samplePeriodMs && { ageMs }) };
+      }),
     };
+  }
+
+  /** With thousands of consumer groups the scan runs rarely. The age is 0 if nothing was applied since. */
+  async latest(): Promise<Pick<Look, 'groups' | 'topics'> & { readonly ageMs: number }> {
+    const { clock, state } = this.#options;
+    const { appliedIndex, groups, monotonicMs, topics } = await this.#scan.latest();
+    const ageMs = appliedIndex === state.appliedIndex ? 0 : clock.monotonicMs() - monotonicMs;
+    return { groups, topics, ageMs: Math.round(ageMs) };
   }
 
   /** Sorted by name. */
@@ -63,7 +79,8 @@ export class LagWatch {
 }
 
 /** It can be paused after each topic, because one consumer group may have thousands. */
-function* scanLags(state: DerivedState): Generator<void, Look> {
+function* scanLags(state: DerivedState, monotonicMs: number): Generator<void, Look> {
+  const { appliedIndex } = state;
   const groups: GroupLag[] = [];
   const topics: TopicLag[] = [];
   for (const config of state.groups()) {
@@ -75,7 +92,7 @@ function* scanLags(state: DerivedState): Generator<void, Look> {
     groups.push(sumOf(config.group, topics.slice(first)));
     yield;
   }
-  return { groups, topics };
+  return { groups, topics, appliedIndex, monotonicMs };
 }
 
 function topicLagOf(state: DerivedState, config: GroupConfig, topic: string): TopicLag {

@@ -13,6 +13,7 @@ import { type SitesStatus, sitesStatusOf } from '../../../../client/sites-status
 import type {
   BrokerGroupView,
   GroupRow,
+  LagAge,
   NodeRow,
   Overview,
   SitesView,
@@ -33,10 +34,12 @@ const BEHIND_MAX = 5;
 /** The leader checks a due transaction within seconds if it has a producer to ask. */
 const STRANDED_AFTER_MS = 10_000;
 
+export type GroupRows = Rows<GroupRow> & LagAge;
+
 export interface Lists {
   topics(): Promise<Rows<TopicRow>>;
   /** The one with the largest lag first. */
-  groups(): Promise<Rows<GroupRow>>;
+  groups(): Promise<GroupRows>;
   transactions(): ReturnType<typeof strandedOf>;
 }
 
@@ -64,6 +67,7 @@ export async function totalsOf({ groups }: ClusterStatus, lists: Lists): Promise
   const lastAtMs = ({ deadLetters }: GroupRow) => deadLetters?.lastAtMs ?? 0;
   const messaging = {
     atMs: consumerGroups.atMs,
+    lagAgeMs: consumerGroups.lagAgeMs,
     topicCount: shown.length,
     messageCount: sumOf(shown, ({ messageCount }) => messageCount),
     delayedCount: sumOf(shown, ({ delayedCount }) => delayedCount),

@@ -1,7 +1,6 @@
 /** The page's read-only queries, served by the same requests as the command line. */
 
 import type { GroupRow, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
-import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
 import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -10,10 +9,10 @@ import { accountQuestions } from './account-questions.ts';
 import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
 import { ContentSearch } from './content-search.ts';
-import { allSilent, askEach, fits, pageOf } from './lists.ts';
+import { allSilent, askEach, fits, pageOf, sumOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
-import { overview, strandedOf, totalsOf } from './overview.ts';
-import type { PageSources, Rows } from './page-sources.ts';
+import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
+import type { ClusterAsker, PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
 
@@ -82,7 +81,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
 async function topicView(
   { cluster }: PageSources,
   name: string,
-  consumerGroups: () => Promise<Rows<GroupRow>>,
+  consumerGroups: () => Promise<GroupRows>,
 ): Promise<TopicView> {
   const request = { kind: 'topicDescribe', topic: name } as const;
   const [{ answer, silent }, lags] = await Promise.all([
@@ -102,26 +101,47 @@ async function topicView(
     topic,
     silent: allSilent(silent, ofTopic.silent, lags.silent),
     groups: rows.slice(0, rowsMax),
+    lagAgeMs: lags.lagAgeMs,
     groupCount: rows.length,
   };
 }
 
 async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow>> {
-  const { answer, silent } = await cluster.askAll({ kind: 'topicList' }, listMs);
+  const [{ answer, silent }, rates] = await Promise.all([
+    cluster.askAll({ kind: 'topicList' }, listMs),
+    ratesOf(cluster),
+  ]);
+  const isRated = rates !== null && rates.silentCount <= silent.length;
   const rows = answer.topics.map((topic): TopicRow => {
     const { messageTypes, nextDeliveryAtMs = null, permission, queueCount, queues } = topic;
-    let [messageCount, storedCount] = [0, 0];
-    for (const queue of queues) {
-      messageCount += messageCountIn(queue);
-      storedCount += withoutJumps(queue.nextOffset);
-    }
-    const counts = { queueCount, messageCount, storedCount, delayedCount: topic.delayedCount ?? 0 };
-    return { topic: topic.topic, ...counts, nextDeliveryAtMs, messageTypes, permission };
+    const messageCount = sumOf(queues, messageCountIn);
+    const counts = { queueCount, messageCount, delayedCount: topic.delayedCount ?? 0 };
+    const storedPerMinute = isRated ? (rates.byTopic.get(topic.topic) ?? 0) : null;
+    return {
+      topic: topic.topic,
+      ...counts,
+      storedPerMinute,
+      nextDeliveryAtMs,
+      messageTypes,
+      permission,
+    };
   });
   return { rows, silent, atMs: clock.wallMs() };
 }
 
-async function groupRows({ clock, cluster }: PageSources): Promise<Rows<GroupRow>> {
+/** null: no broker group told them. An older leader has topics, but no rates. */
+async function ratesOf(cluster: ClusterAsker) {
+  try {
+    const { answer, silent } = await cluster.askAll({ kind: 'topicRates' }, listMs);
+    const byTopic = new Map(answer.topics.map((each) => [each.topic, each.storedPerMinute]));
+    return { byTopic, silentCount: silent.length };
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return null;
+  }
+}
+
+async function groupRows({ clock, cluster }: PageSources): Promise<GroupRows> {
   const [lags, list] = await Promise.all([
     cluster.askAll({ kind: 'groupLags' }, listMs),
     cluster.askAll({ kind: 'groupList' }, listMs),
@@ -134,7 +154,12 @@ async function groupRows({ clock, cluster }: PageSources): Promise<Rows<GroupRow
     },
   );
   rows.sort(GROUP_ORDERS['lag']);
-  return { rows, silent: allSilent(list.silent, lags.silent), atMs: clock.wallMs() };
+  return {
+    rows,
+    silent: allSilent(list.silent, lags.silent),
+    atMs: clock.wallMs(),
+    lagAgeMs: lags.answer.ageMs ?? null,
+  };
 }
 
 const NO_LAG = { lag: 0, inFlightCount: 0, oldestMs: null, topicCount: 0, topics: [] };
@@ -161,6 +186,7 @@ const byGroup: Order<GroupRow> = (a, b) => (a.group < b.group ? -1 : 1);
 
 const TOPIC_ORDERS: Readonly<Record<string, Order<TopicRow>>> = {
   topic: byTopic,
+  rate: (a, b) => (b.storedPerMinute ?? 0) - (a.storedPerMinute ?? 0) || byTopic(a, b),
   messages: (a, b) => b.messageCount - a.messageCount || byTopic(a, b),
 };
 const GROUP_ORDERS: Readonly<Record<string, Order<GroupRow>>> = {
