@@ -5,7 +5,11 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import type { BrokerRequest, ResetTarget } from '../../src/broker/common/broker-api.ts';
+import {
+  BrokerError,
+  type BrokerRequest,
+  type ResetTarget,
+} from '../../src/broker/common/broker-api.ts';
 import { ORDER_GATE, PULL_LIMITS } from '../../src/broker/common/limits.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { Prng } from '../prng.ts';
@@ -31,6 +35,7 @@ class Run {
   /** Where the pulling member is; null: it has to ask. */
   #position: number | null = null;
   #isPulling = true;
+  #moveSteps: (() => Promise<void>)[] = [];
 
   constructor(groups: Groups, seed: number) {
     this.#groups = groups;
@@ -51,8 +56,9 @@ class Run {
       this.#purge,
       this.#retire,
     ];
-    const steps = [...often, ...often, ...often, ...rare, this.#switchKind];
+    const steps = [...often, ...often, ...often, ...rare, this.#switchKind, this.#silence];
     for (let count = 0; count < STEP_COUNT; count++) await this.#random.pick(steps).call(this);
+    await this.#goOn();
     for (let count = 0; count < DRAIN_STEPS_MAX && (await this.#lag()) > 0; count++) {
       await this.#consume();
       await this.#save();
@@ -65,6 +71,8 @@ class Run {
   }
 
   async #store(): Promise<void> {
+    // The new owner asks the earlier ones about a repetition.
+    await this.#goOn(Math.max(0, this.#moveSteps.length - 2));
     await finished(
       this.#groups,
       this.#owner.send({ messageGroup: 'k', messageId: `m${this.#stored.length}` }),
@@ -75,14 +83,41 @@ class Run {
 
   async #move(): Promise<void> {
     const to = this.#random.pick(this.#staying);
-    if (to === this.#owner) return;
-    this.story.push(`moves to ${to.groupId}`);
-    await this.#groups.move(0, to);
-    this.#owner = to;
+    if (this.#moveSteps.length === 0 && to !== this.#owner) {
+      const { adopt, publish, seal } = this.#groups.planMove(0, to);
+      const some = this.#staying.filter(() => this.#random.chance(1, 2));
+      this.#moveSteps = [seal, adopt, () => publish(some), publish];
+      this.#owner = to;
+      this.story.push(
+        `begins to move to ${to.groupId}, first known in ${some.map(({ groupId }) => groupId)}`,
+      );
+    }
+    await this.#goOn(this.#random.below(this.#moveSteps.length + 2));
+  }
+
+  /** All groups answer again, and the move takes so many steps. */
+  async #goOn(stepCount = this.#moveSteps.length): Promise<void> {
+    for (const group of this.#groups.all) group.isSilent = false;
+    for (const step of this.#moveSteps.splice(0, stepCount)) await step();
+    this.story.push(`${this.#moveSteps.length} steps are left`);
+  }
+
+  async #silence(): Promise<void> {
+    const group = this.#random.pick(this.#staying);
+    group.isSilent = group !== this.#home;
+    if (group.isSilent) this.story.push(`${group.groupId} is silent`);
   }
 
   async #consume(): Promise<void> {
-    return this.#isPulling ? this.#pull() : this.#poll();
+    return this.#isPulling ? this.#unlessSilent(this.#pull()) : this.#poll();
+  }
+
+  async #unlessSilent(work: Promise<unknown>): Promise<void> {
+    await work.catch((error: unknown) => {
+      if (!(error instanceof BrokerError && this.#staying.some(({ isSilent }) => isSilent)))
+        throw error;
+      this.story.push('fails');
+    });
   }
 
   /** As the Java client: it saves the offset to which it is moved, and then asks for it. */
@@ -124,7 +159,8 @@ class Run {
   async #save(): Promise<void> {
     if (this.#position === null) return;
     this.story.push(`saves ${this.#position}`);
-    await this.#ask({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(this.#position) });
+    const queueOffset = QueueOffset(this.#position);
+    await this.#unlessSilent(this.#ask({ kind: 'offsetPut', ...QUEUE, queueOffset }));
   }
 
   async #restart(): Promise<void> {
@@ -140,6 +176,7 @@ class Run {
   }
 
   async #reset(): Promise<void> {
+    await this.#goOn();
     const offset = QueueOffset(this.#random.below(this.#stored.length + 1));
     const to = this.#random.pick<ResetTarget>([{ kind: 'earliest' }, { kind: 'offset', offset }]);
     const { queues } = await this.#ask({ kind: 'resetOffset', ...QUEUE, to, dryRun: false });
@@ -163,6 +200,7 @@ class Run {
   }
 
   async #retire(): Promise<void> {
+    await this.#goOn();
     const group = this.#random.pick(this.#staying);
     if (group === this.#home || group === this.#owner || (await this.#lag([group])) > 0) return;
     this.story.push(`${group.groupId} retires`);

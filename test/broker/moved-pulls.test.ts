@@ -163,6 +163,16 @@ test('a member at the end of a span finds a reset, whether the queue moved befor
   }
 });
 
+test('a late save does not undo a reset in a span that nobody has pulled', async (t) => {
+  const { a, b, groups, pull, put, reset, store } = await openQueue(t);
+  await store(a, 'A0');
+  await groups.move(0, b);
+  await pull(1);
+  await reset({ kind: 'earliest' });
+  await put(1);
+  equal(await pull(1), 'moved 0');
+});
+
 test('a member finds a reset after its queue has moved there and back, and skips nothing', async (t) => {
   for (const [to, first] of [
     ['earliest', 0],

@@ -101,7 +101,7 @@ async function resetTargetOf(
   if (missed !== undefined) {
     // As the order gate does: the reset may have been interrupted, or lost in a fail-over.
     const { topic, topicId } = layout.placement;
-    const queues = [{ queueId, resetId, resetEpoch, resetTo, isSkipping: false }];
+    const queues = [{ queueId, resetId, resetEpoch, resetTo, isSkipping: false, isPulled: true }];
     await options.ask(
       missed.brokerGroup,
       { kind: 'spanReset', group, topic, topicId, queues },

@@ -98,7 +98,7 @@ export const subscribe = defineRequest('subscribe', 83, {
     topics: field(2, listOf(text)),
     /** Fixed queues that are about to move here, and that the group's members pull. */
     pulledQueueIds: field(3, optional(u32List)),
-    /** Those of them with a reset that no member has taken up. */
+    /** Fixed queues that are about to move here, with a reset that no member has taken up. */
     resetQueueIds: field(4, optional(u32List)),
   },
   answer: answer('subscribed', 83, {}),

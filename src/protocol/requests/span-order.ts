@@ -79,6 +79,8 @@ const queueReset = {
   resetTo: field(4, u64),
   /** Also skips the earlier messages that are in flight or wait for a retry. */
   isSkipping: field(5, flag),
+  /** Members pull some span of the queue. Until one takes up the reset, no span may accept their saves. */
+  isPulled: field(6, optional(flag)),
 };
 
 /** One broker group's part of an offset reset in fixed queues. */

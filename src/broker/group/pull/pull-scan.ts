@@ -12,7 +12,6 @@ import type {
   InFlightMessages,
   QueueUnit,
 } from '../../../store/state/derived-state.ts';
-import { spanReleaseOf } from '../../../store/state/features/placement/span-releases.ts';
 import type { PullRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { GroupQueue } from '../messages/queues.ts';
@@ -79,17 +78,16 @@ export function spanEndOf(state: DerivedState, { epoch = 0, queueId, topic }: Pu
 }
 
 /**
- * In a queue that has moved, only the whole chain of spans tells where a pending reset leads. If the queue was not pulled
- * here at the reset, or a fail-over has lost that, only an earlier span has it.
+ * In a queue that has moved, only the whole chain of spans tells where a pending reset leads. A fail-over may have lost
+ * that the queue is pulled here, and then only an earlier span has the reset.
  */
 export function mustResolveReset(state: DerivedState, queue: PulledQueue): boolean {
   const hasMoved = (state.layout(queue.topic)?.queues[queue.queueId]?.epoch ?? 0) > 0;
   if (!hasMoved || queue.isSettled === true) return false;
   const { forks, pulling } = state;
-  if (pulling.reset(queue) !== null) return true;
-  if (queue.broadcaster !== undefined || pulling.isPulled(queue)) return false;
-  const { group, topic, queueId } = queue;
-  return forks.incarnation > 0 || spanReleaseOf(state.tables, group, topic, queueId).resetId > 0;
+  const isUnknown =
+    forks.incarnation > 0 && queue.broadcaster === undefined && !pulling.isPulled(queue);
+  return isUnknown || pulling.reset(queue) !== null;
 }
 
 /** The offset to which members must move, clamped to the queue; null if no reset is pending. */

@@ -32,6 +32,8 @@ interface Plan extends Skip {
   readonly resets: readonly QueueReset[];
   /** Written in the same entry. */
   readonly also: readonly Command[];
+  /** Fixed queues that members pull, if only in another broker group so far. */
+  readonly pulledElsewhere?: readonly number[];
 }
 
 export interface ResetServices {
@@ -108,7 +110,7 @@ function planOf({ state, time }: GroupContext, request: ResetOffsetRequest): Pla
 async function move(
   { state, proposer, time, wake, wakePulls }: GroupContext,
   sendingBack: SendBack,
-  { group, topic: name, resets, ends, also, actor }: Plan,
+  { group, topic: name, resets, ends, also, actor, pulledElsewhere = [] }: Plan,
 ): Promise<void> {
   sendingBack.noteReset(group);
   const when = {
@@ -128,7 +130,7 @@ async function move(
     // With `also` it is saved even if it stays: a delivery on its way into the log must not pass the reset.
     return from === to && also.length === 0 ? [] : [{ ...save, queueOffset: to }];
   });
-  const pulled = state.pulling.queues(group, name);
+  const pulled = new Set([...state.pulling.queues(group, name), ...pulledElsewhere]);
   // An earlier reset stays pending when pop consumers take the queue over, and must not outlive this one.
   const isPending = (queueId: number): boolean =>
     state.rows(queueResets).get({ topicNumber: state.topicNumber(name), group, queueId }) !== null;

@@ -87,7 +87,13 @@ async function chainsOf(
   });
   if (owned.length === 0) return [];
   const when = to.kind === 'time' && { atMs: to.atMs };
-  const request = { kind: 'spanStates', ...lane, queueIds: owned, ...when } as const;
+  const request = {
+    kind: 'spanStates',
+    ...lane,
+    queueIds: owned,
+    withPulling: true,
+    ...when,
+  } as const;
   const parts = [...holders.add(groupId)].map(async (brokerGroup) => {
     const { spans } = await ask(context, brokerGroup, request);
     return spans.map((span) => ({ ...span, brokerGroup }));
@@ -112,13 +118,14 @@ function planOf(chain: readonly ChainSpan[], target: ResetTarget, nowMs: number)
   const isEnd = target.kind === 'offset' && resetTo === last.end;
   const isSkipping = isNow(target, nowMs) || isEnd || resetTo > from;
   const resetId = Math.max(Math.floor(nowMs), ...chain.map((span) => span.resetId + 1));
+  const isPulled = chain.some(({ pulling }) => pulling?.isPulled === true);
   // Only this group delivers now. It must stop before an earlier span starts again, and must hold the later spans back
   // until they have skipped.
   const current = (chain.find(({ isFinished }) => !isFinished) ?? last).brokerGroup;
   const others = chain.map(({ brokerGroup }) => brokerGroup).filter((each) => each !== current);
   return {
     from,
-    part: { queueId: last.queueId, resetId, resetEpoch: last.epoch, resetTo, isSkipping },
+    part: { queueId: last.queueId, resetId, resetEpoch: last.epoch, resetTo, isSkipping, isPulled },
     waves: isSkipping ? [others, [current]] : [[current], others],
   };
 }
@@ -183,7 +190,17 @@ export async function resetSpans(
       });
       const skipping = resets.filter(({ from, to }, at) => queues[at]?.isSkipping || to > from);
       const ends = new Map(skipping.map(({ queueId, to }) => [queueId, to]));
-      return { group, topic, resets, ends, allUntilMs: null, also, actor: request.actor };
+      const pulledElsewhere = queues.flatMap(({ isPulled, queueId }) => (isPulled ? queueId : []));
+      return {
+        group,
+        topic,
+        resets,
+        ends,
+        allUntilMs: null,
+        also,
+        pulledElsewhere,
+        actor: request.actor,
+      };
     });
   };
   await locks.withLock(spanResetKey(group, topic), apply).finally(() => wake(group, topic));

@@ -29,7 +29,7 @@ export async function shareSubscriptions(
     const asked = groups.slice(at, at + LIMITS.subscriptionsAtOnce).map((group) => {
       const pulled = state.pulling.queues(group, topic);
       const pulledQueueIds = queueIds.filter((queueId) => pulled.has(queueId));
-      const resetQueueIds = pulledQueueIds.filter(
+      const resetQueueIds = queueIds.filter(
         (queueId) => state.pulling.reset({ group, topic, queueId }) !== null,
       );
       return brokerGroups().ask(
