@@ -36,7 +36,13 @@ export async function startKeyed(
   }
   const owner = { after: (release: () => Promise<void>) => void releases.push(release) };
   const addresses = { grpc: grpcEndpoints, classic: cluster.nameServers };
-  return startKeyedClients(owner, programs, addresses);
+  try {
+    return await startKeyedClients(owner, programs, addresses);
+  } catch (error) {
+    // The workload will not run, and a client that lives keeps this process from ending.
+    for (const release of releases.splice(0)) await release();
+    throw error;
+  }
 }
 
 /** It must still be able to send, and its consumers must get everything. */
