@@ -41,8 +41,8 @@ test(
         );
       const queuesOf = async (topic: string) =>
         JSON.parse(await scene.mqRaft('topic', 'describe', topic, '-o', 'json')).topic.queues;
-      const failureCounts = () => clients.map(({ client }) => client.failures.length);
-      const atStart = failureCounts();
+      const failures = () => clients.map(({ client }) => [...client.failures]);
+      const atStart = failures();
 
       const b = await TestCluster.start({
         groupId: 'broker-b',
@@ -58,7 +58,8 @@ test(
       );
       await move('broker-b');
       await untilMoreConsumed(clients);
-      deepEqual(failureCounts(), atStart, 'a move fails no send');
+      // A move fails no send.
+      deepEqual(failures(), atStart);
       for (const topic of TOPICS) {
         const queues = await queuesOf(topic);
         for (const { brokerGroup } of queues) equal(brokerGroup, 'broker-b');
