@@ -89,13 +89,13 @@ export interface CallOptions {
   readonly onSilentGroup?: OnSilentGroup;
   /** For reads from all broker groups: asks only this one. */
   readonly brokerGroup?: string;
+  /** The broker group whose nodes get every attempt. They pass on a request that belongs to another. */
+  readonly via?: string;
 }
 
 export interface SendOptions extends CallOptions {
   /** Identifies the sender for de-duplication. Absent: the born host and time do. */
   readonly clientId?: string;
-  /** The broker group whose nodes get every attempt. They pass on a send that belongs to another. */
-  readonly via?: string;
 }
 
 export type DeadLetterPage = AnswerTo<DeadLetterListRequest>;
@@ -113,13 +113,9 @@ export class MqClient {
 
   async send(
     messages: readonly OutgoingMessage[],
-    { clientId, via, ...options }: SendOptions = {},
+    { clientId, ...options }: SendOptions = {},
   ): Promise<readonly SendReceipt[]> {
-    const who = clientId === undefined ? {} : { clientId };
-    const request = { kind: 'send', ...who, messages } as const;
-    if (via === undefined) return (await this.#ask(request, options)).receipts;
-    const find = (): Promise<KnownGroup> => this.directory.groupNamed(via);
-    return checkedAnswer(request, await this.#callGroup(find, request, options)).receipts;
+    return (await this.#ask({ kind: 'send', clientId, messages }, options)).receipts;
   }
 
   async receive(
@@ -430,7 +426,7 @@ export class MqClient {
         unreachable(route);
     }
     // Prefers a broker group that has the topic. The node passes the request on if it belongs elsewhere.
-    const find = (): Promise<KnownGroup> => this.directory.groupOf(topic ?? null);
+    const find = (): Promise<KnownGroup> => this.directory.groupOf(topic ?? null, options.via);
     return checkedAnswer(request, await this.#callGroup(find, request, options));
   }
 

@@ -116,8 +116,9 @@ export class NodeDirectory {
     this.#known = null;
   }
 
-  /** Prefers a broker group that has the topic and a leader. If none has the topic, returns the first group. */
-  async groupOf(topic: string | null): Promise<KnownGroup> {
+  /** Unless one is named, prefers a broker group that has the topic and a leader. If none has the topic, returns the first group. */
+  async groupOf(topic: string | null, named?: string): Promise<KnownGroup> {
+    if (named !== undefined) return this.groupNamed(named);
     const groups = await (topic === null ? this.groups() : this.holdersOf(topic));
     return groups[0] as KnownGroup; // neither list is empty
   }

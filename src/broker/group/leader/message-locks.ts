@@ -64,6 +64,11 @@ export class MessageLocks {
   }
 }
 
+/** Held from a question to the earlier owners of a fixed queue until the release of a span is recorded. */
+export function spanReleaseKey(group: string, topic: string): string {
+  return `release of spans ${group} ${topic}`;
+}
+
 /** The lock name of a held message. */
 export function holdKey({
   topic,

@@ -9,8 +9,8 @@ import { spanReleaseOf } from '../../../store/state/features/placement/span-rele
 import type { AnswerTo, OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { spanReleaseKey } from '../leader/message-locks.ts';
 import type { GroupQueue } from '../messages/queues.ts';
-import { spanReleaseKey } from '../spans/span-states.ts';
 import type { GroupOffsets } from './group-offsets.ts';
 import type { PullPlaces } from './pull-places.ts';
 import { hasOffset, resetOf } from './pull-scan.ts';

@@ -23,7 +23,8 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { ORDER_GATE as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
-import { linksBefore, spanReleaseKey, spanResetKey } from './span-states.ts';
+import { spanReleaseKey } from '../leader/message-locks.ts';
+import { linksBefore, spanResetKey } from './span-states.ts';
 
 export interface Closed {
   /** By queue: the local offset from which ordered messages have to wait. */

@@ -110,11 +110,6 @@ export function spanResetKey(group: string, topic: string): string {
   return `reset of spans ${group} ${topic}`;
 }
 
-/** The lock that is held from a question to the earlier owners until its release is recorded. */
-export function spanReleaseKey(group: string, topic: string): string {
-  return `release of spans ${group} ${topic}`;
-}
-
 export interface Link {
   readonly epoch: number;
   readonly brokerGroup: string;
