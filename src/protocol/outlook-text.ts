@@ -2,6 +2,7 @@
 import { countText } from '../base/count-text.ts';
 import { sizeText } from '../base/size-text.ts';
 import type { Backlog, Expiring, Holder } from './requests/outlook.ts';
+import { topicOfLiteHome } from './reserved-topics.ts';
 
 const UNITS_MS = Object.entries({ hour: 3_600_000, minute: 60_000, second: 1_000 });
 
@@ -21,11 +22,12 @@ export function holderText(each: Holder): string {
   return `group ${group} holds ${held} with ${amountText(each)} ${state} in topic ${topic}`;
 }
 
-/** Each command shows what it would discard, or asks. */
 export function wayOutText({ group, of, topic }: Backlog): string {
-  const [groupWord, topicWord] = [argumentOf(group), argumentOf(topic)];
+  const parent = topicOfLiteHome(topic);
+  const [groupWord, topicWord] = [argumentOf(group), argumentOf(parent ?? topic)];
   const purge = `\`mq-raft topic purge ${topicWord}\``;
   if (group === '') return `start a consumer, or discard them: ${purge}`;
+  if (parent !== null) return `run its consumers, or discard them: ${purge}`;
   if (of === 'deadLetters')
     return `replay them: \`mq-raft dlq replay ${groupWord} --all\`, or discard them: ${purge}`;
   return `run its consumers, or skip them: \`mq-raft group reset-offset ${groupWord} --topic ${topicWord} --to latest\``;

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { PhysicalOffset } from '../../src/base/units.ts';
 import { RETENTION } from '../../src/broker/common/limits.ts';
 import { Needs } from '../../src/store/state/features/keeping/needs.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
@@ -9,6 +10,7 @@ import { openGroups } from './groups-fixture.ts';
 import { AGE_MS, HOUR_MS, openScene } from './keeping-scene.ts';
 
 const LETTERS = `%DLQ%${GROUP}`;
+const RETRIES = `%RETRY%${GROUP}`;
 
 async function open(t: TestContext) {
   const scene = await openScene(t);
@@ -123,7 +125,7 @@ test('retries, dead letters and lite topics are kept for as long as a topic that
     { kind: 'groupChange', group: GROUP, mayCreate: false, deadLetterTopic: 'graves' },
     'groupChanged',
   );
-  const names = [`%RETRY%${GROUP}`, 'graves', `%LITE%${TOPIC}`, LETTERS, '%RETRY%other'];
+  const names = [RETRIES, 'graves', `%LITE%${TOPIC}`, LETTERS, '%RETRY%other'];
   const kept = () => names.map((name) => new Needs(replica.state.tables).keeps(name));
   deepEqual(kept(), [true, true, true, false, false]);
   await set({ topic: 'other', keepsUnconsumed: true });
@@ -161,6 +163,35 @@ test('a full disk names who holds the log, and each way out works on it', async 
   await follow(byLetter, 1, '--yes');
   match(await refusal(), /without a restart\.$/);
   equal((await runAt(scene, 'topic', 'set', TOPIC, '--no-keep-unconsumed')).exit, 0);
+});
+
+test('the first refusal names the holder, however slow the scan is', async (t) => {
+  const { clock, disk, send } = await open(t);
+  await send({});
+  disk.level = 'full';
+  let nowMs = clock.monotonicMs();
+  t.mock.method(clock, 'monotonicMs', () => (nowMs += 10));
+  await rejects(send({}), /topic payments holds/);
+});
+
+test('a retry of a pull consumer holds the log, until the reset that the refusal names', async (t) => {
+  const scene = await open(t);
+  const { disk, keptCount, pass, reset, send, sendEach, serve } = scene;
+  const [{ physicalOffset } = { physicalOffset: PhysicalOffset(0) }] = await send({});
+  await scene.receive({ batchSize: 1 });
+  await reset('latest');
+  await serve({ kind: 'sendBack', group: GROUP, physicalOffset, copy: null, delayLevel: 0, isGivenUp: false, reconsumeTimes: 0 }, 'sentBack');
+  await pass(HOUR_MS);
+  await sendEach('later');
+  await scene.consume(1);
+  await pass(AGE_MS);
+  equal(keptCount(RETRIES), 1);
+  disk.level = 'full';
+  await rejects(send({}), /reset-offset billing --topic %RETRY%billing --to latest/);
+  const { exit, stderr } = await runAt(scene, 'group', 'reset-offset', GROUP, '--topic', RETRIES, '--to', 'latest');
+  equal(exit, 0, stderr);
+  await pass(0);
+  equal(keptCount(RETRIES), 0);
 });
 
 test('the setting of a leader is the default for new topics, also under a leader without it', async (t) => {

@@ -323,6 +323,8 @@ export const RETENTION = {
   usualWaitShare: 0.1,
   /** Longer than the usual time between two scrapes of the metrics, so that they never wait for a long scan. */
   outlookOutdatedMsMax: 120_000,
+  /** Topics and queues of consumer groups that the outlook reads at once, so that the first refusal of a full disk names who holds it. */
+  outlookFirstStepCount: 1_000,
 } as const;
 
 /** Limits of the lite topics of one topic, and of their subscriptions. */

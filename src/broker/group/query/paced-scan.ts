@@ -11,6 +11,8 @@ export interface PacedScanOptions<Result> {
   readonly scan: () => Generator<void, Result>;
   /** A caller waits for even a long scan if the last result has been outdated for longer. Default: no limit. */
   readonly outdatedMsMax?: number;
+  /** A scan takes so many steps before its first pause, however slow they are. Default: 0. */
+  readonly firstStepCount?: number;
   /** The result after `close`. */
   readonly empty: Result;
   /** A result is reused for as long as this stays the same. */
@@ -35,7 +37,7 @@ export class PacedScan<Result> {
     this.#options = options;
   }
 
-  /** The result of the last scan. One that fits in a slice has ended when `latest` returns. */
+  /** The result of the last scan. One that needs no pause has ended when `latest` returns. */
   get known(): Result | null {
     return this.#look?.result ?? null;
   }
@@ -62,15 +64,16 @@ export class PacedScan<Result> {
   }
 
   async #run(): Promise<Result> {
-    const { clock, empty, scan } = this.#options;
+    const { clock, empty, firstStepCount = 0, scan } = this.#options;
     const version = this.#options.version();
     const steps = scan();
     let workMs = 0;
     let sliceAtMs = clock.monotonicMs();
-    while (!this.#isClosed) {
+    for (let stepCount = 1; !this.#isClosed; stepCount++) {
       const step = steps.next();
       const nowMs = clock.monotonicMs();
-      if (step.done !== true && nowMs - sliceAtMs < LIMITS.sliceMsMax) continue;
+      const hasTime = stepCount < firstStepCount || nowMs - sliceAtMs < LIMITS.sliceMsMax;
+      if (step.done !== true && hasTime) continue;
       workMs += nowMs - sliceAtMs;
       if (step.done === true) {
         const untilMs = nowMs + Math.max(LIMITS.ageMsMin, workMs / LIMITS.workShareMax);

@@ -25,6 +25,7 @@ export class RetentionOutlook {
       scan: () => this.#steps(options, pollers()),
       empty: { expiring: [], holders: [] },
       outdatedMsMax: RETENTION.outlookOutdatedMsMax,
+      firstStepCount: RETENTION.outlookFirstStepCount,
       // Time alone changes the result.
       version: () =>
         `${state.appliedIndex} ${Math.floor(clock.monotonicMs() / LAG_WATCH.ageMsMin)}`,
@@ -64,11 +65,12 @@ export class RetentionOutlook {
     return scanOutlook({ state, extent: bounds(), limits, nowMs: time.nowMs(), hasConsumers });
   }
 
-  /** Empty if nobody holds the log, and in a large broker group until the first scan has ended. */
+  /** Empty if nobody holds the log. */
   #holderSentence(): string {
     if (!new Needs(this.#context.state.tables).keepsAny) return '';
     runInBackground(async () => void (await this.latest()));
-    const { holders = [] } = this.#scan.known ?? {};
+    const holders = this.#scan.known?.holders;
+    if (holders === undefined) return ' `mq-raft check` says if unconsumed messages hold the log.';
     const [first] = holders;
     if (first === undefined) return '';
     const more = holders.length > 1 ? ` \`mq-raft check\` names others.` : '';
