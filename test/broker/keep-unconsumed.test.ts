@@ -176,19 +176,39 @@ test('the first refusal names the holder, however slow the scan is', async (t) =
 
 test('a retry of a pull consumer holds the log, until the reset that the refusal names', async (t) => {
   const scene = await open(t);
-  const { disk, keptCount, pass, reset, send, sendEach, serve } = scene;
+  const { disk, keptCount, pass, reset, send, serve, set } = scene;
   const [{ physicalOffset } = { physicalOffset: PhysicalOffset(0) }] = await send({});
   await scene.receive({ batchSize: 1 });
   await reset('latest');
-  await serve({ kind: 'sendBack', group: GROUP, physicalOffset, copy: null, delayLevel: 0, isGivenUp: false, reconsumeTimes: 0 }, 'sentBack');
+  await serve(
+    {
+      kind: 'sendBack',
+      group: GROUP,
+      physicalOffset,
+      copy: null,
+      delayLevel: 0,
+      isGivenUp: false,
+      reconsumeTimes: 0,
+    },
+    'sentBack',
+  );
   await pass(HOUR_MS);
-  await sendEach('later');
-  await scene.consume(1);
+  await set({ topic: 'other' });
+  await send({ topic: 'other' });
   await pass(AGE_MS);
   equal(keptCount(RETRIES), 1);
   disk.level = 'full';
   await rejects(send({}), /reset-offset billing --topic %RETRY%billing --to latest/);
-  const { exit, stderr } = await runAt(scene, 'group', 'reset-offset', GROUP, '--topic', RETRIES, '--to', 'latest');
+  const { exit, stderr } = await runAt(
+    scene,
+    'group',
+    'reset-offset',
+    GROUP,
+    '--topic',
+    RETRIES,
+    '--to',
+    'latest',
+  );
   equal(exit, 0, stderr);
   await pass(0);
   equal(keptCount(RETRIES), 0);

@@ -324,7 +324,7 @@ export const RETENTION = {
   /** Longer than the usual time between two scrapes of the metrics, so that they never wait for a long scan. */
   outlookOutdatedMsMax: 120_000,
   /** Topics and queues of consumer groups that the outlook reads at once, so that the first refusal of a full disk names who holds it. */
-  outlookFirstStepCount: 1_000,
+  outlookFirstStepCount: 256,
 } as const;
 
 /** Limits of the lite topics of one topic, and of their subscriptions. */
