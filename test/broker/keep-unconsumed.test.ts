@@ -154,6 +154,7 @@ test('a full disk names who holds the log, and each way out works on it', async 
     /topic payments holds .+ with 3 messages, and has no consumer group.*retention-hours/,
   );
   await bury();
+  await scene.receive({ batchSize: 1 });
   await pass(AGE_MS);
   const byGroup = await refusal();
   match(byGroup, /group billing holds .+ of log with 2 messages unconsumed in topic payments; run/);
@@ -178,7 +179,7 @@ test('a retry of a pull consumer holds the log, until the reset that the refusal
   const scene = await open(t);
   const { disk, keptCount, pass, reset, send, serve, set } = scene;
   const [{ physicalOffset } = { physicalOffset: PhysicalOffset(0) }] = await send({});
-  await scene.receive({ batchSize: 1 });
+  await serve({ kind: 'groupPut', group: GROUP, maxAttempts: 9 }, 'groupPut');
   await reset('latest');
   await serve(
     {

@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { ACCOUNT_TERMS } from '../../../src/protocol/requests/account.ts';
 import { AccessScene, APP, atNewestLevel } from '../helpers/access-scene.ts';
-import type { ForeignClient } from '../helpers/foreign-client.ts';
 import {
   hasReceivedAll,
   KEYED_CATCH_UP_MS,
@@ -39,12 +38,6 @@ async function accountAsApp(scene: AccessScene, ...args: readonly string[]): Pro
   const reach = ['--namesrv', scene.cluster.nameServer, '--timeout', '30s', '--credentials', path];
   const words = ['dist/src/bin/mq-raft.js', 'account', ...args, '-o', 'json', ...reach];
   return JSON.parse((await promisify(execFile)(process.execPath, words)).stdout);
-}
-
-/** A send that the client gave up may be stored, and is then received under an id that it never saw acknowledged. */
-function receivedCountOf({ received }: ForeignClient, way: string): number {
-  const ids = received.filter((line) => line.way === way).map(({ messageId }) => messageId);
-  return new Set(ids).size;
 }
 
 test(
@@ -92,12 +85,14 @@ test(
         ok(stored >= sent.size && stored <= sent.size + failures.length);
         equal(groups.length, new Set(received.map(({ way }) => way)).size);
         for (const figures of groups) {
-          const count = receivedCountOf(
-            client,
-            figures.group.endsWith('-simple') ? 'simple' : 'push',
-          );
+          const way = figures.group.endsWith('-simple') ? 'simple' : 'push';
+          const ids = received.filter((line) => line.way === way).map(({ messageId }) => messageId);
+          // A send that was given up may be stored. The classic application repeats it with the same id.
+          const copyCount = topic === KEYED_TOPICS.classic ? failures.length : 0;
+          const idCount = new Set(ids).size;
+          ok(stored >= idCount && stored <= Math.min(ids.length, idCount + copyCount));
           const others = Object.fromEntries(ACCOUNT_TERMS.map((term) => [term, 0]));
-          const want = { ...others, stored: count, acknowledged: count, balanced: true };
+          const want = { ...others, stored, acknowledged: stored, balanced: true };
           deepEqual(figures, { ...figures, ...want });
           deepEqual((await accountAsApp(scene, topic, '--group', figures.group)).groups, [figures]);
         }
