@@ -1,13 +1,13 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { PhysicalOffset } from '../../src/base/units.ts';
 import { RETENTION } from '../../src/broker/common/limits.ts';
 import { Needs } from '../../src/store/state/features/keeping/needs.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { openGroups } from './groups-fixture.ts';
 import { AGE_MS, HOUR_MS, openScene } from './keeping-scene.ts';
+import { PullingMember, RETRY_MS } from './pulling-member.ts';
 
 const LETTERS = `%DLQ%${GROUP}`;
 const RETRIES = `%RETRY%${GROUP}`;
@@ -177,23 +177,12 @@ test('the first refusal names the holder, however slow the scan is', async (t) =
 
 test('a retry of a pull consumer holds the log, until the reset that the refusal names', async (t) => {
   const scene = await open(t);
-  const { disk, keptCount, pass, reset, send, serve, set } = scene;
-  const [{ physicalOffset } = { physicalOffset: PhysicalOffset(0) }] = await send({});
-  await serve({ kind: 'groupPut', group: GROUP, maxAttempts: 9 }, 'groupPut');
-  await reset('latest');
-  await serve(
-    {
-      kind: 'sendBack',
-      group: GROUP,
-      physicalOffset,
-      copy: null,
-      delayLevel: 0,
-      isGivenUp: false,
-      reconsumeTimes: 0,
-    },
-    'sentBack',
-  );
-  await pass(HOUR_MS);
+  const { disk, keptCount, pass, send, set } = scene;
+  const member = new PullingMember(scene);
+  await send({});
+  await member.fail(await member.takeOne(TOPIC));
+  await member.take(RETRIES);
+  await pass(RETRY_MS);
   await set({ topic: 'other' });
   await send({ topic: 'other' });
   await pass(AGE_MS);
