@@ -179,6 +179,20 @@ test('a push delivery from before the fail-over is not renewed, because its ackn
   deepEqual(ids(await site.receive({ clientId: 'c2' })), ['a']);
 });
 
+test('the latest messages are counted back across two jumps', async (t) => {
+  let site = await openMain(t);
+  await site.send(...named('a', 'b'));
+  for (const [incarnation, id] of [
+    [4, 'c'],
+    [7, 'd'],
+  ] as const) {
+    site = await standbyOf(t, site, end(site), incarnation);
+    await site.send(...named(id));
+  }
+  const { stdout } = await runAt(site, 'message', 'peek', TOPIC, '--limit', '3', '-o', 'json');
+  deepEqual(stdout.match(/(?<="(?:messageId|id)":")\w+/g), ['b', 'c', 'd']);
+});
+
 /** The lost message and the later one lie at the same place of the log, and have the same id. */
 async function twins(t: TestContext, message: Partial<OutgoingMessage>) {
   const main = await openMain(t);

@@ -2,7 +2,7 @@
 
 import { QueueOffset } from '../../base/units.ts';
 import type { DeadLetter } from '../../protocol/broker-api.ts';
-import { type ListPlace, offsetBefore } from '../../protocol/requests/dead-letters.ts';
+import { offsetBefore } from '../../protocol/fork-offsets.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -72,15 +72,14 @@ export async function latestLetters(
   limit: number,
 ): Promise<readonly DeadLetter[]> {
   const { brokerGroup, reading } = invocation;
-  const ask = (place: ListPlace) =>
-    invocation
-      .client()
-      .deadLetters({ group: consumerGroup, ...place, countMax: 0, ...brokerGroup }, reading);
-  let to = (await ask({ from: QueueOffset(0) })).end;
+  const ask = (from: QueueOffset, backCount?: number) => {
+    const request = { group: consumerGroup, from, backCount, countMax: 0, ...brokerGroup };
+    return invocation.client().deadLetters(request, reading);
+  };
+  let to = (await ask(QueueOffset(0))).end;
   let letters: readonly DeadLetter[] = [];
   for (let size = limit; to > 0 && letters.length < limit; size *= 2) {
     const from = await offsetBefore(to, size, ask);
-    if (from >= to) break;
     const earlier: DeadLetter[] = [];
     for await (const page of lettersOf(invocation, consumerGroup, [{ from, to }]))
       earlier.push(...page);

@@ -6,6 +6,7 @@ import { QueueOffset } from '../../base/units.ts';
 import type { Located, OnSilentGroup } from '../../client/every-group.ts';
 import { delay } from '../../io/pause.ts';
 import type { DeliveredMessage, TopicDescription } from '../../protocol/broker-api.ts';
+import { offsetBefore } from '../../protocol/fork-offsets.ts';
 import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
@@ -202,7 +203,16 @@ async function startOf(
 ): Promise<number> {
   const { minOffset, nextOffset } = queue;
   if (from === 'earliest') return minOffset;
-  if (from === 'latest') return Math.max(minOffset, nextOffset - Math.min(limit, LATEST_MAX));
+  if (from === 'latest') {
+    const back = (queueOffset: QueueOffset, backCount: number) =>
+      invocation
+        .client()
+        .browse(
+          { topic, ...placeOf(queue), queueOffset, backCount, countMax: 0 },
+          invocation.reading,
+        );
+    return Math.max(minOffset, await offsetBefore(nextOffset, Math.min(limit, LATEST_MAX), back));
+  }
   if ('offset' in from) return from.offset;
   return invocation
     .client()
@@ -280,10 +290,16 @@ async function tail(invocation: Invocation, topic: string, { max }: TailOptions)
       const { queues } = await invocation.client().topicDescribe(topic, viewing);
       const found: DeliveredMessage[] = [];
       for (const queue of queues.flatMap(partsOf)) {
-        const { minOffset, nextOffset } = queue;
+        const { nextOffset } = queue;
         const place = placeOf(queue);
         const name = `${place.brokerGroup}/${place.queueId}`;
-        const start = isFirst ? Math.max(minOffset, nextOffset - PEEKED_DEFAULT) : minOffset;
+        const start = await startOf(
+          invocation,
+          topic,
+          queue,
+          isFirst ? 'latest' : 'earliest',
+          PEEKED_DEFAULT,
+        );
         const cursor = cursors.get(name) ?? { ...place, next: start };
         cursors.set(name, cursor);
         while (cursor.next < nextOffset) {

@@ -1,6 +1,4 @@
 /** Listing and replaying dead letters. */
-import { QueueOffset } from '../../base/units.ts';
-import { incarnationOfOffset } from '../fork-offsets.ts';
 import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -72,19 +70,6 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
 });
 
 /**
- * The offset in a dead-letter topic that lies `count` places before another, or the first.
- * @param ask sends `deadLetterList` with a `countMax` of 0; used only after a fail-over, so never with an older broker
- */
-export async function offsetBefore(
-  offset: number,
-  count: number,
-  ask: (place: ListPlace) => Promise<{ readonly next: QueueOffset }>,
-): Promise<QueueOffset> {
-  if (incarnationOfOffset(offset) === 0) return QueueOffset(Math.max(0, offset - count));
-  return (await ask({ from: QueueOffset(offset), backCount: count })).next;
-}
-
-/**
  * `replayed`: the group has the message again, or its copy is stored. `before`: that was done by an earlier run.
  * `held`: the group has the message, or is still to get it. `originalGone`: retention has taken the message, and only
  * the letter is left. `gone`: so is the letter.
@@ -117,5 +102,4 @@ export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
 });
 
 export type DeadLetterListRequest = RequestOf<typeof deadLetterList>;
-export type ListPlace = Pick<DeadLetterListRequest, 'from' | 'backCount'>;
 export type DeadLetterReplayRequest = RequestOf<typeof deadLetterReplay>;

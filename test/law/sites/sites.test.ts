@@ -6,25 +6,38 @@ import type { BrokerRequest } from '../../../src/broker/common/broker-api.ts';
 import { type Broker, createBroker } from '../../../src/broker/group/broker.ts';
 import type { LostResendRequest } from '../../../src/protocol/requests/reconcile.ts';
 import { withOverrides } from '../../stack/planted/with-overrides.ts';
+import { FIXED_TOPICS } from '../features/moves.ts';
+import { SEVERAL_GROUPS } from '../features/several-groups.ts';
 import type { Violation } from '../model/facts.ts';
+import { forgetsFormerQueues } from '../planted.ts';
 import { featuresOf, reportOf, runSeed } from '../run.ts';
 import { NO_BUG, type Plant } from '../world/broker-node.ts';
-import { disaster, SITE_MARKS, type Tamper, withSites } from './disaster.ts';
+import { disaster, SITE_LOST, SITE_MARKS, type Tamper, withSites } from './disaster.ts';
 
-/** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
-const SEEDS = [1, 3];
-/** For the day on which a change moves the runs. */
+/** A few seeds are enough. Which ones changes with the product. */
 const SEED_COUNT_MAX = 40;
+const PULLING = ['classic sends', 'push', 'failing listeners'];
 
 test('the law holds and the list is exact in a sample of runs that lose a site', async () => {
   const missing = new Set(SITE_MARKS);
-  for (const seed of SEEDS) {
+  for (let seed = 1; missing.size > 0 && seed <= SEED_COUNT_MAX; seed++) {
     const only = withSites(featuresOf(seed));
-    const result = await runSeed(seed, { only });
+    const result = await runSeed(seed, { only, pace: 2 });
     equal(result.ledger.violations.length, 0, reportOf(result, only));
     for (const mark of result.marks.keys()) missing.delete(mark);
   }
   deepEqual([...missing], []);
+});
+
+test('the law holds when several broker groups lose their sites while fixed queues move', async () => {
+  const only = [SEVERAL_GROUPS, FIXED_TOPICS, 'moves', SITE_LOST, ...PULLING];
+  const result = await runSeed(1, { only, pace: 3 });
+  equal(result.ledger.violations.length, 0, reportOf(result, only));
+  const wanted = ['queues moved', 'state resent'];
+  deepEqual(
+    wanted.filter((mark) => !result.marks.has(mark)),
+    [],
+  );
 });
 
 /** The survivors get another request than the command made. */
@@ -94,6 +107,13 @@ const CANARIES: readonly Canary[] = [
     only: ['grpc delays', 'classic delays', 'grpc simple'],
     foundBy: 'early',
     plant: withEach({ dueMs: 0 }),
+  },
+  {
+    bug: 'pull consumers are not rewound',
+    only: PULLING,
+    foundBy: 'unaccounted',
+    // Only recorded resets count, and a rewind is none.
+    plant: forgetsFormerQueues(),
   },
   {
     bug: 'nothing is stored',

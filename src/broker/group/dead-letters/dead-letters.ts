@@ -83,7 +83,7 @@ export class DeadLetters {
     const { min, next: end } = state.queueRange(topic, QUEUE_ID);
     const letters: DeadLetter[] = [];
     const queue = state.shownQueue(topic, QUEUE_ID);
-    let at = QueueOffset(Math.max(min, Math.min(queue.local(from), end) - backCount));
+    let at = QueueOffset(Math.max(min, Math.min(queue.localBefore(from, backCount), end)));
     let sizeBytes = 0;
     const last = at + DEAD_LETTERS.readPerPageMax;
     while (at < end && at < last && letters.length < Math.min(countMax, DEAD_LETTERS.perPageMax)) {

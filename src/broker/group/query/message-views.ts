@@ -166,12 +166,12 @@ async function browse(
   request: MessageBrowseRequest,
 ): Promise<{ readonly messages: readonly DeliveredMessage[]; readonly next: QueueOffset }> {
   queueOf(state, request);
-  const { topic, queueId } = request;
+  const { topic, queueId, queueOffset, backCount = 0 } = request;
   const { min, next: end } = state.queueRange(topic, queueId);
   const messages: DeliveredMessage[] = [];
   let sizeBytes = 0;
   const queue = state.shownQueue(topic, queueId);
-  let at: number = Math.max(min, queue.local(request.queueOffset));
+  let at: number = Math.max(min, queue.localBefore(queueOffset, backCount));
   for (; at < end; at++) {
     if (messages.length >= Math.min(request.countMax, FOUND.countMax)) break;
     if (sizeBytes > FOUND.sizeBytesMax) break;
@@ -181,5 +181,8 @@ async function browse(
     messages.push(shownMessageOf(state, stored, NO_DELIVERY));
     sizeBytes += stored.body.length;
   }
-  return { messages, next: QueueOffset(Math.max(request.queueOffset, queue.shown(at))) };
+  return {
+    messages,
+    next: QueueOffset(Math.max(backCount > 0 ? 0 : queueOffset, queue.shown(at))),
+  };
 }

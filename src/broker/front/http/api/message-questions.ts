@@ -3,7 +3,7 @@
 import { QueueOffset } from '../../../../base/units.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
 import type { LetterPage, LetterView, MessagePage, TopicRow } from '../../../../page/api.ts';
-import { type ListPlace, offsetBefore } from '../../../../protocol/requests/dead-letters.ts';
+import { offsetBefore } from '../../../../protocol/fork-offsets.ts';
 import type { DeadLetter } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { allSilent, askEach } from './lists.ts';
@@ -100,9 +100,15 @@ async function browse(
   const pages = await Promise.all(
     chosen.map(async ({ brokerGroup, minOffset, nextOffset, queueId }) => {
       const place = { topic, queueId };
+      const back = (queueOffset: QueueOffset, backCount: number) =>
+        cluster.ask(
+          brokerGroup,
+          { kind: 'messageBrowse', ...place, queueOffset, backCount, countMax: 0 },
+          callMs,
+        );
       const from =
         atMs === null
-          ? Math.max(minOffset, nextOffset - messagesMax)
+          ? Math.max(minOffset, await offsetBefore(nextOffset, messagesMax, back))
           : (await cluster.ask(brokerGroup, { kind: 'offsetAtTime', ...place, atMs }, callMs))
               .queueOffset;
       const page = { ...place, queueOffset: QueueOffset(from), countMax: messagesMax };
@@ -140,17 +146,17 @@ async function letters(
   before: number | null,
 ): Promise<LetterPage> {
   const { cluster } = sources;
-  const ask = (place: ListPlace, countMax = 0) => {
-    const request = { group: consumerGroup, ...place, countMax };
+  const ask = (from: number, countMax: number, backCount?: number) => {
+    const request = { group: consumerGroup, from: QueueOffset(from), countMax, backCount };
     return cluster.ask(brokerGroup, { kind: 'deadLetterList', ...request }, callMs);
   };
-  const { next: first, end } = await ask({ from: QueueOffset(0) });
+  const { next: first, end } = await ask(0, 0);
   const to = before ?? end;
-  const from = await offsetBefore(to, lettersMax, ask);
+  const from = await offsetBefore(to, lettersMax, (at, backCount) => ask(at, 0, backCount));
   const found: LetterView[] = [];
   // An answer ends early when its letters are large.
   for (let at: number = from; at < to; ) {
-    const page = await ask({ from: QueueOffset(at) }, Math.min(lettersMax, to - at));
+    const page = await ask(at, Math.min(lettersMax, to - at));
     for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to)) {
       found.push({ brokerGroup, ...(await letterView(sources, letter)) });
     }

@@ -40,8 +40,14 @@ export class ShownQueue {
 
   /** The local offset of the first own message at or after the shown one. */
   local(shown: number): QueueOffset {
-    const span = this.#spans.findLast(({ first }) => first <= shown) ?? this.#spans[0];
-    return this.localIn(span ?? WHOLE_QUEUE, shown);
+    return this.localBefore(shown, 0);
+  }
+
+  /** So many places earlier, but in the same span. */
+  localBefore(shown: number, count: number): QueueOffset {
+    const span =
+      this.#spans.findLast(({ first }) => first <= shown) ?? this.#spans[0] ?? WHOLE_QUEUE;
+    return QueueOffset(Math.max(span.localFirst, this.localIn(span, shown) - count));
   }
 
   /**
