@@ -164,6 +164,23 @@ test('a reset that an earlier span has lost is sent to it again, and blocks no p
   equal(await readOn(), 'ab');
 });
 
+test('the stated loss is recorded once, also if `resume` has rejoined the group before', async (t) => {
+  const scene = await aCluster(t);
+  const standby = await restore(t, scene.groups, 'broker-b', backUp(scene.b), 1);
+  await finished(scene.groups, standby.broker.rejoin());
+  await finishAll(scene, [standby]);
+  standby.replica.loseLeadership(null);
+  standby.replica.lead();
+  await finishAll(scene, [standby]);
+  const lines = standby.replica.state.admin
+    .eventsAfter(0, 100)
+    .filter(({ actor }) => actor === 'ann');
+  deepEqual(
+    lines.map(({ details }) => details.endsWith('Some')),
+    [true],
+  );
+});
+
 test('a node of the old site that calls another broker group is refused, and told to stop', async (t) => {
   const scene = await aCluster(t);
   const [a, old] = [scene.groups.named('broker-a'), scene.groups.named('broker-b')];

@@ -91,11 +91,14 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
       // As after a reset, it may come again, and an old handle gets an OK that means nothing.
       const mayComeAgain = account.receivedMs.length > 0 && (ack?.atMs ?? Infinity) >= fromMs;
       if (mayComeAgain) replays.push({ ...anew, isDone: false });
+      const wasSettled =
+        account.doneMs < fromMs || letters.some(({ diedMs }) => diedMs < fromMs + SKEW_MS_MAX);
       for (const letter of letters) {
         if (letter.diedMs < fromMs - SKEW_MS_MAX) continue;
         letter.lastSeenMs = Infinity;
-        // Without its letter the reader is owed the message again, as after a replay.
-        replays.push({ ...anew, isDone: letter.diedMs > fromMs + SKEW_MS_MAX });
+        // Without its letter the reader is owed the message again, unless a lost replay or reset had brought it back.
+        const isLost = letter.diedMs > fromMs + SKEW_MS_MAX && !elsewhere.has(send);
+        replays.push({ ...anew, isDone: isLost && !wasSettled });
       }
     }
   }

@@ -1,4 +1,5 @@
 /** This broker group's part in the cluster's one catalogue (ADR-24): it has it, or its leader joins and copies it. */
+
 import type { Timer } from '../../../io/clock.ts';
 import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import { catalogueItems, STANDING } from '../../../store/state/features/catalogue/tables.ts';
@@ -9,6 +10,7 @@ import { isExpected } from '../../common/leadership-lost.ts';
 import { quoted } from '../../common/names.ts';
 import type { CatalogueAccess, LeaderTask } from '../context.ts';
 import { decided, type Handlers, read, type ServeContext } from '../leader/handlers.ts';
+import { rejoinWaitOf } from '../leader/rejoin-wait.ts';
 import { Admissions } from './admissions.ts';
 import { Copy, type CopyTools } from './copy.ts';
 import { differencesIn, sentenceOf } from './differences.ts';
@@ -57,7 +59,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   async requireHere(): Promise<void> {
     const { awaitsRejoin, groupId } = this.#context;
     if (awaitsRejoin()) {
-      const sentence = `Broker group ${groupId} was restored, and serves no catalogue before: mq-raft resume --group ${groupId}`;
+      const { cause, command } = rejoinWaitOf(this.#context.replica);
+      const sentence = `Broker group ${groupId} ${cause}, and serves no catalogue before: ${command} --group ${groupId}`;
       throw new BrokerError('busy', sentence);
     }
     if (!this.isHere) await this.#forming.found();
@@ -113,7 +116,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   #requireCurrent(): void {
     const { awaitsRejoin, groupId } = this.#context;
     if (!awaitsRejoin() || this.home === null || this.copy.hasCaughtUp) return;
-    const sentence = `Broker group ${groupId} was restored, and stores nothing until it has the present catalogue. Run: mq-raft resume`;
+    const { cause, command } = rejoinWaitOf(this.#context.replica);
+    const sentence = `Broker group ${groupId} ${cause}, and stores nothing until it has the present catalogue. Run: ${command}`;
     throw new BrokerError('busy', sentence);
   }
 

@@ -28,7 +28,7 @@ export class FailOverFinish {
     const { messageCount, lastStoredAtMs } = end;
     const kept = { lastIndex: LogIndex(end.nextIndex - 1), messageCount, lastStoredAtMs };
     const term = proposer.requireTerm();
-    if (this.#work?.term !== term && awaitsRejoin()) {
+    if (this.#work?.term !== term && (awaitsRejoin() || this.#lacksRecord(request, kept))) {
       const work = { term, findings: this.#run(term, request, kept) };
       this.#work = work;
       work.findings.catch(() => {
@@ -43,24 +43,43 @@ export class FailOverFinish {
     return { kind: 'failOverFinished', incarnation, leader, voters, kept, findings };
   }
 
+  /** `mq-raft resume` rejoins too, and records nothing. A trail that no longer reaches back to the fork cannot tell. */
+  #lacksRecord(request: FailOverFinishRequest, { lastIndex }: Kept): boolean {
+    const trail = this.#trail();
+    const isWhole =
+      trail[0] === undefined || trail[0].sequence === 1 || trail[0].logIndex <= lastIndex;
+    return isWhole && !trail.some(({ action }) => action === this.#actionOf(request));
+  }
+
   async #run(term: Term, request: FailOverFinishRequest, kept: Kept): Promise<string> {
-    const { proposer, replica, state, time } = this.#context;
-    const action = `fail-over to ${request.to}, incarnation ${state.forks.incarnation}`;
+    const { awaitsRejoin, proposer, replica, state, time } = this.#context;
+    const action = this.#actionOf(request);
     const lineOf = (deed: AdminOperation, phase: string, details: string): Command => {
       const configIndex = replica.status().membership.index;
       const words = { actor: request.actor, action, phase, planHash: '', details };
-      const line = { ...words, atMs: time.nowMs(), configIndex };
-      return { kind: 'admin', deed, line };
+      return { kind: 'admin', deed, line: { ...words, atMs: time.nowMs(), configIndex } };
     };
-    const trail = state.admin.eventsAfter(0, state.admin.lastSequence);
-    if (!trail.some((line) => line.action === action)) {
+    const since = this.#trail().filter(({ logIndex }) => logIndex > kept.lastIndex);
+    if (!since.some((line) => line.action === action)) {
       // A change of members that the old site had begun cannot go on.
       const { lock } = state.admin;
-      const deed: AdminOperation =
-        lock === null ? { kind: 'note' } : { kind: 'releaseLock', operationId: lock.operationId };
+      const isOld = lock !== null && !since.some((line) => line.action === lock.action);
+      const deed: AdminOperation = isOld
+        ? { kind: 'releaseLock', operationId: lock.operationId }
+        : { kind: 'note' };
       const details = `kept up to entry ${kept.lastIndex}. ${request.loss.sentence}`;
       await proposer.proposeCommand(term, lineOf(deed, 'begun', details));
     }
+    if (!awaitsRejoin()) return '';
     return new Rejoin(this.#context).run((found) => [lineOf({ kind: 'note' }, 'done', found)]);
+  }
+
+  #actionOf({ to }: FailOverFinishRequest): string {
+    return `fail-over to ${to}, incarnation ${this.#context.state.forks.incarnation}`;
+  }
+
+  #trail() {
+    const { admin } = this.#context.state;
+    return admin.eventsAfter(0, admin.lastSequence);
   }
 }

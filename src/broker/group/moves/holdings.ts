@@ -1,4 +1,5 @@
 /** What a broker group tells the catalogue's leader about its topics. Nothing here writes. */
+
 import { QueueOffset } from '../../../base/units.ts';
 import type { Holding, Holdings, TopicLoad } from '../../../protocol/requests/moves.ts';
 import type { QueueLayout } from '../../../protocol/topic-layout.ts';
@@ -13,6 +14,7 @@ import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { outboundTargets } from '../holds/outbox.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
+import { rejoinWaitText } from '../leader/rejoin-wait.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
 import { describeQueues } from '../metadata/group-description.ts';
 import { groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
@@ -76,8 +78,8 @@ function standingOf(context: GroupContext): Omit<Holdings, 'holdings'> {
   };
 }
 
-function troubleOf({ awaitsRejoin, gate }: GroupContext): string {
-  if (awaitsRejoin()) return 'was restored, and waits for mq-raft resume';
+function troubleOf({ awaitsRejoin, gate, replica }: GroupContext): string {
+  if (awaitsRejoin()) return rejoinWaitText(replica);
   try {
     gate.requireRoom();
     return '';

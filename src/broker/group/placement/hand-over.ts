@@ -11,6 +11,7 @@ import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
+import { rejoinWaitText } from '../leader/rejoin-wait.ts';
 import { asAdopted } from '../rejoin/adopted.ts';
 import { shareSubscriptions } from '../spans/subscriptions.ts';
 
@@ -120,10 +121,7 @@ function checkedLayout(
   other: string,
 ): TopicLayout {
   if (awaitsRejoin()) {
-    throw new BrokerError(
-      'busy',
-      'This broker group was restored, and waits for `mq-raft resume`.',
-    );
+    throw new BrokerError('busy', `This broker group ${rejoinWaitText(replica)}.`);
   }
   const layout = state.layout(topic);
   const count = Math.min(layout?.queues.length ?? 0, state.topic(topic)?.queueCount ?? 0);
