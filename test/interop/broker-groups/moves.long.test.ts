@@ -17,6 +17,12 @@ import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
 
 const TOPICS = Object.values(KEYED_TOPICS);
 
+/**
+ * The simple consumer needs two calls for each message of a key, and the producer one. On a busy machine a short pause
+ * lets its backlog grow, and the retirement waits for that.
+ */
+const PAUSES_MS = { grpc: 1_200, classic: 250 };
+
 const programs = await keyedPrograms();
 
 test(
@@ -34,7 +40,7 @@ test(
         await scene.mqRaft('topic', 'create', topic, '--fixed', '--queues', '8');
       }
       const addresses = { grpc: a.nodes.map(({ grpc }) => grpc), classic: [a.nameServer] };
-      const clients = await startKeyedClients(owner, programs, addresses);
+      const clients = await startKeyedClients(owner, programs, addresses, PAUSES_MS);
       const move = (to: string) =>
         Promise.all(
           TOPICS.map((topic) => scene.mqRaft('topic', 'move', topic, '--to', to, '--yes')),

@@ -36,12 +36,17 @@ export async function startKeyedClients(
   owner: Owner,
   programs: KeyedPrograms,
   addresses: Readonly<Record<keyof KeyedPrograms, readonly string[]>>,
+  pausesMs = { grpc: SEND_PAUSE_MS, classic: SEND_PAUSE_MS },
 ): Promise<readonly KeyedClient[]> {
-  const settings = { ACCESS_KEY: APP.user, SECRET_KEY: APP.secret, SEND_PAUSE_MS };
-  const variables = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
   const started: KeyedClient[] = [];
   for (const protocol of ['grpc', 'classic'] as const) {
     const [program, topic] = [programs[protocol], KEYED_TOPICS[protocol]];
+    const settings = {
+      ACCESS_KEY: APP.user,
+      SECRET_KEY: APP.secret,
+      SEND_PAUSE_MS: pausesMs[protocol],
+    };
+    const variables = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
     const client = new ForeignClient(
       owner,
       { ...program, command: ['env', ...variables, ...program.command] },
