@@ -101,7 +101,7 @@ async function checkForeignText({ complaints, open, page }: Shop): Promise<void>
   await page.getByText(SCRIPT).first().waitFor();
   await open(`messages?id=${encodeURIComponent('<b>bold</b>')}`);
   await page.getByText('Properties (1)').last().click();
-  await page.locator('ol.trace').getByText('Moved to the dead-letter topic').waitFor();
+  await page.locator('ol.trace').getByText('Moved to the dead-letter topic').first().waitFor();
   await page.locator('ol.trace').getByText('<i>client</i>').first().waitFor();
   // In the body, the tag, and a property.
   ok((await page.getByText(SCRIPT).count()) >= 3);
