@@ -77,4 +77,5 @@ export const HEALTH = {
   'run its consumers, or skip them: `mq-raft group reset-offset {} --topic {} --to latest`':
     '请运行其消费者，或跳过这些消息：`mq-raft group reset-offset {1} --topic {2} --to latest`',
   'dead letter': '死信',
+  'run its consumers, or discard them: {}': '请运行其消费者，或丢弃它们：<1>',
 };
