@@ -1,9 +1,10 @@
 /**
- * `node dist/bench/apply-against.js NEW/dist OLD/dist [--rounds 200] [--batch 1]`: the CPU time that two builds need to
- * apply a send, a delivery and an acknowledgement. Both run in this process, in short alternating rounds, so that the load
- * of the machine hits them alike. Give it copies: the build that runs it also encodes the entries, which slows its code.
- * Two copies of one build show the noise.
+ * `node dist/bench/apply-against.js NEW/dist OLD/dist [--runs 15] [--batch 1]`: the CPU time that two builds need to apply
+ * a send, a delivery and an acknowledgement. They take turns, each run in a process of its own, because the compiler's
+ * luck moves one process by 20 %. A run counts with its fastest rounds, which other processes have disturbed least. Two
+ * copies of one build show the noise. With one build, it makes one run.
  */
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,46 +20,38 @@ import { medianBy } from './median.ts';
 const NAMES = { topic: 'bench', group: 'bench' };
 const QUEUE_COUNT = 8;
 const MESSAGES_PER_ROUND = 1_024;
-const WARM_UP_ROUNDS = 30;
+const ROUND_COUNT = 50;
 const BODY = randomBytes(100);
 const STEPS = ['send', 'deliver', 'acknowledge'] as const;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { rounds: { type: 'string', default: '200' }, batch: { type: 'string', default: '1' } },
+  options: { runs: { type: 'string', default: '15' }, batch: { type: 'string', default: '1' } },
 });
 const batchCount = Number(values.batch);
-const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-'));
 const log = new TestLog();
-const own = await stateOf(resolve(positionals[0] ?? 'dist'), 'own');
-const other = await stateOf(resolve(positionals[1] ?? 'dist'), 'other');
-try {
-  const firsts = setup().map((command) => log.append(command));
-  for (const state of [own, other]) await microsOf(state, firsts);
-  const costs = STEPS.map(() => [] as (readonly [own: number, other: number])[]);
-  for (let round = 0; round < WARM_UP_ROUNDS + Number(values.rounds); round++) {
-    for (const [at, step] of STEPS.entries()) {
-      // Each goes first once, because the second finds the entries in the processor's cache.
-      const [first, second] = [entriesOf(step, 2 * round), entriesOf(step, 2 * round + 1)];
-      const [a, b] = [await microsOf(own, first), await microsOf(other, first)];
-      const [c, d] = [await microsOf(other, second), await microsOf(own, second)];
-      if (round >= WARM_UP_ROUNDS) costs[at]?.push([a + d, b + c]);
-    }
-    // The log needs only their number.
-    log.entries.fill(firsts[0]!, -6 * MESSAGES_PER_ROUND);
+const [newer = 'dist', older] = positionals;
+if (older === undefined) process.stdout.write(JSON.stringify(await run(resolve(newer))));
+else compare([newer, older]);
+
+function compare(builds: readonly string[]): void {
+  const runs = builds.map(() => [] as number[][]);
+  for (let turn = 0; turn < builds.length * Number(values.runs); turn++) {
+    const at = turn % builds.length;
+    const words = ['--single-threaded', process.argv[1]!, builds[at]!, '--batch', values.batch];
+    runs[at]?.push(JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' })));
   }
-  for (const [at, pairs] of costs.entries()) {
-    const [ownMicros, otherMicros] = medianBy(pairs, ([a, b]) => a / b);
-    const percent = (100 * (ownMicros / otherMicros - 1)).toFixed(1);
-    const micros = (medianBy(pairs, ([, b]) => b)[1] / (2 * MESSAGES_PER_ROUND)).toFixed(2);
-    process.stdout.write(`${STEPS[at]}: old ${micros} us, new ${percent} % more\n`);
+  for (const [at, step] of STEPS.entries()) {
+    const [after = 0, before = 0] = runs.map((each) => medianBy(each, (micros) => micros[at]!)[at]);
+    const percent = (100 * (after / before - 1)).toFixed(1);
+    process.stdout.write(
+      `${step}: ${before.toFixed(2)} us, then ${after.toFixed(2)} us: ${percent} %\n`,
+    );
   }
-} finally {
-  await Promise.all([own.close(), other.close()]);
-  rmSync(directory, { recursive: true });
 }
 
-async function stateOf(dist: string, name: string): Promise<DerivedState> {
+/** @returns by step: microseconds for each message, of all threads and with the commit of the database */
+async function run(dist: string): Promise<readonly number[]> {
   const folder = join(dist, 'src/store/state');
   const lmdb: typeof import('../src/store/state/kv/lmdb-kv-store.ts') = await import(
     `${folder}/kv/lmdb-kv-store.js`
@@ -66,21 +59,37 @@ async function stateOf(dist: string, name: string): Promise<DerivedState> {
   const opener: typeof import('../src/store/state/open-derived-state.ts') = await import(
     `${folder}/open-derived-state.js`
   );
-  const kv = new lmdb.LmdbKvStore(mkdtempSync(join(directory, name)));
-  return opener.openDerivedState({ kv, durableIndexMax: LogIndex(0), onEvent: () => {} });
+  const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-'));
+  const kv = new lmdb.LmdbKvStore(directory);
+  const state = await opener.openDerivedState({
+    kv,
+    durableIndexMax: LogIndex(0),
+    onEvent: () => {},
+  });
+  try {
+    for (const command of setup(state.featureLevelMax)) state.apply(log.append(command));
+    const costs = STEPS.map(() => [] as number[]);
+    for (let round = 0; round < ROUND_COUNT; round++) {
+      for (const [at, step] of STEPS.entries())
+        costs[at]?.push(await microsOf(state, entriesOf(step, round)));
+    }
+    return costs.map((each) => each.sort((a, b) => a - b)[ROUND_COUNT / 10]! / MESSAGES_PER_ROUND);
+  } finally {
+    await state.close();
+    rmSync(directory, { recursive: true });
+  }
 }
 
-function setup(): readonly Command[] {
+function setup(level: number): readonly Command[] {
   const words = { actor: '', action: '', phase: '', planHash: '', details: '' };
   const line = { ...words, atMs: Date.now(), configIndex: LogIndex(0) };
   const config = { queueCount: QUEUE_COUNT, permission: 6, messageTypes: [], atMs: Date.now() };
   return [
-    { kind: 'admin', line, deed: { kind: 'setFeatureLevel', level: other.featureLevelMax } },
+    { kind: 'admin', line, deed: { kind: 'setFeatureLevel', level } },
     { kind: 'topicPut', topic: NAMES.topic, ...config },
   ];
 }
 
-/** @returns microseconds of all threads, with the commit of the database */
 async function microsOf(state: DerivedState, entries: readonly CommittedEntry[]): Promise<number> {
   const before = process.cpuUsage();
   for (const entry of entries) state.apply(entry);
