@@ -66,6 +66,7 @@ test('messages that wait for their message group are waiting, and a purge takes 
   deepEqual(await counts(), { stored: 3, purged: 3 });
   deepEqual(nonZero((await account()).counts), { stored: 3, purged: 3, discarded: 1 });
   deepEqual(await losses(), ['null@0-0 1 purge bob', 'billing 0@0-3 3 purge bob']);
+  deepEqual(await losses({ group: 'other' }), ['null@0-0 1 purge bob']);
   audit();
 });
 
@@ -84,6 +85,8 @@ test('the counts outlive retention, and passes that follow each other are one lo
   deepEqual(await counts(), { stored: 5, acknowledged: 1, expired: 3, waiting: 1 });
   deepEqual(await losses(), ['billing 0@1-4 3 age']);
   deepEqual(await losses({ topic: 'other' }), ['0@0-1 1 age']);
+  await books.serve({ kind: 'groupPut', group: 'late', maxAttempts: 1 }, 'groupPut');
+  deepEqual((await books.account({ group: 'late' })).groups[0]?.notes, ['notBegun']);
   await receive({ group: 'late', batchSize: 1 });
   deepEqual(await counts('late'), { stored: 1, before: 4, inFlight: 1 });
   books.audit();

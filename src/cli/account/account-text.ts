@@ -101,6 +101,7 @@ const GROUP_NOTES: Readonly<Record<GroupNote, string>> = {
     'pull consumers tell only an offset. What it passed counts as acknowledged, also if it was filtered out or sent back.',
   broadcasts: 'broadcasting members keep their own offsets, so nothing is counted.',
   upgrade: 'consumed before the counting began with an upgrade. Those messages are not counted.',
+  notBegun: 'has not subscribed to this topic, and is shown as if it began now.',
   beganLater: 'began after the first message. The earlier ones count as skipped.',
   deleted: 'deleted, with the offsets kept.',
 };

@@ -63,15 +63,15 @@ const groupCounts = {
   skipped: field(7, u64),
   purged: field(8, u64),
   expired: field(9, u64),
-  /** Of `stored`: finished messages that were given again one by one, as dead letters or as retries. */
+  /** Part of `stored`: finished messages that were given again one by one, as dead letters or as retries. */
   replayed: field(10, u64),
-  /** Of `stored`: finished messages that a move backwards put before the group again. */
+  /** Part of `stored`: finished messages that a move backwards put before the group again. */
   rewound: field(11, u64),
   /** Not in `stored`: messages that were gone, or finished, when the counting for this group began. */
   before: field(12, u64),
-  /** Of `acknowledged`: passed by an offset that a pulling member saved. It may have filtered them, or sent them back. */
+  /** Part of `acknowledged`: passed by an offset that a pulling member saved. It may have filtered them, or sent them back. */
   byOffset: field(13, u64),
-  /** Of `skipped`: before the offset at which the group began. */
+  /** Part of `skipped`: before the offset at which the group began. */
   atStart: field(14, u64),
   /** Copies that pulling members sent back to the group's retry topic, which has an account of its own. */
   sentBack: field(15, u64),
@@ -87,7 +87,7 @@ const topicCounts = {
   /** Left the queues, whether consumed or not. */
   purged: field(3, u64),
   expired: field(4, u64),
-  /** Of `stored`: left the queues before the counting began. */
+  /** Part of `stored`: left the queues before the counting began. */
   before: field(5, u64),
   delayed: field(6, u64),
   /** Open transactions, also those that are left to an operator. */
@@ -103,9 +103,17 @@ const topicCounts = {
  * `broadcasts`: each member keeps its own offsets, so nothing is counted.
  * `upgrade`: the group had consumed from the topic before the counting began.
  * `beganLater`: it began at the end of a queue, or in its middle.
+ * `notBegun`: it has neither subscribed nor read here, and is shown as if it began now.
  * `deleted`: the group is deleted, and its offsets were kept.
  */
-export const GROUP_NOTES = ['pulls', 'broadcasts', 'upgrade', 'beganLater', 'deleted'] as const;
+export const GROUP_NOTES = [
+  'pulls',
+  'broadcasts',
+  'upgrade',
+  'beganLater',
+  'notBegun',
+  'deleted',
+] as const;
 
 /**
  * `upgrade`: the topic is older than the counting.

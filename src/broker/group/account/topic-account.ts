@@ -153,6 +153,7 @@ function groupAccountOf(
   if (isBroadcasting) notes.push('broadcasts');
   if (books.some((book) => book?.firstPeriod === 0 && book.before > 0)) notes.push('upgrade');
   if (counts.atStart > 0) notes.push('beganLater');
+  if (books.every((book) => book === null) && counts.stored > 0) notes.push('notBegun');
   if (state.group(group) === null) notes.push('deleted');
   const balanced = isBalanced(counts) && (first === null || isBalanced(first));
   return { group, counts, opening: first, balanced, notes };

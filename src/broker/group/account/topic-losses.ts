@@ -34,7 +34,9 @@ export function topicLossesOf(
       next = row.number;
       break;
     }
-    if (group === null || row.group === group) losses.push(lossOf(row, row.topic !== topic));
+    // Every group has lost a held message.
+    const isWanted = group === null || row.group === group || row.queueId === NO_QUEUE;
+    if (isWanted) losses.push(lossOf(row, row.topic !== topic));
   }
   const { droppedUntilMs } = state.tables.calendar.present;
   return {

@@ -1,6 +1,5 @@
 /** Commands that deliver, acknowledge and postpone messages, and that move consumer offsets. */
 
-import type { QueueOffset } from '../../../../base/units.ts';
 import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
@@ -12,7 +11,6 @@ import {
   type HandleOutcome,
   traceTimeField,
 } from '../../tables/consumers/formats.ts';
-import type { ProgressKey } from '../../tables/consumers/progress-key.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { countMoved, occasionOf } from '../account/leaving.ts';
 import { actorField, causeField } from '../account/reason.ts';
@@ -42,14 +40,11 @@ export const deliver = defineCommand(deliverFormat, {
       if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
       const range = tables.queues.range(topic.number, queue.queueId);
       const book = tables.groupBooks.turn(key);
-      const before = finishedCount(tables, key, range.min);
-      const verdicts = tables.consumerOffsets.deliver(key, command, queue, range);
-      const passedCount = finishedCount(tables, key, range.min) - before;
-      const counted = passedCount === 0 ? null : (book ?? tables.groupBooks.turn(key));
-      // Negative where a move has ended the wait of messages that this decision still lets wait.
-      if (counted !== null)
-        counted[passedCount > 0 ? 'filteredOut' : 'rewound'] += Math.abs(passedCount);
-      return verdicts;
+      const done = tables.consumerOffsets.deliver(key, command, queue, range);
+      const counted = done.passedCount === 0 ? null : (book ?? tables.groupBooks.turn(key));
+      if (counted !== null && done.passedCount > 0) counted.filteredOut += done.passedCount;
+      else if (counted !== null) counted.rewound -= done.passedCount;
+      return done.accepted;
     });
     return { kind: 'delivered', accepted };
   },
@@ -152,9 +147,4 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
 function topicWithQueue(tables: Tables, name: string, queueId: number) {
   const topic = tables.topics.get(name);
   return topic !== null && queueId < topic.config.queueCount ? topic : null;
-}
-
-function finishedCount({ consumerOffsets }: Tables, key: ProgressKey, min: QueueOffset): number {
-  const { nextOffset, inFlightCount, waitingCount } = consumerOffsets.position(key, min);
-  return nextOffset - inFlightCount - waitingCount;
 }

@@ -34,6 +34,7 @@ interface Kept extends BookKey {
   isDirty: boolean;
   /** Changed by the current entry. */
   isTouched: boolean;
+  touchedBefore: Kept | null;
 }
 
 /** By queue id: messages that the current record has removed from the queue already. */
@@ -68,7 +69,10 @@ export class GroupBooks {
   readonly #kept = new Map<number, Map<string, Kept>>();
   #keptCount = 0;
   #dirty: Kept[] = [];
-  readonly #touched: Kept[] = [];
+  /** The books that the current entry has changed, as a chain: an array would be allocated for each entry. */
+  #touched: Kept | null = null;
+  /** Most records are for the book of the record before. */
+  #last: Kept | null = null;
 
   constructor(overlay: Overlay, rows: RowWriter, sources: GroupSources) {
     this.#overlay = overlay;
@@ -123,14 +127,21 @@ export class GroupBooks {
    */
   turn(key: BookKey, gone = NONE_GONE): OpenBook | null {
     const { period } = this.#sources.calendar.present;
-    const kept = period === 0 ? null : this.#find(key);
+    if (period === 0) return null;
+    const last = this.#last;
+    const isLast = last?.topicNumber === key.topicNumber && last.group === key.group;
+    const kept = isLast ? last : this.#find(key);
     if (kept === null) return null;
+    this.#last = kept;
     const { topicNumber, group, book } = kept;
     if (book.period !== period) {
       Object.assign(book, this.#measure(key, gone), { period });
       this.#rows.put({ topicNumber, slot: slotOf(period), group, ...book });
     }
-    if (!kept.isTouched) this.#touched.push(kept);
+    if (!kept.isTouched) {
+      kept.touchedBefore = this.#touched;
+      this.#touched = kept;
+    }
     if (!kept.isDirty) this.#dirty.push(kept);
     kept.isTouched = true;
     kept.isDirty = true;
@@ -142,6 +153,7 @@ export class GroupBooks {
     if (kept === null) return;
     kept.isDirty = false;
     this.#kept.get(topicNumber)?.delete(group);
+    this.#last = null;
     const { firstPeriod, period: last } = kept.book;
     const slots = new Set([PRESENT_SLOT]);
     for (let period = last; period >= firstPeriod && slots.size <= PRESENT_SLOT; period--) {
@@ -155,11 +167,14 @@ export class GroupBooks {
   drop(topicNumber: number): void {
     for (const kept of this.#kept.get(topicNumber)?.values() ?? []) this.#write(kept);
     this.#kept.delete(topicNumber);
+    this.#last = null;
   }
 
   /** Adds the books that the entry has changed to the digest. */
   settle(words: { u32(word: number): void }): void {
-    for (let kept = this.#touched.pop(); kept !== undefined; kept = this.#touched.pop()) {
+    for (let kept = this.#touched; kept !== null; kept = this.#touched) {
+      this.#touched = kept.touchedBefore;
+      kept.touchedBefore = null;
       kept.isTouched = false;
       words.u32(checksumOf(kept.book));
     }
@@ -171,6 +186,7 @@ export class GroupBooks {
     this.#dirty = [];
     if (this.#keptCount <= BOOK_CACHE_MAX) return;
     this.#kept.clear();
+    this.#last = null;
     this.#keptCount = 0;
   }
 
@@ -188,7 +204,14 @@ export class GroupBooks {
     const row = this.#rows.get({ topicNumber, slot: PRESENT_SLOT, group });
     if (row === null) return null;
     const book = { ...EMPTY_BOOK, ...row };
-    const kept = { topicNumber, group, book, isDirty: false, isTouched: false };
+    const kept = {
+      topicNumber,
+      group,
+      book,
+      isDirty: false,
+      isTouched: false,
+      touchedBefore: null,
+    };
     this.#kept.set(topicNumber, (groups ?? new Map<string, Kept>()).set(group, kept));
     this.#keptCount++;
     return kept;

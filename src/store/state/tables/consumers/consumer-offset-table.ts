@@ -31,6 +31,8 @@ import { encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
 import { OpenQueues } from './open-queues.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
 import {
+  type Delivered,
+  finishedCount,
   firstUnfinished,
   type LocalRange,
   loadState,
@@ -161,23 +163,22 @@ export class ConsumerOffsetTable {
    * A delivery takes effect when its message was never delivered, or is in flight with one attempt
    * less. Offsets below the new next offset that are not in flight and do not wait were left out by the
    * filter and count as consumed.
-   *
-   * @returns for each delivery whether it took effect
    */
   deliver(
     key: ProgressKey,
     command: DeliverCommand,
     queue: QueueDeliveries,
     { min, next: queueNext }: QueueRange,
-  ): readonly boolean[] {
+  ): Delivered {
     const state = this.#stateOf(key);
     const firstNew = nextIn(state, min);
     const { passedCount, waiting } = queue;
     const isOutdated = queue.nextOffset - passedCount !== firstNew;
     if (isOutdated && (passedCount > 0 || waiting.length > 0)) {
-      return queue.deliveries.map(() => false);
+      return { accepted: queue.deliveries.map(() => false), passedCount: 0 };
     }
     if (!state.stored) this.#context.onBegin(key);
+    const finishedBefore = finishedCount(state, min);
     let nextOffset = QueueOffset(Math.max(firstNew, Math.min(queue.nextOffset, queueNext)));
     const accepted: boolean[] = [];
     for (const { queueOffset, attempt, deliveryId } of queue.deliveries) {
@@ -214,7 +215,7 @@ export class ConsumerOffsetTable {
         isGone ? waitingIn(this.#messages, key, each, [min, nextOffset]) : each,
       );
     }
-    return accepted;
+    return { accepted, passedCount: finishedCount(state, min) - finishedBefore };
   }
 
   /**

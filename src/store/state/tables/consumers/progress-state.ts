@@ -39,6 +39,13 @@ export interface LocalRange {
   readonly count: number;
 }
 
+export interface Delivered {
+  /** For each delivery, whether it took effect. */
+  readonly accepted: readonly boolean[];
+  /** Messages that the filter left out. Negative where a move has ended the wait of messages that the decision lets wait. */
+  readonly passedCount: number;
+}
+
 /** What a move of a consumer group did. */
 export interface Moved {
   /** Unfinished messages that it will not get. */
@@ -97,6 +104,10 @@ export function loadState(
 
 export function nextIn(state: State, queueMin: QueueOffset): QueueOffset {
   return state.nextOffset < queueMin ? queueMin : state.nextOffset;
+}
+
+export function finishedCount(state: State, queueMin: QueueOffset): number {
+  return nextIn(state, queueMin) - state.inFlight.length - state.order.waitingCount;
 }
 
 /** The first message that the group has not finished. */
