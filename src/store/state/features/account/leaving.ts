@@ -68,12 +68,8 @@ export function removeOldest(
     const isExpiry = TERM_BY_CAUSE[occasion.cause] === 'expired';
     tables.topicBooks.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
     // Their order depends on when this replica started, and losses are numbered.
-    countRemoved(
-      tables,
-      topic,
-      queues.toSorted((a, b) => a.queueId - b.queueId),
-      occasion,
-    );
+    const sorted = queues.toSorted((a, b) => a.queueId - b.queueId);
+    countRemoved(tables, topic, sorted, occasion);
   }
   return { messageCount, deliveryCount: tables.consumerOffsets.advanceMin(topic.number, queues) };
 }
