@@ -60,6 +60,7 @@ test('init --production writes a secure folder for each machine, and a context',
   const group = await aFounded();
   const { files, stdout } = group.terminal;
   for (const id of ['n1', 'n2', 'n3']) equal(brokerIn(group, `/pay/mq-raft-${id}`)['node-id'], id);
+  equal(brokerIn(group, '/pay/mq-raft-n1')['keep-unconsumed'], true);
   const nameServers = [...files.keys()].filter((path) => path.endsWith('namesrv.yaml'));
   deepEqual(nameServers, ['/pay/mq-raft-n1/namesrv.yaml', '/pay/mq-raft-ns-10.0.0.9/namesrv.yaml']);
   for (const path of nameServers) {
@@ -125,6 +126,7 @@ test('add writes the folder of the new machine, and shows no token', async () =>
   equal(await group.run(...ADD), 0, group.terminal.stderr.text);
   const values = brokerIn(group, '/pay/mq-raft-n4');
   deepEqual([values.token, values.namesrv], ['T'.repeat(32), ['10.0.0.1:9876', '10.0.0.9:9876']]);
+  equal(values['keep-unconsumed'], null, 'it follows its group');
   match(group.terminal.stdout.text, /scp -rp \/pay\/mq-raft-n4 10\.0\.0\.4: && ssh/);
   doesNotMatch(group.terminal.stdout.text, /TTT|mq-raft-broker/);
   match(group.terminal.stderr.text, /mq-raft promote n4 .*--ca \/pay\/ca\/ca\.crt/);

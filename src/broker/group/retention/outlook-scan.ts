@@ -138,7 +138,7 @@ interface Stretch {
 }
 
 /** An upper bound where the stretch has only some of the messages that wait for their message group. */
-export function unfinishedCount(
+function unfinishedCount(
   state: DerivedState,
   reader: Reader,
   { topic, queueId, first, end }: Stretch,
