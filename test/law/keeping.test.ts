@@ -14,8 +14,8 @@ const EXPIRING = [KEEPING.name, 'retention by age', 'retention of a topic'];
 const LATE = [...EXPIRING, 'grpc sends', 'grpc simple', 'members come and go', 'failing listeners'];
 const SEED_COUNT_MAX = 20;
 
-async function expectClean(seed: number, only: readonly string[], plant?: Plant): Promise<void> {
-  const result = await runSeed(seed, { only, ...(plant && { plant }) });
+async function expectClean(seed: number, only: readonly string[]): Promise<void> {
+  const result = await runSeed(seed, { only });
   equal(result.ledger.violations.length, 0, reportOf(result, only));
   ok(result.marks.has(KEEPING.name));
 }
@@ -53,7 +53,11 @@ test('found: a maximum retention takes unconsumed messages; apply alone prevents
     const found = ledger.violations.find(({ kind }) => kind === 'unaccounted');
     if (found === undefined) continue;
     t.diagnostic(`seed ${seed}: ${found.sentence}`);
-    return expectClean(seed, LATE, plansBlindly);
+    const blind = await runSeed(seed, { only: LATE, plant: plansBlindly });
+    // The model of the account takes every removal in the log for done, also one that `apply` has refused.
+    const losses = blind.ledger.violations.filter(({ kind }) => kind !== 'miscounted');
+    equal(losses.length, 0, reportOf(blind, LATE));
+    return expectClean(seed, LATE);
   }
   fail(`not found in ${SEED_COUNT_MAX} seeds`);
 });
