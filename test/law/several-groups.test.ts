@@ -6,8 +6,8 @@ import { FIXED_TOPICS, SWEEP } from './features/moves.ts';
 import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { reportOf, runSeed } from './run.ts';
 
-/** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
-const SEEDS = [10, 310, 311];
+/** They run until every mark is reached. Most changes move the runs, so the later ones have all features. */
+const SEEDS = [10, 310, 311, 2_092, 2_096, 2_088, 2_100, 2_104, 2_108, 2_112];
 const SWEEP_MARKS = [SWEEP.name, ...(SWEEP.marks ?? [])];
 
 test('the law holds when each leader is killed after each step of each kind of move', async () => {
@@ -26,6 +26,7 @@ test('the law holds in a sample that reaches every feature of several broker gro
     const result = await runSeed(seed, { hasSeveral: true, pace: 2 });
     equal(result.ledger.violations.length, 0, reportOf(result));
     for (const mark of result.marks.keys()) missing.delete(mark);
+    if (missing.size === 0) break;
   }
   deepEqual([...missing], []);
 });
