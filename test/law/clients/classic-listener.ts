@@ -93,6 +93,8 @@ export class ClassicListener {
     if (isLap) message.properties.set('DELAY', '1');
     else message.topic = TOPICS.find((topic) => topic !== send.topic)!;
     const { answer, sends } = await this.producer.send([message], isLap ? { delayMs: 1_000 } : {});
+    // It keeps its delivery time, which another leader's clock may not have reached. A held message has no offset yet.
+    if (send.dueMs !== null) sends[0]!.receipt = null;
     // A priority goes with neither a delay nor a fixed topic, and a message group not with a delay.
     sends[0]!.mayBeRefused =
       (isLap && message.properties.has(MESSAGE_GROUP_PROPERTY)) ||
