@@ -102,7 +102,8 @@ export async function routeByQueue(
       return { ...answer, messages };
     }
     default: {
-      const layout = 'topic' in request ? options.layout(request.topic) : null;
+      const topic = 'topic' in request ? request.topic : undefined;
+      const layout = topic === undefined ? null : options.layout(topic);
       return (isFixed(layout) && routeInTopic(options, layout, request, context)) || usual(request);
     }
   }
