@@ -30,7 +30,7 @@ export class LongLine {
     if (this.#timer === null) this.#deliver();
   }
 
-  /** What is on the way is lost. */
+  /** Drops the data in transit. */
   clear(): void {
     this.#timer?.cancel();
     this.#timer = null;

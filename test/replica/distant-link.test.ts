@@ -108,7 +108,7 @@ class Sites {
     }
   }
 
-  /** Of the entries that the far member has on disk. */
+  /** Total size of the entries that the far member has on disk. */
   get farBytes(): number {
     const { entries } = this.group.stores.get(FAR)!; // it has joined
     return entries.reduce((sum, { bytes }) => sum + bytes.length, 0);

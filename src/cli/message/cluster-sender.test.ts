@@ -6,7 +6,7 @@ import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 
 const PLACE = { queueId: 2, queueOffset: QueueOffset(7), physicalOffset: PhysicalOffset(0) };
 
-/** Of four broker groups, `c` has no leader and `d` lacks the topic. */
+/** A cluster of four broker groups, in which `c` has no leader and `d` lacks the topic. */
 function withGroups({ silent = '', storedIn = {} } = {}) {
   const groupsOfId = new Map<string, Set<string>>();
   const terminal = new MemoryTerminal((request, [group = '']) => {

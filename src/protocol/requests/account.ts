@@ -27,7 +27,7 @@ export const ACCOUNT_LIMITS = {
   actorLengthMax: 200,
 } as const;
 
-/** Who asks, for the record of what a request removes. See `withActor` in broker-requests.ts. */
+/** The caller's name, stored with the losses that the request causes. See `withActor` in broker-requests.ts. */
 export function actorOfRequest(number: number) {
   return field(number, optional(text));
 }
@@ -197,7 +197,7 @@ const loss = {
   /** Less than the range where the group had finished messages in between. */
   messageCount: field(5, u64),
   cause: field(6, word(LOSS_CAUSES)),
-  /** Who asked for it. Empty: the broker itself. */
+  /** The user whose request caused the loss; empty if the broker did. */
   actor: field(7, text),
   firstAtMs: field(8, u64),
   lastAtMs: field(9, u64),

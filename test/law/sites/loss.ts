@@ -108,7 +108,7 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
   return { ...disaster, lost, acknowledged, recalled: lostRecalls, idsOf };
 }
 
-/** What was true only in the lost entries. */
+/** Removes from the ledger the facts that only the lost entries recorded. */
 function forgetSince(ledger: Ledger, fromMs: number): void {
   const keep = <Each extends Span>(all: Each[]) =>
     all.splice(0, Infinity, ...all.filter(({ untilMs }) => untilMs < fromMs));

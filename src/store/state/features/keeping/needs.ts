@@ -1,5 +1,5 @@
 /**
- * Who still needs which messages, and which topics keep those. The leader plans retention by these rules, and `apply`
+ * The rules for which messages a consumer group still needs, and which topics keep them. The leader plans retention by these rules, and `apply`
  * checks each removal by them again: a reset or a new consumer group may lie between the plan and its command.
  *
  * A message is needed until every consumer group of its topic has finished it. Groups that broadcast do not count, since
