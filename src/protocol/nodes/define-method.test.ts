@@ -44,12 +44,24 @@ const fileValue = { ...applied, logStart: { index: 60, offset: 8192 }, sha256: '
 const headerCrc = 0xfedc_ba98;
 const offers: Sample[] = [
   [
-    { caller, term: 6, snapshot: file, base: { desc, headerCrc } },
-    { caller, term: 6, snapshot: fileValue, base: { desc: descValue, headerCrc } },
+    { caller, term: 6, snapshot: file, base: { desc, headerCrc }, mayReadAhead: true },
+    {
+      caller,
+      term: 6,
+      snapshot: fileValue,
+      base: { desc: descValue, headerCrc },
+      mayReadAhead: true,
+    },
   ],
   [
     { caller, term: 6, snapshot: file },
-    { caller, term: 6, snapshot: fileValue, base: { desc: null, headerCrc: 0 } },
+    {
+      caller,
+      term: 6,
+      snapshot: fileValue,
+      base: { desc: null, headerCrc: 0 },
+      mayReadAhead: undefined,
+    },
   ],
 ];
 const bytes = Buffer.of(1, 2, 3);

@@ -7,7 +7,13 @@ import { encodeMessageRecord } from '../../../protocol/message/message-record.ts
 import { type Command, encodeCommandRecord } from './commands.ts';
 import { recordsOf } from './records.ts';
 
-const COMMAND: Command = { kind: 'topicDelete', topic: 'pay', keepsFormerQueues: true };
+const COMMAND: Command = {
+  kind: 'topicDelete',
+  topic: 'pay',
+  keepsFormerQueues: true,
+  atMs: 1,
+  actor: 'ann',
+};
 const FIRST = messageRecord(7, 'a');
 const LAST = messageRecord(8, 'bc');
 

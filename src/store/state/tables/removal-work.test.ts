@@ -83,22 +83,28 @@ test('the purge of a deleted topic does not read again what it has removed and n
   assert.ok(Math.max(...counts) < PURGE_ROWS_PER_ENTRY + 10, `${counts}`);
 });
 
-test('the log start reads no progress of consumer groups that have nothing in flight', async () => {
-  const readCountWith = async (groupCount: number) => {
-    const stage = await Stage.open(3);
-    stage.send(10);
-    const save = {
-      kind: 'offsetSave',
-      topic: TOPIC,
-      queueId: 0,
-      queueOffset: QueueOffset(5),
-    } as const;
-    for (let i = 0; i < groupCount; i++) stage.apply({ ...save, group: `g${i}` });
-    await stage.restart();
-    return stage.apply(stage.logStart());
-  };
-  assert.equal(await readCountWith(200), await readCountWith(2));
-});
+async function logStartReadCount(level: number, groupCount: number): Promise<number> {
+  const stage = await Stage.open(level);
+  stage.send(10);
+  const save = {
+    kind: 'offsetSave',
+    topic: TOPIC,
+    queueId: 0,
+    queueOffset: QueueOffset(5),
+  } as const;
+  for (let i = 0; i < groupCount; i++) stage.apply({ ...save, group: `g${i}` });
+  // From level 3 on, each group's loss is counted by the purge that the leader sends first (retention/cuts.ts).
+  const beforeOffset = stage.log.nextPayloadOffset;
+  if (level >= 3) stage.apply({ kind: 'topicPurge', topic: TOPIC, beforeOffset, cause: 'age' });
+  await stage.restart();
+  return stage.apply(stage.logStart());
+}
+
+for (const level of [2, 3]) {
+  test(`the log start reads no progress of consumer groups that have nothing in flight, at level ${level}`, async () => {
+    assert.equal(await logStartReadCount(level, 200), await logStartReadCount(level, 2));
+  });
+}
 
 test('a snapshot reads the same rows however many messages stay', async () => {
   const turnsWith = async (messageCount: number) => {
