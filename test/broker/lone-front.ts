@@ -10,6 +10,6 @@ export function loneFront(
   bodySizeBytesMax?: number,
   copy = new StateCopy(),
 ): Front {
-  const nodes = { others: () => [], ask: async () => null };
+  const nodes = { others: () => [], ask: async () => null, mayBePartitioned: () => false };
   return new Front({ access, copy, nodes, clock, bodySizeBytesMax });
 }

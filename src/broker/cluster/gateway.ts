@@ -1,5 +1,6 @@
 /** A node's entry point for its broker group. It joins the calls of one turn, and takes each to the leader. */
 
+import type { NodeId } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
@@ -34,7 +35,7 @@ export interface GatewayOptions extends LeaderCallsOptions {
 }
 
 export interface Gateway extends BrokerGateway {
-  local: LocalView<TopicDescription>;
+  local: LocalView<TopicDescription> & { readonly nodeId: NodeId };
   /** As far as this node has applied its log. */
   layout(topic: string): TopicLayout | null;
   /** The first broker group of the cluster; null: there is no catalogue yet. */
@@ -82,6 +83,7 @@ class GroupGateway implements Gateway {
     this.#drafts = new JointCalls(JOINT_DRAFTS, { soon, call, mayJoin });
     this.#acks = new JointCalls(JOINT_ACKS, { soon, call, mayJoin: () => true });
     this.local = {
+      nodeId: ownId,
       topic: (name) => options.broker.describeTopic(name),
       group: (name) => replica.state.group(name),
       liveNodes: () =>

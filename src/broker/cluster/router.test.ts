@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { MemoryGateway } from '../../../test/grpc/memory-gateway.ts';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
+import { NodeId } from '../../base/units.ts';
 import {
   type AnswerTo,
   ask,
@@ -46,7 +47,7 @@ function aCluster(holders: readonly string[] = NAMES) {
     };
     const options = {
       groupId,
-      local: own.local,
+      local: { ...own.local, nodeId: NodeId('n1') },
       others,
       clock,
       nextTurn: () => turn++,

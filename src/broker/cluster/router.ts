@@ -19,6 +19,7 @@ import type {
 } from '../common/broker-api.ts';
 import type { Numbering } from '../common/group-numbers.ts';
 import { type FixedViewOptions, fixedView } from './fixed-views.ts';
+import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { passedOn, withStoringGroup } from './passed-sends.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
@@ -28,6 +29,7 @@ import { type PollOptions, pollHolders } from './polls.ts';
 export type AskOwn = (request: BrokerRequest, context: CallContext) => Promise<BrokerResponse>;
 
 export interface RouterOptions extends PlacementOptions, Numbering {
+  readonly local: Gateway['local'];
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
   readonly clock: Clock;
   /** Counts polls, so that each begins with a different broker group. */
@@ -116,10 +118,10 @@ export class Router {
     request: R,
     context: CallContext,
   ): Promise<AnswerTo<R>> {
-    const { groupId, others } = this.#options;
+    const { groupId, local, others } = this.#options;
     const response = await (brokerGroup === groupId
       ? this.#askOwn(request, context)
-      : others.ask(brokerGroup, passedOn(request, groupId), context));
+      : others.ask(brokerGroup, passedOn(request, groupId, local), context));
     const named = checkedAnswer(request, withNamedHandles(request, response, brokerGroup));
     return withStoringGroup(this.#options, named, brokerGroup);
   }

@@ -37,7 +37,7 @@ import { PlainDrafts, type PlainDraftsOptions } from './plain-drafts.ts';
 import { type Parcel, pauseMsOf, QueueLanes } from './queue-lanes.ts';
 
 export interface SendRouterOptions {
-  readonly own: Pick<Gateway, 'answer' | 'call' | 'layout' | 'listed'>;
+  readonly own: Pick<Gateway, 'answer' | 'call' | 'layout' | 'listed' | 'local'>;
   readonly groupId: string;
   readonly others: Pick<OtherGroups, 'names' | 'ask'>;
   readonly clock: Clock;
@@ -201,7 +201,7 @@ export class SendRouter {
     const isOwn = brokerGroup === groupId;
     const answer = await (isOwn
       ? this.#askOwn(request, context)
-      : others.ask(brokerGroup, passedOn(request, groupId), context));
+      : others.ask(brokerGroup, passedOn(request, groupId, own.local), context));
     if (isOwn && others.names.length === 0) return checkedAnswer(request, answer);
     const named = checkedAnswer(request, withNamedHandles(request, answer, brokerGroup));
     return withStoringGroup({ groupId, listed: own.listed }, named, brokerGroup);

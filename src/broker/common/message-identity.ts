@@ -22,10 +22,10 @@ import { propertiesOf } from './message-contents.ts';
 
 /** 66 bits, so that clients do not collide by accident. */
 export const SENDER_LENGTH = 11;
-/** In a record the sender may be followed by `@` and the name of its entry group (cluster/passed-sends.ts). */
-export const ENTRY_MARK_LENGTH_MAX = 1 + 64;
+/** In a record the sender may be followed by `@GROUP` or `@GROUP/NODE`: where it entered (cluster/passed-sends.ts). */
+export const ENTRY_MARK_LENGTH_MAX = 2 * (1 + 64);
 /** The same in a client id. A leader that does not know the mark takes it for another sender, which is safe. */
-const VIA = /\n([\w-]{1,64})$/;
+const VIA = /\n([\w-]{1,64}(?:\/[\w-]{1,64})?)$/;
 /** Enough to tell most bodies apart. */
 const PRINTED_BODY_SIZE_BYTES = 1024;
 const FNV_PRIME = 0x0100_0193;
@@ -73,7 +73,7 @@ export function entryMarkOf(entryGroup: string): string {
   return `@${entryGroup}`;
 }
 
-/** The broker group that took the message from its producer. Empty: the one that stores it. */
+/** `GROUP` or `GROUP/NODE` that took the message from its producer. Empty: the broker group that stores it. */
 export function entryGroupOf({ properties }: StoredMessage): string {
   return properties.get(MESSAGE_PROPERTY.sender)?.slice(SENDER_LENGTH + 1) ?? '';
 }

@@ -6,6 +6,7 @@ import {
   field,
   flag,
   list,
+  nodeId,
   physicalOffset,
   queueOffset,
   text,
@@ -33,7 +34,7 @@ export const receipt = {
   brokerGroup: field(9, optional(text)),
   /** The number of `brokerGroup`, for classic clients. */
   groupNumber: field(10, optional(u32)),
-  /** For the duplicate of a classic send: the broker group that took the first send. Empty: the one that stores it. */
+  /** For the duplicate of a classic send: `GROUP` or `GROUP/NODE` that took the first send. Empty: the group that stores it. */
   entryGroup: field(11, optional(text)),
 };
 
@@ -181,6 +182,8 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
     claimedFrom: field(4, optional(text)),
     /** How long that send has been in the cluster. */
     waitedMs: field(5, optional(u32)),
+    /** The node that took the first send. If it does not answer, the receipt counts as heard. */
+    entryNode: field(6, optional(nodeId)),
   },
   answer: answer('receiptFate', 28, { isHeard: field(1, flag) }),
   routeBy: 'askedGroup',

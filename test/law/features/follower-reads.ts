@@ -24,12 +24,19 @@ export const FOLLOWER_READS: Feature = {
     const isCutOff = random.chance(1, 3);
     trouble(stage, `follower ${node.nodeId} ${isCutOff ? 'is cut off' : 'applies nothing'}`);
     brokers.setLagging({ node, isCutOff });
+    const span = {
+      brokerGroup: brokers.options.name,
+      fromMs: stage.ledger.nowMs(),
+      untilMs: Infinity,
+    };
+    if (isCutOff) stage.ledger.cutOffs.push(span);
     await asFault(stage, async () => {
       if (stage.has('topic made anew') && random.chance(1, 4)) await makeTopicAnew(stage);
       await sendBurst(stage);
       await timeline.sleep(random.below(LAG_MS_MAX));
     });
     brokers.setLagging(null);
+    span.untilMs = stage.ledger.nowMs();
     trouble(stage, `follower ${node.nodeId} is current again`);
     return true;
   },

@@ -43,6 +43,8 @@ export class Ledger {
   readonly openings: (Span & { readonly topic: string })[] = [];
   /** While a broker group copied nothing from the catalogue. No send may fail for that. */
   readonly staleCopies: Span[] = [];
+  /** While a node was cut off from its broker group. */
+  readonly cutOffs: (Span & { readonly brokerGroup: string })[] = [];
   /** When a leader was elected. */
   readonly electionsMs: number[] = [];
   readonly polls: Poll[] = [];
@@ -229,6 +231,20 @@ export class Ledger {
     return this.#isClosed(reader, send, askedMs) ? 'again' : null;
   }
 
+  /** A node that is cut off still passes classic sends on, and nobody can ask it whether its answer has arrived. */
+  #isRetryInDoubt({ asked, firstTryMs, lastTryMs, places, receipt }: Send): boolean {
+    return (
+      receipt?.queueId !== null &&
+      this.cutOffs.some(
+        ({ brokerGroup, fromMs, untilMs }) =>
+          fromMs <= lastTryMs &&
+          untilMs >= firstTryMs &&
+          asked.includes(brokerGroup) &&
+          places.every((place) => place.brokerGroup !== brokerGroup),
+      )
+    );
+  }
+
   /** A retry is a new message if a decision has taken the first one, or a check is soon to come for it. */
   #isStoredTwice(send: Send): boolean {
     const { asked, firstTryMs, isSingle, key, places, topic, transaction } = send;
@@ -253,6 +269,7 @@ export class Ledger {
       differ('brokerGroup')
     )
       return false;
+    if (this.#isRetryInDoubt(send)) return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     // A try that got no answer may still be on its way when a later one has its OK.
     const lateMs = Math.max(untilMs, ...send.failures.map(({ fromMs }) => fromMs + ANSWER_MS_MAX));

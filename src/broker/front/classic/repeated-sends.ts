@@ -4,7 +4,7 @@
  * the first answer, the message is sent once more, under a sender that is used for nothing else.
  */
 import { crc32 } from '../../../base/crc32.ts';
-import { PhysicalOffset } from '../../../base/units.ts';
+import { NODE_ID, NodeId, PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import {
@@ -95,18 +95,32 @@ function toldKeyOf(receipt: SendReceipt, ownGroup: string, teller = ownGroup): P
   return PhysicalOffset((physicalOffset % 2 ** 52) + shift);
 }
 
+/** Where the first send entered the cluster. null: a node of an older version has not said it. */
+function entryOf(
+  { brokerGroup, entryGroup }: SendReceipt,
+  ownGroup: string,
+): { readonly group: string; readonly node?: NodeId } | null {
+  if (entryGroup === undefined) return brokerGroup === undefined ? { group: ownGroup } : null;
+  const [group, node = ''] = entryGroup.split('/');
+  return {
+    group: group || (brokerGroup ?? ownGroup),
+    ...(NODE_ID.test(node) && { node: NodeId(node) }),
+  };
+}
+
 /** Whether the broker group that took the first send lets this one have the receipt. In doubt it does not. */
 async function isReleased(
   first: SendReceipt,
   send: SendTimes,
   { brokerName, clock, nodeGateway }: Environment,
 ): Promise<boolean> {
-  // A node of an older version does not say which group that was.
-  if (first.entryGroup === undefined) return first.brokerGroup === undefined;
-  const claimedFrom = first.entryGroup || (first.brokerGroup ?? brokerName);
+  const entry = entryOf(first, brokerName);
+  if (entry === null) return false;
+  const claimedFrom = entry.group;
   if (claimedFrom === brokerName) return true;
   const physicalOffset = toldKeyOf(first, brokerName, claimedFrom);
-  const claim = { ...questionAbout({ ...send, physicalOffset }, clock), claimedFrom };
+  const question = questionAbout({ ...send, physicalOffset }, clock);
+  const claim = { ...question, claimedFrom, ...(entry.node && { entryNode: entry.node }) };
   const context = { deadlineAtMonotonicMs: clock.monotonicMs() + LIMITS.claimMs, signal: NEVER };
   try {
     return !(await ask(nodeGateway, claim, context)).isHeard;
@@ -141,7 +155,9 @@ async function settle(
   // A batch is retried as a whole. Its first receipt stands for all.
   const isPartlyNew = receipts.some(({ duplicate }) => duplicate !== first.duplicate);
   const physicalOffset = toldKeyOf(first, environment.brokerName);
-  const use = { physicalOffset, bornTimestampMs, arrivedAtMs };
+  const entry = entryOf(first, environment.brokerName);
+  const entryNode = entry?.group === environment.brokerName ? entry.node : undefined;
+  const use = { physicalOffset, bornTimestampMs, arrivedAtMs, entryNode };
   const mayHave = async () => isOwnCopy || isReleased(first, use, environment);
   const isGranted =
     canBeRetry && (await environment.told.claim(use, recipient, isOwnCopy, mayHave));

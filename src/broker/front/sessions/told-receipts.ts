@@ -7,7 +7,7 @@
  * another broker group has to claim it from the group that took the first send, which gives it away once.
  */
 import { LruCache } from '../../../base/lru-cache.ts';
-import type { PhysicalOffset } from '../../../base/units.ts';
+import type { NodeId, PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AnswerTo } from '../../common/broker-api.ts';
 import type { OtherNodes, ReceiptHeard } from '../../common/front-requests.ts';
@@ -36,6 +36,8 @@ export interface SendTimes {
 /** A send, and the key of the stored message whose receipt it would get. */
 export interface ReceiptUse extends SendTimes {
   readonly physicalOffset: PhysicalOffset;
+  /** The node of this broker group that took the first send without a leader (cluster/passed-sends.ts). */
+  readonly entryNode?: NodeId | undefined;
 }
 
 interface Telling extends SendTimes {
@@ -112,7 +114,7 @@ export class ToldReceipts {
   async answer(request: ReceiptHeard): Promise<AnswerTo<ReceiptHeard>> {
     const { bornTimestampMs, claimedFrom, isKnownHeard, physicalOffset, waitedMs = 0 } = request;
     const arrivedAtMs = this.#clock.monotonicMs() - waitedMs;
-    const use = { physicalOffset, bornTimestampMs, arrivedAtMs };
+    const use = { physicalOffset, bornTimestampMs, arrivedAtMs, entryNode: request.entryNode };
     if (claimedFrom !== undefined) {
       const isGranted = await this.claim(use, NO_LISTENER, false);
       this.#markHeard(use);
@@ -129,14 +131,22 @@ export class ToldReceipts {
     void this.#askOthers(use, true); // rejects only on a bug, which ends the process
   }
 
-  /** A node that does not answer has lost its connections too. The first yes ends the wait for such a node. */
+  /**
+   * A node that does not answer has lost its connections too, unless the network may be partitioned: a node that is cut off
+   * still passes sends to other broker groups. The first yes ends the wait for a silent node.
+   */
   #askOthers(use: ReceiptUse, isKnownHeard: boolean): Promise<boolean> {
     const request = { ...questionAbout(use, this.#clock), isKnownHeard };
+    const answered: NodeId[] = [];
     return new Promise((resolve, reject) => {
       const asked = this.#nodes.others().map(async (node) => {
-        if ((await this.#nodes.ask(node, request))?.isHeard === true) resolve(true);
+        const fate = await this.#nodes.ask(node, request);
+        if (fate !== null) answered.push(node);
+        if (fate?.isHeard === true) resolve(true);
       });
-      Promise.all(asked).then(() => resolve(false), reject);
+      Promise.all(asked)
+        .then(() => this.#nodes.mayBePartitioned(answered, use.entryNode))
+        .then(resolve, reject);
     });
   }
 

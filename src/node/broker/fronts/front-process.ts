@@ -38,7 +38,11 @@ type NodeLink = Link<FrontSide, NodeSide>;
 
 const MICROS_PER_SECOND = 1e6;
 /** Only the classic port asks other nodes. */
-const NO_NODES: OtherNodes = { others: () => [], ask: async () => null };
+const NO_NODES: OtherNodes = {
+  others: () => [],
+  ask: async () => null,
+  mayBePartitioned: () => false,
+};
 
 export async function runFront(): Promise<void> {
   exitOnUncaught();
