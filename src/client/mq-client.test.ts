@@ -199,6 +199,13 @@ test('the status shows members that do not answer and those that only peers know
   );
 });
 
+test('a node that is asked alone gets all of the time that the caller gives', async () => {
+  const { client, cluster } = aClient();
+  const [group] = await client.directory.groups();
+  await client.askNode(group!.nodes[0]!, { kind: 'send', messages: [message] }, undefined, 60_000);
+  equal(cluster.calls[0]?.call.remainingMs, 60_000);
+});
+
 test('close() closes the connections', async () => {
   const { client, cluster } = aClient();
   await client.send([message]);

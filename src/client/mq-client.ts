@@ -9,55 +9,50 @@
  */
 
 import { unreachable } from '../base/assert.ts';
-import { type QueueOffset, Term } from '../base/units.ts';
+import type { QueueOffset } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
-import {
-  type AccessExplainRequest,
-  type AccessPutRequest,
-  type AccessTakeRequest,
-  type AckOutcome,
-  type AnswerTo,
+import type {
+  AccessExplainRequest,
+  AccessPutRequest,
+  AccessTakeRequest,
+  AckOutcome,
+  AnswerTo,
   BrokerError,
-  type BrokerRequest,
-  type BrokerResponse,
-  type DeadLetterListRequest,
-  type DeadLetterReplayRequest,
-  type DeliveredMessage,
-  type FoundMessage,
-  type GroupChangeRequest,
-  type GroupDescription,
-  type MessageBrowseRequest,
-  type MessageFindRequest,
-  type MessageTraceRequest,
-  type OutgoingMessage,
-  type PurgePlan,
-  type QueueReset,
-  type QuotaDescription,
-  type QuotaPutRequest,
-  type ReceiveRequest,
-  type ReplayOutcome,
-  type ResetOffsetRequest,
-  type SendReceipt,
-  type TopicChangeRequest,
-  type TopicDescription,
-  type TopicPurgePlanRequest,
-  type TopicPurgeRequest,
-  type TransactionEndRequest,
-  type TransactionListRequest,
-  type UserChangeRequest,
-  type UserDescription,
+  BrokerRequest,
+  BrokerResponse,
+  DeadLetterListRequest,
+  DeadLetterReplayRequest,
+  DeliveredMessage,
+  FoundMessage,
+  GroupChangeRequest,
+  GroupDescription,
+  MessageBrowseRequest,
+  MessageFindRequest,
+  MessageTraceRequest,
+  OutgoingMessage,
+  PurgePlan,
+  QueueReset,
+  QuotaDescription,
+  QuotaPutRequest,
+  ReceiveRequest,
+  ReplayOutcome,
+  ResetOffsetRequest,
+  SendReceipt,
+  TopicChangeRequest,
+  TopicDescription,
+  TopicPurgePlanRequest,
+  TopicPurgeRequest,
+  TransactionEndRequest,
+  TransactionListRequest,
+  UserChangeRequest,
+  UserDescription,
 } from '../protocol/broker-api.ts';
-import {
-  BROKER_CALLS,
-  checkedAnswer,
-  routeOf,
-  splitHandle,
-} from '../protocol/requests/broker-requests.ts';
+import { checkedAnswer, routeOf, splitHandle } from '../protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../protocol/requests/follower-reads.ts';
 import { chosenGroup, GroupUnclear } from './admin-client.ts';
-import { attemptMsOf } from './attempt-time.ts';
-import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';
-import { outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
+import { attemptAt, attemptMsOf } from './attempt.ts';
+import type { BrokerCallClient } from './broker-call-client.ts';
+import { summaryOf } from './call-outcome.ts';
 import { Connections } from './connections.ts';
 import { askEvery, type Located, type OnSilentGroup } from './every-group.ts';
 import { STATUS_TIMEOUT_MS } from './limits.ts';
@@ -67,8 +62,7 @@ import {
   type NodeDirectory,
   NoNodesKnown,
 } from './node-directory.ts';
-import { type Attempt, type AttemptOutcome, inRounds } from './rounds.ts';
-import { shortReason } from './short-reason.ts';
+import { inRounds } from './rounds.ts';
 
 export interface MqClientOptions {
   readonly directory: NodeDirectory;
@@ -365,14 +359,20 @@ export class MqClient {
     return this.#ask({ kind: 'accessExplain', ...request }, options);
   }
 
-  /** Asks only this node. @returns the reason if it does not answer */
+  /** Asks only this node, so it gets all of the time. @returns the reason if it does not answer */
   async askNode<R extends BrokerRequest>(
     node: KnownNode,
     request: R,
     signal: AbortSignal = new AbortController().signal,
     leftMs = STATUS_TIMEOUT_MS,
   ): Promise<AnswerTo<R> | BrokerError> {
-    const outcome = await this.#attempt(node, request, { leftMs, isRetry: false }, signal);
+    const outcome = await attemptAt(
+      this.#connections,
+      node,
+      request,
+      { leftMs, isRetry: false },
+      signal,
+    );
     if (outcome.kind === 'answer') return checkedAnswer(request, outcome.answer);
     signal.throwIfAborted();
     return outcome.trouble;
@@ -458,34 +458,13 @@ export class MqClient {
       signal,
       findGroup,
       ...(options.waitOut && { waitOut: options.waitOut }),
-      attempt: (node, how) => this.#attempt(node, asked, how, signal, brokerGroup),
+      attempt: (node, how) => {
+        const leftMs = Math.min(how.leftMs, attemptMsOf(asked, how.leftMs));
+        return attemptAt(this.#connections, node, asked, { ...how, leftMs }, signal, brokerGroup);
+      },
     });
     if (outcome.kind !== 'answer') throw summaryOf(request, timeoutMs, outcome.attempts);
     if (isUnconfirmed(outcome.answer)) options.onUnconfirmed?.();
     return outcome.answer;
-  }
-
-  async #attempt(
-    node: KnownNode,
-    request: BrokerRequest,
-    { leftMs, isRetry: retried }: Attempt,
-    signal: AbortSignal,
-    brokerGroup?: string,
-  ): Promise<AttemptOutcome<BrokerResponse, BrokerError>> {
-    if (retried && BROKER_CALLS.formOf(request).repeat === 'never') throw unknownOutcome(request);
-    const remainingMs = Math.ceil(Math.min(leftMs, attemptMsOf(request, leftMs)));
-    const chosen = brokerGroup === undefined ? {} : { group: brokerGroup };
-    const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request, ...chosen };
-    try {
-      return outcomeOf(await this.#connections.to(node.raft).call(call, signal));
-    } catch (error) {
-      if (!(error instanceof BrokerCallFailure)) throw error;
-      signal.throwIfAborted();
-      if (error.reason === 'unsupported') {
-        const old = `${node.raft} runs an older mq-raft, which does not know what was asked for. Upgrade it.`;
-        throw new BrokerError('unsupported', error.isWrongPort ? error.message : old);
-      }
-      return troubled('timeout', shortReason(error.message), { cause: error });
-    }
   }
 }

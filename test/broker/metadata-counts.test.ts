@@ -2,7 +2,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { METADATA_LIMITS } from '../../src/broker/common/limits.ts';
 import { forEachInSlices } from '../../src/broker/common/slices.ts';
-import { attemptMsOf } from '../../src/client/attempt-time.ts';
+import { attemptMsOf } from '../../src/client/attempt.ts';
 import { ATTEMPT_TIMEOUT_MS } from '../../src/client/limits.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import { Overlay } from '../../src/store/state/kv/overlay.ts';

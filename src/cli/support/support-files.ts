@@ -21,7 +21,9 @@ export interface Collected {
   readonly missing: { readonly name: string; readonly why: string }[];
 }
 
-/** File name and command. None of these commands prints a message, a key or a user. */
+type Command = readonly [file: string, words: string, ...flags: string[]];
+
+/** None of these commands prints a message, a key or a user. */
 const CLUSTER_COMMANDS = {
   'status.txt': 'status',
   'status.json': 'status -o json',
@@ -64,31 +66,35 @@ export async function collect(invocation: Invocation, runCli: RunCli): Promise<C
       }),
     );
   });
-  await mapBounded(commandsFor(status.groups), GROUPS_AT_ONCE_MAX, async ({ name, args }) => {
+  const run = async ([name, words, ...flags]: Command): Promise<void> => {
+    const args = [...words.split(' '), ...flags];
     const [stdout, stderr] = [new Capture(), new Capture()];
     const exit = await runCli(args, { ...invocation.environment, stdout, stderr });
     if (exit === CLI_EXIT.ok || stdout.text !== '')
       collected.files.push({ name, text: stdout.text });
     else collected.missing.push({ name, why: stderr.text.replace(/^[\s\S]*?error: /, '').trim() });
-  });
+  };
+  // One at a time: a long list keeps this process busy, and calls beside it would time out.
+  for (const command of Object.entries(CLUSTER_COMMANDS)) await run(command);
+  await mapBounded(brokerGroupCommands(status.groups), GROUPS_AT_ONCE_MAX, run);
   invocation.signal.throwIfAborted();
   for (const list of [collected.files, collected.missing])
     list.sort((a, b) => (a.name < b.name ? -1 : 1));
   return collected;
 }
 
-function commandsFor(groups: readonly GroupStatus[]) {
-  return [
-    ...Object.entries(CLUSTER_COMMANDS).map(([name, words]) => ({ name, args: words.split(' ') })),
-    ...groups
-      .filter(({ nodes }) => nodes.length > 0)
-      .flatMap(({ group }) =>
-        Object.entries(BROKER_GROUP_COMMANDS).map(([name, words]) => ({
-          name: `${safeName(group)}/${name}`,
-          args: [...words.split(' '), ...(groups.length > 1 ? [`--group=${group}`] : [])],
-        })),
+function brokerGroupCommands(groups: readonly GroupStatus[]): readonly Command[] {
+  return groups
+    .filter(({ nodes }) => nodes.length > 0)
+    .flatMap(({ group }) =>
+      Object.entries(BROKER_GROUP_COMMANDS).map(
+        ([name, words]): Command => [
+          `${safeName(group)}/${name}`,
+          words,
+          ...(groups.length > 1 ? [`--group=${group}`] : []),
+        ],
       ),
-  ];
+    );
 }
 
 async function nodeFiles(
