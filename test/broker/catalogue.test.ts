@@ -311,3 +311,21 @@ test('two catalogues that meet take no changes, until one gives way', async (t) 
   await b.produce({});
   equal(countIn(c) + countIn(d), 2);
 });
+
+test('a topic that a group creates while its promise to join commits stays open there', async (t) => {
+  const groups = new Groups();
+  await (await groups.add(t, 'broker-a', JOINING)).call(CREATE);
+  const b = await groups.add(t, 'broker-b', JOINING);
+  b.replica.commitMode = 'held';
+  while (b.replica.openCount < 1) await groups.clock.advanceSettling(10);
+  const creating = b.call(CREATE);
+  while (b.replica.openCount < 2) await groups.clock.advanceSettling(10);
+  b.replica.commitOpen(1);
+  await groups.clock.advanceSettling(10);
+  b.replica.commitMode = 'auto';
+  b.replica.commitOpen();
+  await groups.clock.advanceSettling(SETTLE_MS);
+  await creating;
+  equal(headOf(b)?.phase, 'following');
+  deepEqual(closedIn(b) ?? [], []);
+});

@@ -193,9 +193,8 @@ export class MemoryReplica implements Replica {
     return this.#open.length;
   }
 
-  commitOpen(): void {
-    const open = this.#open;
-    this.#open = [];
+  commitOpen(count = this.#open.length): void {
+    const open = this.#open.splice(0, count);
     for (const { entry, resolve } of open) {
       const results = this.#apply(entry);
       resolve({ kind: 'applied', index: entry.index, term: entry.term, results });

@@ -57,10 +57,13 @@ export class Forming {
     if (before.phase !== 'none' && before.phase !== 'promised') return;
     const home = this.#choose(before, await this.#survey());
     if (home !== (before.home || groupId)) {
-      const promise = { home, phase: 'promised', joining: this.#joining() } as const;
-      if (!(await this.#replace(term, before, home === groupId ? {} : promise))) return;
+      const promise = home === groupId ? {} : this.#promiseTo(home);
+      if (!(await this.#replace(term, before, promise))) return;
     }
     if (home === groupId) return;
+    // A second entry waits for the topics that were proposed meanwhile. One that the list lacks would be closed here.
+    if (before.phase === 'none' && this.#head.row.phase === 'promised')
+      await this.#replace(term, this.#head.row, this.#promiseTo(home));
     const promised = this.#head.row;
     const topics = state.topics().map(({ topic }) => topic);
     const number = state.rows(brokerGroups).get({ brokerGroup: groupId })?.number ?? 0;
@@ -154,6 +157,10 @@ export class Forming {
     // If all have promised, in a circle, the first by name takes its promise back.
     if (free.length === 0) return all[0] === self ? groupId : own.home;
     return free.reduce((a, b) => (b.seniority > a.seniority ? b : a)).brokerGroup;
+  }
+
+  #promiseTo(home: string): Partial<CatalogueHead> {
+    return { home, phase: 'promised', joining: this.#joining() };
   }
 
   #joining(): 'new' | 'used' {
