@@ -133,6 +133,7 @@ async function play(stage: Stage, seed: number, extra: readonly Feature[]): Prom
   for (;;) {
     const { lag, listedMs } = await audit(stage);
     for (const group of groups) group.makeWayForRetries();
+    for (const group of groups) group.fetchUnpolledRetries();
     if (stage.lingering.size > 0) movedMs = ledger.nowMs();
     const isSettled = lag === 0 && movedMs < listedMs - AUDIT_MS;
     const isDone = isSettled && entriesOf(ledger).every(({ fate }) => fate !== 'open');

@@ -1,4 +1,5 @@
 /** A consumer group of the application, with the processes that its members run in. */
+import { topicRoleOf } from '../../../src/broker/group/metadata/topic-role.ts';
 import type { Reader } from '../model/facts.ts';
 import { TOPICS, type World } from '../world/world.ts';
 import type { Filter, Member } from './application.ts';
@@ -97,6 +98,25 @@ export class ConsumerGroup {
       return;
     this.stop(deaf);
     this.start(other);
+  }
+
+  /** Retries in a broker group that POP and gRPC consumers do not poll need a classic push consumer (docs/operations/moving.md). */
+  fetchUnpolledRetries(): void {
+    const retryTopic = `%RETRY%${this.name}`;
+    const isStranded = this.#world.cluster.groups.some(({ options: { log, name } }) => {
+      const { state } = log;
+      const isPolled = (topic: string) => {
+        const { isClosed } = topicRoleOf(state, name, topic);
+        const queueIds = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id);
+        const ranges = queueIds.map((queueId) => state.queueRange(topic, queueId));
+        return ranges.some(({ min, next }) => isClosed !== true || min < next);
+      };
+      if (state.topic(retryTopic) === null || this.reader.topics.some(isPolled)) return false;
+      const { min, next } = state.queueRange(retryTopic, 0);
+      return Math.max(min, state.inFlightOf(this.name, retryTopic, 0).nextOffset) < next;
+    });
+    const pusher = this.seats.find(({ kind }) => ['push', 'orderly'].includes(kind.name));
+    if (isStranded && pusher !== undefined) this.start(pusher);
   }
 
   stop(seat: Seat): void {
