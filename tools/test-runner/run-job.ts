@@ -12,8 +12,8 @@ import { isOnSimulatedTime } from './test-files.ts';
 
 /** A job that runs longer has hung. This allows for a first download of foreign clients. */
 const JOB_MS_MAX = 900_000;
-/** A job on simulated time gets no core while the foreground is busy. */
-const BACKGROUND_JOB_MS_MAX = 3_600_000;
+/** A job on simulated time gets no core while the foreground is busy, which is two hours in the long run. */
+const BACKGROUND_JOB_MS_MAX = 3 * 3_600_000;
 /** Node's runner gets this long to report a timeout before it is killed. */
 const REPORT_MS_MAX = 30_000;
 
