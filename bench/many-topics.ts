@@ -216,7 +216,12 @@ try {
   writeFileSync(join(cwd, 'all.json'), (await run('definitions export -o json')).text);
   printRow(['wall ms', 'CLI CPU', 'broker CPU', 'CLI MiB', 'answer KiB'], `median of ${runCount}`);
   const commands = brokerGroupCount === 1 ? COMMANDS : [...COMMANDS, ...CLUSTER_COMMANDS];
-  for (const words of commands) await measure(words, () => run(words));
+  for (const words of commands) {
+    await measure(words, () => run(words)).catch((error: Error) => {
+      console.log(`FAILED ${words}: ${error.message.split('\n').slice(1, 4).join('\n')}`);
+      process.exitCode = 1;
+    });
+  }
   const node = first.node('n1');
   await measureRoutes(node);
   for (const path of ['/metrics', '/metrics/detailed']) {

@@ -18,6 +18,11 @@ const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
   'retentionOutlook',
   'groupUsages',
   'activity',
+  'messageFind',
+  'transactionList',
+  'movePlan',
+  'topicLoads',
+  'topicsInUse',
 ];
 
 /** @param leftMs the rest of the caller's time */

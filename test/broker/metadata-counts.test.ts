@@ -54,6 +54,8 @@ test('a topic that is deleted or asked about, and a client that leaves, read no 
 
 test("a long list gets half of the caller's time, and ends when the caller gives up", async () => {
   equal(attemptMsOf({ kind: 'topicList' }, 60_000), 30_000);
+  const search = { kind: 'messageFind', by: 'key', id: 'k', topic: '', countMax: 1 } as const;
+  equal(attemptMsOf(search, 60_000), 30_000);
   equal(attemptMsOf({ kind: 'topicList' }, 4_000), ATTEMPT_TIMEOUT_MS);
   const clock = new ManualClock();
   const caller = new AbortController();

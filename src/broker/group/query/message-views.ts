@@ -41,9 +41,9 @@ export function messageViewHandlers({
   readonly replica: Source;
 }): Handlers<'messageFind' | 'messageBrowse'> {
   return {
-    messageFind: read(async (request) => ({
+    messageFind: read(async (request, { signal }) => ({
       kind: 'messagesFound',
-      messages: await find(clock, replica, request),
+      messages: await find(clock, replica, request, signal),
     })),
     messageBrowse: read(async (request) => ({
       kind: 'messagesBrowsed',
@@ -56,11 +56,14 @@ async function find(
   clock: Clock,
   { log, state }: Source,
   request: MessageFindRequest,
+  signal: AbortSignal,
 ): Promise<readonly FoundMessage[]> {
   const { by, countMax, id, topic } = request;
   if (topic !== '' && state.topic(topic) === null) throw topicNotFound(topic);
   const isByTime = id === '' && request.fromMs !== undefined;
-  const places = await (isByTime ? placesByTime : placesByKey)(clock, state, request);
+  const places = await (isByTime
+    ? placesByTime(clock, state, request)
+    : placesByKey(clock, state, request, signal));
   const found: FoundMessage[] = [];
   let sizeBytes = 0;
   for (const place of places.sort((a, b) => b - a).slice(0, FOUND.lookedAtMax)) {
@@ -93,13 +96,15 @@ async function placesByKey(
   clock: Clock,
   state: DerivedState,
   { id, topic, fromMs, toMs }: MessageFindRequest,
+  signal: AbortSignal,
 ): Promise<PhysicalOffset[]> {
   const names = topic === '' ? state.topics().map((config) => config.topic) : [topic];
   const isAnyTime = fromMs === undefined && toMs === undefined;
   const places: PhysicalOffset[] = [];
-  await forEachInSlices(clock, names, (name) => {
+  const visit = (name: string): void => {
     places.push(...state.findByKey(name, id, isAnyTime ? FOUND.countMax : FOUND.lookedAtMax));
-  });
+  };
+  await forEachInSlices(clock, names, visit, signal);
   if (isAnyTime) return places;
   const newest = places.sort((a, b) => b - a).slice(0, FOUND.lookedAtMax);
   const inTime: PhysicalOffset[] = [];
