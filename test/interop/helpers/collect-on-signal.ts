@@ -1,4 +1,7 @@
-/** Preloaded into a server: SIGUSR2 collects garbage, which an idle process may otherwise keep for minutes. */
+/**
+ * Preloaded into a server: SIGUSR2 collects garbage, which an idle process may otherwise keep for minutes. A log line
+ * says when it is done.
+ */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isMainThread } from 'node:worker_threads';
@@ -7,5 +10,6 @@ if (isMainThread) {
   process.on('SIGUSR2', () => {
     setFlagsFromString('--expose-gc');
     runInNewContext('gc')();
+    process.stderr.write('{"level":"info","event":"test.collected"}\n');
   });
 }

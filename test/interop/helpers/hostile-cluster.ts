@@ -81,7 +81,7 @@ export class HostileCluster {
       'descriptors and memory to come back',
       async () => {
         if (this.#excesses().length === 0) return true;
-        for (const { pid } of this.#before.values()) process.kill(pid, 'SIGUSR2');
+        await Promise.all(this.processes.map((name) => this.#collectGarbage(name)));
         return null;
       },
       RECOVERY_TIMEOUT_MS,
@@ -112,6 +112,13 @@ export class HostileCluster {
     }
     const after = (await readWholeTopic(this.cluster, topic)).length;
     equal(after, before + this.cluster.nodes.length);
+  }
+
+  /** Waits for the end: signals queue up, and a later SIGTERM would wait behind all of them. */
+  #collectGarbage(name: string): Promise<void> {
+    const collected = this.cluster.said(name, 'test.collected');
+    process.kill(this.cluster.pidOf(name), 'SIGUSR2');
+    return collected;
   }
 
   #excesses(): string[] {

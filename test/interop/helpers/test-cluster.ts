@@ -221,7 +221,7 @@ export class TestCluster {
     const child = this.#processes.get(nodeId);
     if (child === undefined) return;
     child.kill(signal);
-    await exitInTime(child);
+    await exitInTime(nodeId, child);
   }
 
   /** How the process of the node ended, as soon as it has. */
@@ -399,12 +399,12 @@ function exitOf(child: ChildProcess): Promise<void> {
 }
 
 /** A process that ignores a signal for too long is killed, and the test told. */
-async function exitInTime(child: ChildProcess): Promise<void> {
+async function exitInTime(name: string, child: ChildProcess): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
       child.kill('SIGKILL');
-      reject(new Error(`Process ${child.pid} did not exit within ${EXIT_TIMEOUT_MS} ms`));
+      reject(new Error(`${name} did not exit within ${EXIT_TIMEOUT_MS} ms`));
     }, EXIT_TIMEOUT_MS);
   });
   try {
