@@ -3,11 +3,15 @@ import { match } from 'node:assert/strict';
 import { ForeignClient } from '../helpers/foreign-client.ts';
 import { classicJavaProgram, mqadmin, outputOf } from '../helpers/foreign-programs.ts';
 import { testWith } from '../helpers/foreign-scenes.ts';
-import { LONG_BODY_TIMEOUT_MS, owning } from '../helpers/owner.ts';
+import { owning } from '../helpers/owner.ts';
 import { TestCluster } from '../helpers/test-cluster.ts';
 
 const CLIENT_TIMEOUT_MS = 60_000;
+/** Each of the 20 commands starts a JVM, which takes 6 s on an idle machine and over 10 s beside another test. */
+const BODY_TIMEOUT_MS = 600_000;
 const TOPIC = 'orders';
+/** At full speed, the producer takes the cores from mqadmin, and all that it sends must be consumed twice. */
+const SEND_PAUSE_MS = 50;
 
 const client = await classicJavaProgram('5.5.0');
 
@@ -20,7 +24,8 @@ testWith(await mqadmin('5.5.0'), 'mqadmin shows and changes topics, groups and o
     match(await run(`updateTopic -c test -t ${TOPIC} -r 4 -w 4`), /create topic to \S+ success/);
     const endpoints = cluster.nameServer;
     const options = { mode: 'load', endpoints, security: 'plaintext', topic: TOPIC } as const;
-    const load = new ForeignClient(owner, client, options);
+    const command = ['env', `SEND_PAUSE_MS=${SEND_PAUSE_MS}`, ...client.command] as const;
+    const load = new ForeignClient(owner, { ...client, command }, options);
     await load.until('messages', () => load.received.length > 100, CLIENT_TIMEOUT_MS);
     const [messageId] = load.sent.keys();
 
@@ -71,5 +76,5 @@ testWith(await mqadmin('5.5.0'), 'mqadmin shows and changes topics, groups and o
       await run(`deleteTopic -c test -t ${TOPIC}`),
       /delete topic \[orders\] from NameServer success/,
     );
-  }, LONG_BODY_TIMEOUT_MS),
+  }, BODY_TIMEOUT_MS),
 );

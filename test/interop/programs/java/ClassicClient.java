@@ -86,6 +86,7 @@ public final class ClassicClient {
           String body = topic + " " + next.getAndIncrement();
           try {
             send(producer, new Message(topic, "load", body.getBytes(UTF_8)));
+            LockSupport.parkNanos(SEND_PAUSE_NANOS);
           } catch (Exception e) {
             say("failed", body, String.valueOf(e).replace('\n', ' '));
             pause();
