@@ -1,6 +1,6 @@
 /**
  * `node dist/bench/many-topics.js [--topics 10000] [--groups 5000] [--broker-groups 1] [--runs 3]`: how long commands,
- * routes and metrics take with many names. Each broker group is one node, and has 4 queues of every topic. Each topic has a
+ * routes, the page and metrics take with many names. Each broker group is one node, and has 4 queues of every topic. Each topic has a
  * message; each consumer group lags in two topics, and one in 1,000. Times include the start of the command's process.
  * With one broker group, it exits with 1 if a median is over a second.
  */
@@ -58,6 +58,8 @@ const COMMANDS = [
   'definitions apply all.json --dry-run',
   'support-bundle --overwrite bundle.tar.gz',
 ];
+const PAGE_QUESTIONS = ['topics', 'groups', 'placement', 'totals'];
+const PROBE_MS = 20;
 const CLUSTER_COMMANDS = [
   'catalogue show',
   'topic create more',
@@ -176,6 +178,39 @@ async function measureRoutes({ grpc }: NodePlan): Promise<void> {
   }
 }
 
+/** The broker that serves the page merges the lists of all groups, and must go on with its other work. */
+async function measurePage({ http }: NodePlan, question: string): Promise<void> {
+  const get = async (path: string): Promise<Answer> => {
+    const answer = await fetch(`http://${http}${path}`);
+    const text = await answer.text();
+    if (!answer.ok || /"silent":\[\{/.test(text)) throw new Error(`${path}: ${text.slice(-300)}`);
+    return { sizeBytes: text.length };
+  };
+  let [isAsking, waitMsMax] = [true, 0];
+  const probe = async (): Promise<void> => {
+    while (isAsking) {
+      const beganMs = performance.now();
+      await get('/readyz');
+      waitMsMax = Math.max(waitMsMax, performance.now() - beganMs);
+      await delay(PROBE_MS);
+    }
+  };
+  const beganMs = performance.now();
+  const asked = get(`/api/${question}`).finally(() => {
+    isAsking = false;
+  });
+  await Promise.all([asked, probe()]);
+  const tookMs = Math.round(performance.now() - beganMs);
+  console.log(
+    `The page's ${question}: ${tookMs} ms; the broker paused for up to ${Math.round(waitMsMax)} ms`,
+  );
+}
+
+function noteFailure(name: string, error: Error): void {
+  console.log(`FAILED ${name}: ${error.message.split('\n').slice(0, 4).join('\n')}`);
+  process.exitCode = 1;
+}
+
 async function printIdle(): Promise<void> {
   const nameServerPid = clusters[0]!.pidOf('namesrv');
   const before = [brokersCpuMs(), cpuMsOf(nameServerPid)] as const;
@@ -217,10 +252,7 @@ try {
   printRow(['wall ms', 'CLI CPU', 'broker CPU', 'CLI MiB', 'answer KiB'], `median of ${runCount}`);
   const commands = brokerGroupCount === 1 ? COMMANDS : [...COMMANDS, ...CLUSTER_COMMANDS];
   for (const words of commands) {
-    await measure(words, () => run(words)).catch((error: Error) => {
-      console.log(`FAILED ${words}: ${error.message.split('\n').slice(1, 4).join('\n')}`);
-      process.exitCode = 1;
-    });
+    await measure(words, () => run(words)).catch((error) => noteFailure(words, error));
   }
   const node = first.node('n1');
   await measureRoutes(node);
@@ -229,6 +261,9 @@ try {
       const answer = await fetch(`http://${node.http}${path}`);
       return { sizeBytes: (await answer.text()).length };
     });
+  }
+  for (const question of PAGE_QUESTIONS) {
+    await measurePage(node, question).catch((error) => noteFailure(question, error));
   }
   await printIdle();
 } finally {

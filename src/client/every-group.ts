@@ -74,12 +74,19 @@ function failureOf(brokerGroup: string, { code, message }: BrokerError): BrokerE
   return new BrokerError(code, `Broker group ${brokerGroup}: ${message}`);
 }
 
+/** How `askEvery` goes through the answers. A broker passes one that yields to its event loop. */
+type ForEachPart = (
+  parts: readonly BrokerResponse[],
+  visit: (part: BrokerResponse) => void,
+) => Promise<void> | void;
+
 /** Merges the answers of `partsOf`. */
 export async function askEvery<R extends BrokerRequest>(
   brokerGroups: readonly string[],
   request: R,
   ask: (brokerGroup: string) => Promise<BrokerResponse>,
   onSilentGroup?: OnSilentGroup,
+  forEachPart: ForEachPart = (parts, visit) => parts.forEach(visit),
 ): Promise<AnswerTo<R>> {
   const { merge, locate } = BROKER_CALLS.formOf(request).routing;
   assert(merge !== undefined, 'a request to every group declares its merge');
@@ -88,5 +95,9 @@ export async function askEvery<R extends BrokerRequest>(
     return locate?.(part, (items) => items.map((item) => ({ ...item, brokerGroup }))) ?? part;
   };
   const [first, ...others] = await partsOf(brokerGroups, askLocated, onSilentGroup);
-  return checkedAnswer(request, others.reduce(merge, first));
+  let merged = first;
+  await forEachPart(others, (part) => {
+    merged = merge(merged, part);
+  });
+  return checkedAnswer(request, merged);
 }

@@ -187,8 +187,16 @@ export class MqClient {
   }
 
   /** The topics of all broker groups, sorted by name. */
-  async topicList(options: CallOptions = {}): Promise<readonly TopicDescription[]> {
-    const { topics } = await this.#ask({ kind: 'topicList' }, options);
+  async topicList({
+    withoutQueues,
+    ...options
+  }: CallOptions & { readonly withoutQueues?: boolean } = {}): Promise<
+    readonly TopicDescription[]
+  > {
+    const { topics } = await this.#ask(
+      { kind: 'topicList', ...(withoutQueues && { withoutQueues }) },
+      options,
+    );
     return topics.toSorted((a, b) => (a.topic < b.topic ? -1 : 1));
   }
 

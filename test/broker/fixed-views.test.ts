@@ -4,6 +4,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerRequest, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
 import { askEvery, type Located } from '../../src/client/every-group.ts';
+import { messageCountOf } from '../../src/protocol/requests/metadata.ts';
 import { GROUP, ids, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, type Groups, openGroups } from './groups-fixture.ts';
 import { aCluster, moveTo } from './move-scene.ts';
@@ -58,6 +59,12 @@ test('a fixed queue is described once, with its owner and cluster offsets', asyn
     assert.equal(topic?.queueCount, 1);
     assert.deepEqual(JSON.parse(JSON.stringify(topic?.queues)), want);
   }
+});
+
+test('a list without queues counts each message of a moved queue once', async (t) => {
+  const { groups } = await zigzag(t);
+  const [listed] = (await askAll(groups, { kind: 'topicList', withoutQueues: true })).topics;
+  assert.deepEqual([listed!.queues, listed!.queueCount, messageCountOf(listed!)], [[], 1, 5]);
 });
 
 test('one node leaves out a queue whose owner is silent, since it cannot know its end', async (t) => {

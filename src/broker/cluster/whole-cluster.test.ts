@@ -1,6 +1,9 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
+import { QueueOffset } from '../../base/units.ts';
+import type { Clock } from '../../io/clock.ts';
+import { messageCountOf } from '../../protocol/requests/metadata.ts';
 import {
   BrokerError,
   type BrokerErrorCode,
@@ -14,7 +17,10 @@ import { WholeCluster } from './whole-cluster.ts';
 type Part = BrokerResponse | BrokerErrorCode;
 
 /** Group `b` is the own one. */
-function aCluster(parts: Readonly<Record<string, Part>>): WholeCluster {
+function aCluster(
+  parts: Readonly<Record<string, Part>>,
+  clock: Clock = new ManualClock(),
+): WholeCluster {
   const partOf = (group: string): BrokerResponse => {
     const part = parts[group] as Part;
     if (typeof part === 'string') throw new BrokerError(part, `It is ${part}`);
@@ -34,7 +40,7 @@ function aCluster(parts: Readonly<Record<string, Part>>): WholeCluster {
     names: Object.keys(parts).filter((group) => group !== 'b'),
     ask: async (group: string) => partOf(group),
   } as unknown as OtherGroups; // its answers are those of the requests below
-  return new WholeCluster({ gateway, groupId: 'b', others, clock: new ManualClock() });
+  return new WholeCluster({ gateway, groupId: 'b', others, clock });
 }
 
 function lags(...groups: readonly (readonly [string, number])[]): BrokerResponse {
@@ -58,6 +64,41 @@ test('what several broker groups know of a consumer group is added', async () =>
     ],
   );
   deepEqual(silent, []);
+});
+
+test('a merge that takes long yields to the event loop after each broker group', async () => {
+  let [nowMs, yieldCount] = [0, 0];
+  const slow: Clock = {
+    monotonicMs: () => (nowMs += 100),
+    wallMs: () => nowMs,
+    setTimer: (_delayMs, onFire) => {
+      yieldCount++;
+      const immediate = setImmediate(onFire);
+      return { cancel: () => clearImmediate(immediate) };
+    },
+  };
+  const cluster = aCluster({ a: lags(['x', 1]), b: lags(['x', 2]), c: lags(['x', 4]) }, slow);
+  equal((await cluster.askAll(ask, 1_000)).answer.groups[0]?.lag, 7);
+  equal(yieldCount, 2);
+});
+
+test('a list without queues counts all messages, also those of an older group that sends its queues', async () => {
+  const settings = { permission: 6, messageTypes: [], createdAtMs: 0, minRetentionMs: 0 };
+  const listOf = (part: object): BrokerResponse => ({
+    kind: 'topicList',
+    topics: [{ topic: 't', queueCount: 1, ...settings, queues: [], ...part }],
+  });
+  const queues = [{ queueId: 0, minOffset: QueueOffset(2), nextOffset: QueueOffset(3) }];
+  const parts = {
+    a: listOf({ queues }),
+    b: listOf({ unlistedCount: 20 }),
+    c: listOf({ unlistedCount: 300 }),
+  };
+  const { answer } = await aCluster(parts).askAll(
+    { kind: 'topicList', withoutQueues: true },
+    1_000,
+  );
+  deepEqual(answer.topics.map(messageCountOf), [321]);
 });
 
 test('a broker group that does not answer is named, and the others are shown', async () => {

@@ -2,6 +2,7 @@
  * Asks one or all broker groups from within a node. The node's own group is asked in this process, which works without
  * name servers. Groups that do not answer are listed beside the merged answer of the others.
  */
+
 import { Term } from '../../base/units.ts';
 import { askEvery } from '../../client/every-group.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -12,6 +13,7 @@ import {
   type BrokerRequest,
   errorOfFailure,
 } from '../common/broker-api.ts';
+import { forEachInSlices } from '../common/slices.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 
@@ -89,6 +91,8 @@ export class WholeCluster {
       request,
       (brokerGroup) => this.ask(brokerGroup, request, timeoutMs),
       (brokerGroup, { message }) => silent.push({ group: brokerGroup, why: message }),
+      // Merging long lists of many groups takes longer than an election timeout.
+      (parts, visit) => forEachInSlices(this.#options.clock, parts, visit),
     );
     return { answer, silent };
   }

@@ -53,7 +53,7 @@ async function namesOf(invocation: Invocation, what: ListName): Promise<readonly
   if (what === 'contexts') return readContexts(environment).contexts.map(({ name }) => name);
   try {
     if (what === 'topics') {
-      const topics = await invocation.client().topicList({ signal });
+      const topics = await invocation.client().topicList({ signal, withoutQueues: true });
       return topics.map(({ topic }) => topic);
     }
     const { groups } = await clusterStatus(invocation.client(), signal);

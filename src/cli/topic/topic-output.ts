@@ -4,6 +4,7 @@ import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { messageCountIn } from '../../protocol/requests/fixed-queues.ts';
+import { messageCountOf } from '../../protocol/requests/metadata.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -219,10 +220,6 @@ function topicObject(topic: TopicDescription): object {
 
 function located({ queues }: TopicDescription) {
   return queues as readonly Located<(typeof queues)[number]>[];
-}
-
-function messageCountOf({ queues }: TopicDescription): number {
-  return queues.reduce((sum, queue) => sum + messageCountIn(queue), 0);
 }
 
 export function permissionText(permission: number): string {

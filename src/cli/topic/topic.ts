@@ -382,7 +382,9 @@ function settingsText(topic: TopicDescription, given: Settings): string {
 
 async function listTopics(invocation: Invocation): Promise<CliExit> {
   const { viewing, output, paint, environment } = invocation;
-  const topics = await invocation.client().topicList(viewing);
+  const topics = await invocation
+    .client()
+    .topicList({ ...viewing, withoutQueues: output !== 'json' });
   if (output === 'json') invocation.print(topicListJson(topics));
   else if (topics.length > 0)
     invocation.print(topicListText(topics, environment.stdout.columns, paint));

@@ -19,7 +19,13 @@ import {
 import { actorOfRequest } from './account.ts';
 import { optional, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
-import { fixedRow, mergeGroupRows, mergeTopicRows, withOwners } from './fixed-queues.ts';
+import {
+  fixedRow,
+  mergeGroupRows,
+  mergeTopicRows,
+  messageCountIn,
+  withOwners,
+} from './fixed-queues.ts';
 import { followerOption } from './follower-reads.ts';
 import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
 
@@ -74,7 +80,13 @@ export const topic = {
   isClosed: field(51, optional(flag)),
   /** It is closed, and has never stored a message of the topic. */
   isUnused: field(52, optional(flag)),
+  /** The messages of the queues that a list leaves out. */
+  unlistedCount: field(53, optional(u64)),
 };
+
+export function messageCountOf({ queues, unlistedCount = 0 }: TopicDescription): number {
+  return queues.reduce((sum, queue) => sum + messageCountIn(queue), unlistedCount);
+}
 
 const deadLetterCounts = {
   messageCount: field(1, u64),
@@ -161,7 +173,10 @@ export const topicDescribe = defineRequest('topicDescribe', 17, {
 
 export const topicList = defineRequest('topicList', 18, {
   needs: [onCluster('list')],
-  fields: {},
+  fields: {
+    /** 10,000 topics in 20 broker groups have 800,000 queues. Older versions ignore this. */
+    withoutQueues: field(1, optional(flag)),
+  },
   answer: answer('topicList', 18, { topics: field(1, list(topic)) }),
   routeBy: 'everyGroup',
   merge: (a, b) => ({
@@ -337,12 +352,14 @@ const SUMMED = [
 
 function mergeTopics(a: TopicDescription, b: TopicDescription): TopicDescription {
   const nextMs = Math.min(a.nextDeliveryAtMs ?? Infinity, b.nextDeliveryAtMs ?? Infinity);
+  const unlistedCount = (a.unlistedCount ?? 0) + (b.unlistedCount ?? 0);
   return {
     ...a,
     queueCount: a.isFixed === true ? a.queueCount : a.queueCount + b.queueCount,
     queues: mergeTopicRows([...a.queues, ...b.queues]),
     delayedCount: (a.delayedCount ?? 0) + (b.delayedCount ?? 0),
     ...(nextMs !== Infinity && { nextDeliveryAtMs: nextMs }),
+    ...(unlistedCount > 0 && { unlistedCount }),
     ...(b.hasOrder === true && { hasOrder: true }),
     ...Object.fromEntries(
       SUMMED.flatMap((name) => (a[name] === undefined ? [] : [[name, a[name] + (b[name] ?? 0)]])),

@@ -62,9 +62,9 @@ export function metadataHandlers(
         hasLeader: context.replica.leader() !== null,
       },
     })),
-    topicList: read(async (_, { signal }) => ({
+    topicList: read(async ({ withoutQueues = false }, { signal }) => ({
       kind: 'topicList',
-      topics: await topics.list(signal),
+      topics: await topics.list(withoutQueues, signal),
     })),
     ...groupHandlers(context, topics),
   };

@@ -3,6 +3,7 @@
 import { assert } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
+import { messageCountOf } from '../../../protocol/requests/metadata.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { FORMER_QUEUES_LEVEL } from '../../../store/state/features/consumers/former-queues.ts';
@@ -234,13 +235,17 @@ export class Topics {
   }
 
   /** Reads in slices, so that thousands of topics do not delay messages. */
-  async list(signal: AbortSignal): Promise<readonly TopicDescription[]> {
+  async list(withoutQueues: boolean, signal: AbortSignal): Promise<readonly TopicDescription[]> {
     const { clock, state } = this.#context;
     const topics: TopicDescription[] = [];
     const visit = ({ topic }: TopicConfig): void => {
       // It may have been changed or deleted between two slices.
       const config = state.topic(topic);
-      if (config !== null) topics.push(describeTopic(this.#context, config));
+      if (config === null) return;
+      const whole = describeTopic(this.#context, config);
+      topics.push(
+        withoutQueues ? { ...whole, queues: [], unlistedCount: messageCountOf(whole) } : whole,
+      );
     };
     await forEachInSlices(clock, state.topics(), visit, signal);
     return topics;

@@ -1,4 +1,5 @@
 /** Queries about clients, the last hour, placement, users and quotas. */
+
 import type {
   ClientRow,
   History,
@@ -7,7 +8,7 @@ import type {
   QuotaRow,
 } from '../../../../page/api-cluster.ts';
 import { quotaId } from '../../../../protocol/quota.ts';
-import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
+import { messageCountOf } from '../../../../protocol/requests/metadata.ts';
 import { mergeByName } from '../../../../protocol/requests/route-by.ts';
 import type {
   ClientListRequest,
@@ -16,6 +17,7 @@ import type {
 } from '../../../../protocol/requests/watching.ts';
 import { BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
 import { LAG_WATCH } from '../../../common/limits.ts';
+import { forEachInSlices } from '../../../common/slices.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askEach, fits, pageOf, sumOf } from './lists.ts';
 import type { PageSources } from './page-sources.ts';
@@ -150,9 +152,10 @@ function totalOf(
 }
 
 /** From each broker group's own list, because a merged one does not say which of them are closed. */
-async function placement({ cluster }: PageSources) {
+async function placement({ clock, cluster }: PageSources) {
   const { parts, silent } = await askEach(cluster, async (brokerGroup) => {
-    const { topics } = await cluster.ask(brokerGroup, { kind: 'topicList' }, listMs);
+    const request = { kind: 'topicList', withoutQueues: true } as const;
+    const { topics } = await cluster.ask(brokerGroup, request, listMs);
     const rows = topics
       .filter(({ topic }) => !topic.startsWith('%'))
       .map((topic) => placementIn(brokerGroup, topic));
@@ -165,19 +168,22 @@ async function placement({ cluster }: PageSources) {
     };
     return { rows, total };
   });
-  const rows = mergeByName(
-    parts.flatMap((part) => part.rows),
-    ({ topic }) => topic,
-    (a, b) => ({ ...a, isFixed: a.isFixed || b.isFixed, parts: [...a.parts, ...b.parts] }),
-  );
+  let rows: readonly PlacementRow[] = [];
+  await forEachInSlices(clock, parts, (part) => {
+    rows = mergeByName(
+      [...rows, ...part.rows],
+      ({ topic }) => topic,
+      (a, b) => ({ ...a, isFixed: a.isFixed || b.isFixed, parts: [...a.parts, ...b.parts] }),
+    );
+  });
   return { rows, totals: parts.map(({ total }) => total), silent };
 }
 
 function placementIn(brokerGroup: string, description: TopicDescription): PlacementRow {
-  const { hasOrder = false, isClosed = false, isFixed = false, queues, topic } = description;
+  const { hasOrder = false, isClosed = false, isFixed = false, topic } = description;
   const queueIds = isFixed ? (description.ownedQueueIds ?? []) : null;
-  const queueCount = queueIds?.length ?? (isClosed ? 0 : queues.length);
-  const messageCount = sumOf(queues, messageCountIn);
+  const queueCount = queueIds?.length ?? (isClosed ? 0 : description.queueCount);
+  const messageCount = messageCountOf(description);
   const part = { brokerGroup, queueIds, queueCount, messageCount, hasOrder: hasOrder && !isFixed };
   return { topic, isFixed, parts: queueCount + messageCount === 0 ? [] : [part] };
 }

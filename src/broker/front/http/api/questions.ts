@@ -1,7 +1,7 @@
 /** The page's read-only queries, served by the same requests as the command line. */
 
 import type { GroupRow, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
-import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
+import { messageCountOf } from '../../../../protocol/requests/metadata.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
@@ -9,7 +9,7 @@ import { accountQuestions } from './account-questions.ts';
 import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
 import { ContentSearch } from './content-search.ts';
-import { allSilent, askEach, fits, pageOf, sumOf } from './lists.ts';
+import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
 import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
 import type { ClusterAsker, PageSources, Rows } from './page-sources.ts';
@@ -108,13 +108,13 @@ async function topicView(
 
 async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow>> {
   const [{ answer, silent }, rates] = await Promise.all([
-    cluster.askAll({ kind: 'topicList' }, listMs),
+    cluster.askAll({ kind: 'topicList', withoutQueues: true }, listMs),
     ratesOf(cluster),
   ]);
   const isRated = rates !== null && rates.silentCount <= silent.length;
   const rows = answer.topics.map((topic): TopicRow => {
-    const { messageTypes, nextDeliveryAtMs = null, permission, queueCount, queues } = topic;
-    const messageCount = sumOf(queues, messageCountIn);
+    const { messageTypes, nextDeliveryAtMs = null, permission, queueCount } = topic;
+    const messageCount = messageCountOf(topic);
     const counts = { queueCount, messageCount, delayedCount: topic.delayedCount ?? 0 };
     const storedPerMinute = isRated ? (rates.byTopic.get(topic.topic) ?? 0) : null;
     return {
