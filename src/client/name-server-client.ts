@@ -35,6 +35,7 @@ export class NameServerClient implements NameServer {
   readonly address: string;
   readonly #client: Client;
   readonly #registrationKey: Uint8Array | null;
+  #isClosed = false;
 
   /** @param registrationKey null: registrations are not signed */
   constructor(address: string, registrationKey: Uint8Array | null = null) {
@@ -68,6 +69,7 @@ export class NameServerClient implements NameServer {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#client.close();
   }
 
@@ -81,6 +83,9 @@ export class NameServerClient implements NameServer {
     request: Request,
     options: RpcOptions,
   ): Promise<Response> {
+    // A call that is being retried may ask for routes while its process stops.
+    if (this.#isClosed)
+      throw new NameServerUnavailable(`name server ${this.address}: the connection is closed`);
     try {
       return await call(this.#client, method, request, options);
     } catch (error) {

@@ -175,3 +175,9 @@ test('once a later incarnation has had a leader, earlier nodes leave the routes 
   await register('n1', 0);
   equal((await register('n1', 1, true)).kind, 'recorded');
 });
+
+test('a closed client finds the name server unavailable, so a retry cannot crash a stopping broker', async (t) => {
+  const { client } = await aNameServer(t);
+  client.close();
+  await rejects(client.groups(TIMEOUT_MS), NameServerUnavailable);
+});
