@@ -21,6 +21,7 @@ const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
   'messageFind',
   'transactionList',
   'movePlan',
+  'moveBegin',
   'topicLoads',
   'topicsInUse',
 ];

@@ -77,3 +77,31 @@ test("a long list gets half of the caller's time, and ends when the caller gives
   await refused;
   deepEqual(visited, [1]);
 });
+
+test('a broker group knows which topics take dead letters without listing its consumer groups', async (t) => {
+  const { replica, send, serve } = await openBroker();
+  const topics = ['one', 'two'];
+  for (const topic of topics) await send({ topic });
+  const choose = (group: string, deadLetterTopic: string) =>
+    serve({ kind: 'groupChange', group, mayCreate: true, deadLetterTopic }, 'groupChanged');
+  const taking = async () => {
+    const list = t.mock.method(replica.state, 'groups');
+    const request = { kind: 'topicHoldings', topics, withBacklog: true } as const;
+    const { holdings } = await serve(request, 'topicHoldings');
+    equal(list.mock.callCount(), 0);
+    list.mock.restore();
+    return holdings.filter((each) => each.takesDeadLetters).map(({ topic }) => topic);
+  };
+  await choose('a', 'one');
+  await choose('b', 'one');
+  await choose('a', 'two');
+  await serve({ kind: 'groupPut', group: 'a', maxAttempts: 3 }, 'groupPut');
+  deepEqual(await taking(), ['one', 'two']);
+  await serve(
+    { kind: 'groupDelete', group: 'b', withOffsets: true, withTopics: false },
+    'groupDeleted',
+  );
+  deepEqual(await taking(), ['two']);
+  await choose('a', '');
+  deepEqual(await taking(), []);
+});

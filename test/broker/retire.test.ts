@@ -6,6 +6,7 @@ import { OtherGroups } from '../../src/broker/cluster/other-groups.ts';
 import { ask as askAt } from '../../src/broker/common/broker-api.ts';
 import { NEVER } from '../../src/broker/common/call-scope.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { MOVES } from '../../src/broker/group/moves/limits.ts';
 import { MqClient } from '../../src/client/mq-client.ts';
 import { NodeDirectory } from '../../src/client/node-directory.ts';
 import { brokerGroups } from '../../src/store/state/features/placement/broker-groups.ts';
@@ -195,4 +196,14 @@ test('the last group names itself in handles, since clients may answer at a reti
     b,
   );
   deepEqual([others.names, a.replica.state.progress(GROUP, TOPIC, 0).consumerOffset], [[], 1]);
+});
+
+test('a plan counts the moves that it does not list', async (t) => {
+  const { create, plan } = await aCluster(t);
+  for (const topic of ['one', 'two', 'three']) await create(1, false, topic);
+  const { movesMax } = MOVES;
+  t.after(() => Object.assign(MOVES, { movesMax }));
+  Object.assign(MOVES, { movesMax: 2 });
+  const { moves, unlistedCount } = await plan(B);
+  deepEqual([moves.length, unlistedCount], [2, 1]);
 });

@@ -4,10 +4,12 @@ import type { Clock } from '../../io/clock.ts';
 import { BrokerError } from './broker-api.ts';
 import { METADATA_LIMITS } from './limits.ts';
 
-/**
- * Derived state may change between two items.
- * @throws BrokerError timeout once the signal is aborted: abandoned reads would slow down their own repeats
- */
+/** @throws BrokerError timeout once the signal is aborted: abandoned reads would slow down their own repeats */
+export function requireCaller(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw new BrokerError('timeout', 'The caller has given up.');
+}
+
+/** Derived state may change between two items. @throws BrokerError as `requireCaller` */
 export async function forEachInSlices<T>(
   clock: Clock,
   items: Iterable<T>,
@@ -19,7 +21,7 @@ export async function forEachInSlices<T>(
     visit(item);
     if (clock.monotonicMs() - sliceAtMs < METADATA_LIMITS.sliceMsMax) continue;
     await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
-    if (signal?.aborted === true) throw new BrokerError('timeout', 'The caller has given up.');
+    requireCaller(signal);
     sliceAtMs = clock.monotonicMs();
   }
 }

@@ -44,7 +44,7 @@ export function rangesText(queueIds: readonly number[]): string {
 }
 
 export function movePlanText(wish: Wish, plan: MovePlan, paint: Paint): string {
-  const { moves, waits, loads } = plan;
+  const { moves, unlistedCount, waits, loads } = plan;
   const moveRows = moves.map((move) =>
     [move.topic, move.from.join(), move.to.join(), queuesText(move)].map((text) => cell(text)),
   );
@@ -67,6 +67,7 @@ export function movePlanText(wish: Wish, plan: MovePlan, paint: Paint): string {
     ...(moves.length === 0
       ? ['  no topic has to move']
       : tableLines(leftColumns('TOPIC', 'FROM', 'TO', 'QUEUES'), moveRows, paint)),
+    ...(unlistedCount === 0 ? [] : [`  and ${unlistedCount} more`]),
     ...[...fixed].map(
       (topic) => `  ${topic} becomes fixed for good: no more queues, priorities or lite topics`,
     ),
@@ -86,7 +87,7 @@ export function waitText({ what, remedy }: Wait): string {
 }
 
 export function movePlanJson(wish: Wish, plan: MovePlan): string {
-  const { moves, waits, state } = plan;
+  const { moves, unlistedCount, waits, state } = plan;
   const loads = plan.loads.map((load) => ({
     ...load,
     perMinute: String(load.perMinute),
@@ -98,6 +99,7 @@ export function movePlanJson(wish: Wish, plan: MovePlan): string {
     hash: hashOf(wish, plan),
     state,
     moves,
+    unlistedCount,
     waits,
     loads,
   });

@@ -51,6 +51,8 @@ const plan = {
     }),
   ),
   state: field(4, word(['new', 'underWay', 'alreadySo'])),
+  /** Further moves of a retirement, which are too many to list. */
+  unlistedCount: field(5, u32),
 };
 
 const progress = {

@@ -35,9 +35,10 @@ export function ownTopicsOf(state: DerivedState, group: string): readonly string
     retryTopicOf(group),
     deadLetterTopicOf({ group, deadLetterTopic: null }),
   ];
+  const ownCount = state.group(group)?.deadLetterTopic === letters ? 1 : 0;
   const hasLetters =
     state.topic(letters) !== null &&
-    !state.groups().some((other) => other.group !== group && other.deadLetterTopic === letters);
+    state.tables.groups.countWithDeadLetterTopic(letters) === ownCount;
   return [...(state.topic(retries) === null ? [] : [retries]), ...(hasLetters ? [letters] : [])];
 }
 

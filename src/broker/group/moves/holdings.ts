@@ -137,7 +137,7 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     isClosed: layout?.placement.closed.includes(groupId) ?? false,
     orderedCount: state.orderedQueueCount(topic) ?? 0,
     hasLiteTopics: state.topic(liteHomeOf(topic)) !== null,
-    takesDeadLetters: state.groups().some(({ deadLetterTopic }) => deadLetterTopic === topic),
+    takesDeadLetters: takesDeadLetters(state, topic),
     hasPriorities: config.priorityQueues.length > 0,
     isUsed: ranges.some(({ next }) => next > 0),
     spans: own?.spans ?? [],
@@ -152,6 +152,10 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     outboundCount: heldCountOf(state, topic, outbound),
     keptMs: config.minRetentionMs > 0 ? Math.max(0, Math.ceil(keptMs)) : 0,
   };
+}
+
+function takesDeadLetters({ tables }: DerivedState, topic: string): boolean {
+  return tables.groups.countWithDeadLetterTopic(topic) > 0;
 }
 
 function keptEpochOf({ own }: QueueLayout, min: number): number {
@@ -198,7 +202,6 @@ function unclaimedCountOf(state: DerivedState, topic: string, storedCount: numbe
 /** From the store times in the log, so a new leader measures the same. */
 async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal) {
   const fromMs = time.nowMs() - MOVES.loadWindowMs;
-  const forLetters = new Set(state.groups().map(({ deadLetterTopic }) => deadLetterTopic));
   const busy: { readonly load: TopicLoad; readonly count: number }[] = [];
   const visit = (config: TopicConfig): void => {
     const { topic } = config;
@@ -207,7 +210,7 @@ async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal
     });
     if (sum(counts) === 0) return;
     const isPlain = config.priorityQueues.length === 0 && state.topic(liteHomeOf(topic)) === null;
-    const canBeFixed = isPlain && !isReservedKind(topic) && !forLetters.has(topic);
+    const canBeFixed = isPlain && !isReservedKind(topic) && !takesDeadLetters(state, topic);
     const hasOrder = state.orderedQueueCount(topic) !== null;
     const load = { topic, counts, hasOrder, canBeFixed };
     busy.push({ load, count: sum(counts) });

@@ -36,7 +36,7 @@ import { cannotRetire, Retirer } from './retirer.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 
 type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel' | 'moveFinish';
-const NOTHING = { moves: [], waits: [], loads: [] } as const;
+const NOTHING = { moves: [], unlistedCount: 0, waits: [], loads: [] } as const;
 
 export class Moves {
   readonly tasks: readonly LeaderTask[];
@@ -54,18 +54,21 @@ export class Moves {
   }
 
   handlers(): Handlers<Kind | 'queueSeal' | 'queueAdopt'> & ReturnType<typeof holdingHandlers> {
-    const atHome = <R, A>(act: (request: R) => Promise<A> | A) =>
-      read(async (request: R) => {
+    const atHome = <R, A>(act: (request: R, signal: AbortSignal) => Promise<A> | A) =>
+      read(async (request: R, { signal }) => {
         await this.#context.catalogue.requireHere();
-        return act(request);
+        return act(request, signal);
       });
     return {
       ...holdingHandlers(this.#context),
       ...handOverHandlers(this.#context, (topic) => this.#seals.watch(topic)),
-      movePlan: atHome(async (wish) => ({ kind: 'movePlanned', ...(await this.#plan(wish)) })),
-      moveBegin: atHome(async (request) => {
+      movePlan: atHome(async (wish, signal) => ({
+        kind: 'movePlanned',
+        ...(await this.#plan(wish, signal)),
+      })),
+      moveBegin: atHome(async (request, signal) => {
         await this.#context.catalogue.requireSole();
-        await this.#begin(request).finally(() => this.#wake());
+        await this.#begin(request, signal).finally(() => this.#wake());
         return { kind: 'moveBegun' };
       }),
       moveProgress: atHome((wish) => ({ kind: 'moveProgress', ...this.#progress(wish) })),
@@ -87,15 +90,15 @@ export class Moves {
     this.#retirer.rounds.wake();
   }
 
-  async #plan(wish: Wish): Promise<MovePlan> {
+  async #plan(wish: Wish, signal: AbortSignal): Promise<MovePlan> {
     const { tables } = this.#context.state;
     if (wish.action === 'retire') {
       const { isLeaving, heir } = this.#retiring(wish.brokerGroup);
       if (heir !== '') return { ...NOTHING, state: 'alreadySo' };
-      const { obstacles, ...look } = await this.#retirer.look(
-        wish.brokerGroup,
-        wish.allowsDuplicates,
-      );
+      const { obstacles, ...look } = await this.#retirer.look(wish.brokerGroup, {
+        allowsDuplicates: wish.allowsDuplicates,
+        signal,
+      });
       if (!isLeaving && obstacles.length > 0) throw cannotRetire(wish.brokerGroup, obstacles);
       return { ...NOTHING, ...look, state: isLeaving ? 'underWay' : 'new' };
     }
@@ -173,7 +176,7 @@ export class Moves {
     return moves;
   }
 
-  async #begin(request: MoveBeginRequest): Promise<void> {
+  async #begin(request: MoveBeginRequest, signal: AbortSignal): Promise<void> {
     const log = new MoveLog(this.#context);
     const actor = shortened(request.actor) || 'unknown';
     const note = (action: string, moves: readonly Move[]) => {
@@ -199,7 +202,7 @@ export class Moves {
     };
     if (request.action === 'retire') {
       // For its refusals.
-      await this.#plan(request);
+      await this.#plan(request, signal);
       return log.exclusively(() => this.#beginRetire(log, request, actor));
     }
     if (request.action === 'move') {

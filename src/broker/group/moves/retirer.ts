@@ -12,6 +12,7 @@ import {
 } from '../../../store/state/features/placement/planned-moves.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isReservedKind } from '../../common/names.ts';
+import { requireCaller } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { leftoversIn, minutesText, word } from './leftovers.ts';
 import { MOVES } from './limits.ts';
@@ -34,12 +35,13 @@ import {
 export interface Look {
   /** At most `movesMax` and `waitsMax`. */
   readonly moves: readonly Move[];
+  readonly unlistedCount: number;
   readonly waits: readonly Wait[];
   /** The waits for topics that cannot move. They never end by themselves. */
   readonly obstacles: readonly Wait[];
 }
 
-const CLEAR: Look = { moves: [], waits: [], obstacles: [] };
+const CLEAR: Look = { moves: [], unlistedCount: 0, waits: [], obstacles: [] };
 
 export function cannotRetire(brokerGroup: string, obstacles: readonly Wait[]): BrokerError {
   const lines = obstacles.map(({ what, remedy }) => `${what} To go on, ${remedy}.`);
@@ -50,6 +52,12 @@ export function cannotRetire(brokerGroup: string, obstacles: readonly Wait[]): B
 }
 
 type OnMoves = (facts: TopicFacts, moves: readonly Move[]) => Promise<void>;
+
+interface LookOptions {
+  readonly allowsDuplicates: boolean;
+  readonly onMoves?: OnMoves;
+  readonly signal?: AbortSignal;
+}
 
 export class Retirer {
   readonly rounds: Rounds;
@@ -71,7 +79,7 @@ export class Retirer {
   }
 
   /** What has to move, and what is left after that. It writes only through `onMoves`. */
-  async look(leaving: string, allowsDuplicates: boolean, onMoves?: OnMoves): Promise<Look> {
+  async look(leaving: string, { allowsDuplicates, onMoves, signal }: LookOptions): Promise<Look> {
     const context = this.#context;
     const { brokerGroups: groups, catalogue } = context;
     const copies = await askEach(membersOf(context), (group) =>
@@ -83,19 +91,24 @@ export class Retirer {
     );
     const [moves, waits, obstacles]: [Move[], Wait[], Wait[]] = [[], [...inUse.silences], []];
     const turn = { count: 0 };
+    let moveCount = 0;
     for (const page of pagesOf(inUse.heard.get(leaving)?.topics ?? [])) {
+      requireCaller(signal);
       const all = await factsOf(context, page, true);
       const silences = all[0]?.survey.silences ?? [];
-      if (silences.length > 0) return { moves, waits: silences, obstacles };
+      if (silences.length > 0)
+        return { moves, unlistedCount: moveCount - moves.length, waits: silences, obstacles };
       for (const facts of all) {
         const found = await this.#lookAt(facts, leaving, turn, onMoves);
+        moveCount += found.moves.length;
         moves.push(...found.moves.slice(0, MOVES.movesMax - moves.length));
         waits.push(...found.waits.slice(0, Math.max(0, MOVES.waitsMax - waits.length)));
         if (obstacles.length < MOVES.waitsMax) obstacles.push(...found.obstacles);
       }
     }
     const groupWaits = await this.#groupWaits(leaving, allowsDuplicates);
-    return { moves, waits: [...obstacles, ...waits, ...groupWaits], obstacles };
+    const unlistedCount = moveCount - moves.length;
+    return { moves, unlistedCount, waits: [...obstacles, ...waits, ...groupWaits], obstacles };
   }
 
   async #lookAt(
@@ -210,7 +223,7 @@ export class Retirer {
     };
     const cancelCount = this.cancelCount;
     for (const _ of ['first', 'second']) {
-      const { moves, waits } = await this.look(brokerGroup, allowsDuplicates, begin);
+      const { moves, waits } = await this.look(brokerGroup, { allowsDuplicates, onMoves: begin });
       if (moves.length > 0 || waits.length > 0) return waits;
     }
     await log.exclusively(async () => {

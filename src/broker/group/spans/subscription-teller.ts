@@ -132,7 +132,8 @@ export class SubscriptionTeller implements LeaderTask {
       const holders = isFixed(layout)
         ? new Set(layout.placement.spans.map(({ brokerGroup }) => brokerGroup))
         : null;
-      return { ...debt, ...ids, holders, closed: layout?.placement.closed ?? [] };
+      const isBroadcasting = state.pulling.isBroadcasting(group, topic) === true;
+      return { ...debt, ...ids, holders, isBroadcasting, closed: layout?.placement.closed ?? [] };
     });
     const failed = new Map(live.map((debt) => [debt, new Set<string>()]));
     await mapBounded(others, GROUPS_AT_ONCE_MAX, async (other) => {
@@ -140,14 +141,14 @@ export class SubscriptionTeller implements LeaderTask {
         ({ holders, to }) => (to?.has(other) ?? true) && (holders?.has(other) ?? true),
       );
       if (own.length === 0) return;
-      const told = own.map(({ closed, group, groupId, topic, topicId }) => {
+      const told = own.map(({ closed, group, groupId, isBroadcasting, topic, topicId }) => {
         return {
           topic,
           topicId,
           group,
           groupId,
+          isBroadcasting,
           isOnlyIfUsed: closed.includes(other),
-          isBroadcasting: state.pulling.isBroadcasting(group, topic) === true,
         };
       });
       const missed = silent.has(other) ? null : await this.#ask(other, told);

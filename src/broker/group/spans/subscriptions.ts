@@ -76,7 +76,8 @@ export async function recordSubscriptions(
   }
   const term = proposer.requireTerm();
   const verdictOf = (told: ToldSubscription) => verdictOn(context, told);
-  const lacking = subscriptions.filter((each) => verdictOf(each) === 'needsGroup');
+  const first = subscriptions.map(verdictOf);
+  const lacking = subscriptions.filter((_, at) => first[at] === 'needsGroup');
   for (const group of new Set(lacking.map((each) => each.group))) {
     try {
       await metadata.groupForReceive(group);
@@ -85,7 +86,7 @@ export async function recordSubscriptions(
       if (!(error instanceof BrokerError)) throw error;
     }
   }
-  const verdicts = subscriptions.map(verdictOf);
+  const verdicts = lacking.length === 0 ? first : subscriptions.map(verdictOf);
   const records = subscriptions
     .filter((_, at) => verdicts[at] === 'new')
     .map(({ group, isBroadcasting, topic }) =>

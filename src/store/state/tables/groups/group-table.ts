@@ -65,6 +65,8 @@ export class GroupTable {
   readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
   readonly #byName = new Map<string, GroupConfig>();
   readonly #uses = new Map<string, GroupUse>();
+  /** How many groups have chosen each topic for their dead letters. */
+  readonly #choiceCounts = new Map<string, number>();
   readonly #names = new SortedList(compareNames);
   readonly #changes: Change[];
 
@@ -78,7 +80,7 @@ export class GroupTable {
       if (use !== null) this.#uses.set(config.group, use);
       const policy = this.#policies.get(config);
       this.#names.add(config.group);
-      this.#byName.set(config.group, policy === null ? config : { ...config, ...policyOf(policy) });
+      this.#set(policy === null ? config : { ...config, ...policyOf(policy) });
     }
   }
 
@@ -100,6 +102,11 @@ export class GroupTable {
     return this.#names.map((name) => this.#byName.get(name)!); // both have the same names
   }
 
+  /** The groups that have chosen this topic for their dead letters. A default is no choice. */
+  countWithDeadLetterTopic(topic: string): number {
+    return this.#choiceCounts.get(topic) ?? 0;
+  }
+
   put(command: GroupPutCommand): { readonly created: boolean } {
     const before = this.get(command.group);
     const { isAutomatic = false, atMs: markedAtMs } = command;
@@ -113,7 +120,7 @@ export class GroupTable {
       deadLetterTopic: before?.deadLetterTopic ?? null,
     };
     if (before === null) this.#names.add(config.group);
-    this.#byName.set(config.group, config);
+    this.#set(config);
     this.#changes.push({ kind: 'group', name: config.group });
     this.#store(config, isAutomatic ? { markedAtMs, isAutomatic } : null);
     return { created: before === null };
@@ -121,6 +128,7 @@ export class GroupTable {
 
   /** @returns whether the group was there */
   delete(group: string): boolean {
+    this.#countChoice(this.get(group), -1);
     if (!this.#byName.delete(group)) return false;
     this.#names.remove(group);
     this.#uses.delete(group);
@@ -136,7 +144,7 @@ export class GroupTable {
     if (config === null) return false;
     this.#policies.put(command);
     this.#changes.push({ kind: 'group', name: config.group });
-    this.#byName.set(config.group, { ...config, ...policyOf(command) });
+    this.#set({ ...config, ...policyOf(command) });
     return true;
   }
 
@@ -150,6 +158,20 @@ export class GroupTable {
     const [config, use] = [this.get(group), this.useOf(group)];
     if (config === null || use === null || atMs <= use.markedAtMs) return;
     this.#store(config, { ...use, markedAtMs: atMs });
+  }
+
+  #set(config: GroupConfig): void {
+    this.#countChoice(this.get(config.group), -1);
+    this.#countChoice(config, 1);
+    this.#byName.set(config.group, config);
+  }
+
+  #countChoice(config: GroupConfig | null, change: 1 | -1): void {
+    const topic = config?.deadLetterTopic ?? null;
+    if (topic === null) return;
+    const count = this.countWithDeadLetterTopic(topic) + change;
+    if (count === 0) this.#choiceCounts.delete(topic);
+    else this.#choiceCounts.set(topic, count);
   }
 
   #store(config: GroupConfig, use: GroupUse | null): void {
