@@ -198,12 +198,14 @@ test('the last group names itself in handles, since clients may answer at a reti
   deepEqual([others.names, a.replica.state.progress(GROUP, TOPIC, 0).consumerOffset], [[], 1]);
 });
 
-test('a plan counts the moves that it does not list', async (t) => {
-  const { create, plan } = await aCluster(t);
+test('a long plan counts the topics that it leaves out, and still finds every obstacle', async (t) => {
+  const { b, create, groups, plan } = await aCluster(t);
   for (const topic of ['one', 'two', 'three']) await create(1, false, topic);
   const { movesMax } = MOVES;
   t.after(() => Object.assign(MOVES, { movesMax }));
   Object.assign(MOVES, { movesMax: 2 });
   const { moves, unlistedCount } = await plan(B);
   deepEqual([moves.length, unlistedCount], [2, 1]);
+  for (const topic of ['x', 'y', 'z']) await finished(groups, b.send({ topic, liteTopic: 'bob' }));
+  await rejects(plan(B), /cannot retire.*"x".*"y".*"z"/);
 });

@@ -67,7 +67,7 @@ export function movePlanText(wish: Wish, plan: MovePlan, paint: Paint): string {
     ...(moves.length === 0
       ? ['  no topic has to move']
       : tableLines(leftColumns('TOPIC', 'FROM', 'TO', 'QUEUES'), moveRows, paint)),
-    ...(unlistedCount === 0 ? [] : [`  and ${unlistedCount} more`]),
+    ...(unlistedCount === 0 ? [] : [`  and ${plural(unlistedCount, 'more topic')}`]),
     ...[...fixed].map(
       (topic) => `  ${topic} becomes fixed for good: no more queues, priorities or lite topics`,
     ),

@@ -51,7 +51,7 @@ const plan = {
     }),
   ),
   state: field(4, word(['new', 'underWay', 'alreadySo'])),
-  /** Further moves of a retirement, which are too many to list. */
+  /** Further topics of a retirement, whose moves and waits the plan leaves out. */
   unlistedCount: field(5, u32),
 };
 
@@ -181,7 +181,11 @@ const topicsInUse = defineRequest('topicsInUse', 1045, {
   needs: 'operator',
   since: PLACEMENT_LEVEL,
   fields: {},
-  answer: answer('topicsInUse', 1045, { topics: field(1, listOf(text)) }),
+  answer: answer('topicsInUse', 1045, {
+    topics: field(1, listOf(text)),
+    /** The first so many have ordered messages or lite topics there, and are not fixed. */
+    orderedCount: field(2, u32),
+  }),
   routeBy: 'namedGroup',
 });
 

@@ -282,7 +282,8 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
   });
   const queues = shownQueues(source, config.topic, local, ['minOffset', 'nextOffset']);
   const delayedCount = state.holds.count(config.topic, HOLD_KIND.delivery);
-  const nextDeliveryAtMs = state.holds.nextDueMs(config.topic, HOLD_KIND.delivery);
+  const nextDeliveryAtMs =
+    delayedCount === 0 ? null : state.holds.nextDueMs(config.topic, HOLD_KIND.delivery);
   const waiting = nextDeliveryAtMs === null ? {} : { delayedCount, nextDeliveryAtMs };
   const liteExpiryMs = liteExpiryOf(state, config.topic);
   const maxRetentionMs = maxRetentionOf(state, config.topic);

@@ -2,7 +2,7 @@
 
 import { QueueOffset } from '../../../base/units.ts';
 import type { Holding, Holdings, TopicLoad } from '../../../protocol/requests/moves.ts';
-import type { QueueLayout } from '../../../protocol/topic-layout.ts';
+import { isFixed, type QueueLayout } from '../../../protocol/topic-layout.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
@@ -40,10 +40,13 @@ export function holdingHandlers(
       return { kind: 'topicHoldings', holdings, ...standingOf(context) };
     }),
     topicsInUse: read(async (_, { signal }) => {
-      const topics: string[] = [];
-      const visit = (config: TopicConfig) => isInUse(context, config) && topics.push(config.topic);
+      const [ordered, others]: [string[], string[]] = [[], []];
+      const visit = (config: TopicConfig): void => {
+        const { topic } = config;
+        if (isInUse(context, config)) (hasOrder(state, topic) ? ordered : others).push(topic);
+      };
       await forEachInSlices(clock, state.topics(), visit, signal);
-      return { kind: 'topicsInUse', topics };
+      return { kind: 'topicsInUse', topics: [...ordered, ...others], orderedCount: ordered.length };
     }),
     topicLoads: read(async (_, { signal }) => ({
       kind: 'topicLoads',
@@ -97,17 +100,22 @@ function heldCountOf(state: DerivedState, topic: string, ...kinds: readonly Hold
   return sum(kinds.map((kind) => state.holds.count(topic, kind)));
 }
 
+/** Its order depends on this broker group, so it must become fixed before it moves. */
+function hasOrder(state: DerivedState, topic: string): boolean {
+  if (state.topic(liteHomeOf(topic)) !== null) return true;
+  return !isFixed(state.layout(topic)) && state.orderedQueueCount(topic) !== null;
+}
+
 function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean {
   const { topic } = config;
   // Its parent topic stands for it.
   if (isLiteHome(topic) || state.topic(topic) === null) return false;
   const layout = state.layout(topic);
-  const isFixed = (layout?.queues.length ?? 0) > 0;
-  const isOpen = isFixed
-    ? layout?.queues.some(({ own }) => own.length > 0)
-    : !isReservedKind(topic) && !layout?.placement.closed.includes(groupId);
-  if (isOpen === true || state.topic(liteHomeOf(topic)) !== null) return true;
-  if (!isFixed && state.orderedQueueCount(topic) !== null) return true;
+  const isClosed = layout?.placement.closed.includes(groupId) === true;
+  const isOpen = isFixed(layout)
+    ? layout.queues.some(({ own }) => own.length > 0)
+    : !isReservedKind(topic) && !isClosed;
+  if (isOpen || hasOrder(state, topic)) return true;
   if (heldCountOf(state, topic, delivery, transaction, parked, outbound) > 0) return true;
   return rangesOf(state, config).some(({ min, next }) => min < next);
 }
@@ -211,8 +219,7 @@ async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal
     if (sum(counts) === 0) return;
     const isPlain = config.priorityQueues.length === 0 && state.topic(liteHomeOf(topic)) === null;
     const canBeFixed = isPlain && !isReservedKind(topic) && !takesDeadLetters(state, topic);
-    const hasOrder = state.orderedQueueCount(topic) !== null;
-    const load = { topic, counts, hasOrder, canBeFixed };
+    const load = { topic, counts, hasOrder: state.orderedQueueCount(topic) !== null, canBeFixed };
     busy.push({ load, count: sum(counts) });
   };
   await forEachInSlices(clock, state.topics(), visit, signal);

@@ -35,6 +35,7 @@ import {
 export interface Look {
   /** At most `movesMax` and `waitsMax`. */
   readonly moves: readonly Move[];
+  /** Topics whose moves are not in `moves`. */
   readonly unlistedCount: number;
   readonly waits: readonly Wait[];
   /** The waits for topics that cannot move. They never end by themselves. */
@@ -78,7 +79,7 @@ export class Retirer {
     return this.#waits.get(brokerGroup) ?? [];
   }
 
-  /** What has to move, and what is left after that. It writes only through `onMoves`. */
+  /** What has to move, and what is left after that. It writes only through `onMoves`; without that, it is a plan. */
   async look(leaving: string, { allowsDuplicates, onMoves, signal }: LookOptions): Promise<Look> {
     const context = this.#context;
     const { brokerGroups: groups, catalogue } = context;
@@ -91,23 +92,25 @@ export class Retirer {
     );
     const [moves, waits, obstacles]: [Move[], Wait[], Wait[]] = [[], [...inUse.silences], []];
     const turn = { count: 0 };
-    let moveCount = 0;
-    for (const page of pagesOf(inUse.heard.get(leaving)?.topics ?? [])) {
+    const { topics = [], orderedCount = 0 } = inUse.heard.get(leaving) ?? {};
+    // A plan has to find every obstacle, and only an ordered topic can be one.
+    const seenCount =
+      onMoves === undefined ? Math.max(orderedCount, MOVES.movesMax) : topics.length;
+    let unlistedCount = topics.length;
+    for (const page of pagesOf(topics.slice(0, seenCount))) {
       requireCaller(signal);
       const all = await factsOf(context, page, true);
       const silences = all[0]?.survey.silences ?? [];
-      if (silences.length > 0)
-        return { moves, unlistedCount: moveCount - moves.length, waits: silences, obstacles };
+      if (silences.length > 0) return { moves, unlistedCount, waits: silences, obstacles };
       for (const facts of all) {
         const found = await this.#lookAt(facts, leaving, turn, onMoves);
-        moveCount += found.moves.length;
+        if (moves.length < MOVES.movesMax) unlistedCount--;
         moves.push(...found.moves.slice(0, MOVES.movesMax - moves.length));
         waits.push(...found.waits.slice(0, Math.max(0, MOVES.waitsMax - waits.length)));
         if (obstacles.length < MOVES.waitsMax) obstacles.push(...found.obstacles);
       }
     }
     const groupWaits = await this.#groupWaits(leaving, allowsDuplicates);
-    const unlistedCount = moveCount - moves.length;
     return { moves, unlistedCount, waits: [...obstacles, ...waits, ...groupWaits], obstacles };
   }
 
