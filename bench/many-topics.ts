@@ -59,6 +59,9 @@ const COMMANDS = [
   'support-bundle --overwrite bundle.tar.gz',
 ];
 const PAGE_QUESTIONS = ['topics', 'groups', 'placement', 'totals'];
+/** The brokers are quiet when together they use less than one core for this long. */
+const QUIET_MS = 3_000;
+const SETTLING_MS_MAX = 900_000;
 const PROBE_MS = 20;
 const CLUSTER_COMMANDS = [
   'catalogue show',
@@ -180,11 +183,11 @@ async function measureRoutes({ grpc }: NodePlan): Promise<void> {
 
 /** The broker that serves the page merges the lists of all groups, and must go on with its other work. */
 async function measurePage({ http }: NodePlan, question: string): Promise<void> {
-  const get = async (path: string): Promise<Answer> => {
+  const get = async (path: string): Promise<string> => {
     const answer = await fetch(`http://${http}${path}`);
     const text = await answer.text();
-    if (!answer.ok || /"silent":\[\{/.test(text)) throw new Error(`${path}: ${text.slice(-300)}`);
-    return { sizeBytes: text.length };
+    if (!answer.ok) throw new Error(`${path}: ${text.slice(-300)}`);
+    return text;
   };
   let [isAsking, waitMsMax] = [true, 0];
   const probe = async (): Promise<void> => {
@@ -199,16 +202,27 @@ async function measurePage({ http }: NodePlan, question: string): Promise<void> 
   const asked = get(`/api/${question}`).finally(() => {
     isAsking = false;
   });
-  await Promise.all([asked, probe()]);
+  const [text] = await Promise.all([asked, probe()]);
+  const { silent } = JSON.parse(text) as { silent: readonly unknown[] };
   const tookMs = Math.round(performance.now() - beganMs);
   console.log(
-    `The page's ${question}: ${tookMs} ms; the broker paused for up to ${Math.round(waitMsMax)} ms`,
+    `The page's ${question}: ${tookMs} ms, ${silent.length} groups too late; the broker paused for up to ${Math.round(waitMsMax)} ms`,
   );
 }
 
 function noteFailure(name: string, error: Error): void {
   console.log(`FAILED ${name}: ${error.message.split('\n').slice(0, 4).join('\n')}`);
   process.exitCode = 1;
+}
+
+/** Broker groups tell each other their consumer groups in the background. */
+async function quiet(): Promise<void> {
+  const isQuiet = async (): Promise<true | null> => {
+    const beforeMs = brokersCpuMs();
+    await delay(QUIET_MS);
+    return brokersCpuMs() - beforeMs < QUIET_MS || null;
+  };
+  await waitFor('quiet brokers', isQuiet, SETTLING_MS_MAX);
 }
 
 async function printIdle(): Promise<void> {
@@ -244,6 +258,7 @@ try {
   });
   console.log(`Started after ${Math.round(process.uptime())} s`);
   await fill(client, brokerGroups);
+  await quiet();
   console.log(
     `${topicCount} topics and ${groupCount} consumer groups in ${brokerGroupCount} broker groups, ` +
       `filled with ${(brokersCpuMs() / 1_000).toFixed(1)} s of broker CPU`,
