@@ -54,7 +54,9 @@ export class SubscriptionTeller implements LeaderTask {
       }
     });
     replica.onApplied((_entry, results) => {
-      if (results.some(({ kind }) => kind === 'brokerGroupPut')) this.#noteAll();
+      // A group that begins to leave knows them already.
+      if (results.some((each) => each.kind === 'brokerGroupPut' && !each.isLeaving))
+        this.#noteAll();
     });
   }
 

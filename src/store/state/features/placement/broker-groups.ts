@@ -33,13 +33,14 @@ const brokerGroupPutFormat = commandFormat(
 
 export interface BrokerGroupPutResult {
   readonly kind: 'brokerGroupPut';
+  readonly isLeaving: boolean;
 }
 
 export const brokerGroupPut = defineCommand(brokerGroupPutFormat, {
   summary: 'adds a broker group to the cluster, or changes its state',
   apply: (tables, { brokerGroup, number, isLeaving, heir }): BrokerGroupPutResult => {
     tables.of(brokerGroups).put({ brokerGroup, number, isLeaving, heir });
-    return { kind: 'brokerGroupPut' };
+    return { kind: 'brokerGroupPut', isLeaving };
   },
   digest: (words) => words.u32(183),
 });
