@@ -68,7 +68,7 @@ export interface CatalogueAccess {
   /** @throws BrokerError if another broker group has a catalogue too */
   requireSole(): Promise<void>;
   /** Resolves when the broker group has every change so far. @throws BrokerError */
-  reached(brokerGroup: string, timeoutMs: number): Promise<void>;
+  reached(brokerGroup: string): Promise<void>;
   /** Brings in a topic that a client has created. Every broker group must answer. @throws BrokerError */
   enterTopic(topic: string): Promise<void>;
   /**

@@ -1,5 +1,6 @@
 /** This broker group's part in the cluster's one catalogue (ADR-24): it has it, or its leader joins and copies it. */
 
+import { sharedRuns } from '../../../base/shared-runs.ts';
 import type { Timer } from '../../../io/clock.ts';
 import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import { catalogueItems, STANDING } from '../../../store/state/features/catalogue/tables.ts';
@@ -28,6 +29,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly #context: Surroundings;
   readonly #forming: Forming;
   readonly #tools: CopyTools;
+  /** By broker group. Topics that move together share these calls. */
+  readonly #catchUps = new Map<string, () => Promise<unknown>>();
   /** Stands for one leadership. A round of an earlier one schedules no further round. */
   #run: { timer: Timer | null; lookCount: number } | null = null;
   #trouble = '';
@@ -74,9 +77,15 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     throw new BrokerError('forbidden', sentence);
   }
 
-  async reached(brokerGroup: string, timeoutMs: number): Promise<void> {
+  async reached(brokerGroup: string): Promise<void> {
     if (brokerGroup === this.home) return;
-    await this.#context.brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, timeoutMs);
+    const ask = () =>
+      this.#context
+        .brokerGroups()
+        .ask(brokerGroup, { kind: 'catalogueCatchUp' }, CATALOGUE.catchUpMs);
+    const catchUp = this.#catchUps.get(brokerGroup) ?? sharedRuns(ask);
+    this.#catchUps.set(brokerGroup, catchUp);
+    await catchUp();
   }
 
   async enterTopic(topic: string): Promise<void> {

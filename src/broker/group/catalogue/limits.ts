@@ -16,6 +16,8 @@ export const CATALOGUE = {
   callMs: 10_000,
   /** For a call whose failure only means that it is asked again, or that the group counts as silent. */
   questionMs: 2_000,
+  /** For a broker group to bring its copy up to date. A move asks again. */
+  catchUpMs: 3_000,
   retryPauseMs: 500,
   /** A new leader without a catalogue asks the name servers so often: groups that start together meet at once. */
   eagerLooksMax: 20,

@@ -131,7 +131,7 @@ async function handOver(
     return [{ what, remedy: 'mq-raft check' }];
   }
   // So that views show the move once it is reported. A group that misses this copies the placement later.
-  await askEach([from, to], (group) => catalogue.reached(group, MOVES.callMs));
+  await askEach([from, to], (group) => catalogue.reached(group));
   return 'advanced';
 }
 

@@ -83,9 +83,7 @@ export class Retirer {
   async look(leaving: string, { allowsDuplicates, onMoves, signal }: LookOptions): Promise<Look> {
     const context = this.#context;
     const { brokerGroups: groups, catalogue } = context;
-    const copies = await askEach(membersOf(context), (group) =>
-      catalogue.reached(group, MOVES.callMs),
-    );
+    const copies = await askEach(membersOf(context), (group) => catalogue.reached(group));
     if (copies.silences.length > 0) return { ...CLEAR, waits: copies.silences };
     const inUse = await askEach([leaving], (group) =>
       groups().ask(group, { kind: 'topicsInUse' }, MOVES.scanMs),

@@ -90,7 +90,7 @@ export class SpreadSteps {
       held.get(brokerGroup)?.consumers.map(({ group }) => group) ?? [];
     const all = new Set([...held.keys()].flatMap(groupsIn));
     const { silences } = await askEach(membersOf(this.#context), async (brokerGroup) => {
-      await catalogue.reached(brokerGroup, MOVES.callMs);
+      await catalogue.reached(brokerGroup);
       const known = new Set(groupsIn(brokerGroup));
       for (const group of targets.includes(brokerGroup) ? all : []) {
         const request = { kind: 'subscribe', group, topics: [topic] } as const;
@@ -129,9 +129,7 @@ export class SpreadSteps {
     if (leftIn(before).length > 0) return leftIn(before);
     if (before.placement.home !== home) return this.#announce(before, home);
     const { catalogue } = this.#context;
-    const told = await askEach(membersOf(this.#context), (group) =>
-      catalogue.reached(group, MOVES.callMs),
-    );
+    const told = await askEach(membersOf(this.#context), (group) => catalogue.reached(group));
     if (told.silences.length > 0) return told.silences;
     // Sends that were under way when a group closed or was told may have been stored after its first answer.
     const [facts = before] = await factsOf(this.#context, [topic], true);
