@@ -77,6 +77,7 @@ function firstOf<Name extends string, R extends Readonly<Record<Name, QueueOffse
 
 /** The rows of spread topics stay as they are, and come first. */
 function mergeRows<R extends Row>(rows: readonly R[], merge: (a: R, b: R) => object): readonly R[] {
+  if (rows.every(({ fixed }) => fixed === undefined)) return rows;
   const merged = new Map<string, R>();
   for (const row of rows) {
     if (row.fixed === undefined) continue;
