@@ -211,7 +211,7 @@ async function measurePage({ http }: NodePlan, question: string): Promise<void> 
 }
 
 function noteFailure(name: string, error: Error): void {
-  console.log(`FAILED ${name}: ${error.message.split('\n').slice(0, 4).join('\n')}`);
+  console.log(`FAILED ${name}: ${error.message.split('\n').slice(-8).join('\n')}`);
   process.exitCode = 1;
 }
 
