@@ -24,6 +24,8 @@ import {
 
 /** CI is cut after 90 minutes. The files that run then need time to end. */
 const CI_START_MS_MAX = 60 * 60_000;
+/** Second tries come last, so they may start later. A job ends within 15 minutes. */
+const CI_SECOND_TRY_MS_MAX = 72 * 60_000;
 
 const { values, positionals: words } = parseArgs({
   allowPositionals: true,
@@ -40,7 +42,7 @@ const recordPath = process.env[CI_RECORD_VARIABLE];
 const record = recordPath === undefined ? null : readCiRecord(recordPath);
 const outcomes = await runJobs(jobs, {
   startByMs: record === null ? Number.POSITIVE_INFINITY : record.startedAtMs + CI_START_MS_MAX,
-  hasSecondTry: record !== null,
+  secondTryByMs: record === null ? null : record.startedAtMs + CI_SECOND_TRY_MS_MAX,
 });
 if (recordPath !== undefined) addToCiRecord(recordPath, outcomes);
 const { isPassed, closingLines } = verdictOf(

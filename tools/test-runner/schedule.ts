@@ -18,19 +18,19 @@ const FOREGROUND: readonly { readonly kind: TestKind; readonly laneCount: number
 export interface ScheduleRules {
   /** Wall-clock time after which no job starts. */
   readonly startByMs: number;
-  /** Whether a process test that fails is run once more, when everything else has ended. */
-  readonly hasSecondTry: boolean;
+  /** Until this time, a process test that has failed is run once more, when everything else has ended. null: never. */
+  readonly secondTryByMs: number | null;
 }
 
 export async function runJobs(
   jobs: readonly Job[],
-  { startByMs, hasSecondTry }: ScheduleRules,
+  { startByMs, secondTryByMs }: ScheduleRules,
 ): Promise<readonly Outcome[]> {
   const results = new Map<Job, JobResult>();
-  const inLanes = async (waiting: Job[], laneCount: number): Promise<void> => {
+  const inLanes = async (waiting: Job[], laneCount: number, byMs = startByMs): Promise<void> => {
     const lane = async (): Promise<void> => {
       for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
-        if (Date.now() < startByMs) results.set(job, await runJob(job));
+        if (Date.now() < byMs) results.set(job, await runJob(job));
       }
     };
     await Promise.all(Array.from({ length: laneCount }, lane));
@@ -47,9 +47,9 @@ export async function runJobs(
   ]);
 
   const failed = jobs.filter((job) => results.get(job)?.isPassed === false);
-  if (hasSecondTry) {
+  if (secondTryByMs !== null) {
     const triedAgain = failed.filter((job) => job.files.every(mayRunAgain));
-    await inLanes(triedAgain, 1);
+    await inLanes(triedAgain, 1, secondTryByMs);
   }
   return jobs.map((job): Outcome => {
     const result = results.get(job);
