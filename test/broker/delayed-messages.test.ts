@@ -264,3 +264,16 @@ test('nothing comes early, twice or not at all, whoever leads; recalled messages
     { numRuns: 300 },
   );
 });
+
+test('the retry of a message that came after its delivery time gets the first receipt', async () => {
+  const { clock, receive, serve } = await openBroker();
+  const deliverAtMs = clock.wallMs() - 1_000;
+  const send = async (bornTimestampMs: number) => {
+    const messages = [outgoing({ messageId: 'late', deliverAtMs, bornTimestampMs })];
+    return (await serve({ kind: 'send', clientId: 'c', messages }, 'sent')).receipts[0];
+  };
+  const first = await send(deliverAtMs - 1_000);
+  const retry = await send(clock.wallMs());
+  deepEqual([retry?.duplicate, retry?.physicalOffset], [true, first?.physicalOffset]);
+  equal((await receive()).length, 1);
+});

@@ -54,7 +54,7 @@ export function firstOutcomesOf(
           : holdStands(hold, message, isSameRequest, judge);
       if (stands)
         outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...first });
-    } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
+    } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy, copies, state))) {
       const shown = state.shownQueue(topic, queueId).shown(queueOffset);
       outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...first });
     }
@@ -90,9 +90,18 @@ function mayBeCarried(state: DerivedState, message: OutgoingMessage): boolean {
 }
 
 /** Whether the copy reached its queue from a hold. No receipt names the place of such a copy. */
-function wasHeld(message: OutgoingMessage, { bornTimestampMs }: StoredMessage): boolean {
+function wasHeld(
+  message: OutgoingMessage,
+  copy: StoredMessage,
+  copies: readonly StoredMessage[],
+  state: DerivedState,
+): boolean {
   const { delayLevel = 0, delayMs = 0, deliverAtMs = 0 } = message;
-  return delayLevel > 0 || delayMs > 0 || deliverAtMs > bornTimestampMs;
+  if (delayLevel > 0 || delayMs > 0) return true;
+  if (deliverAtMs <= copy.bornTimestampMs) return false;
+  // A send that reached the leader after its delivery time was never held.
+  const isItsHold = (other: StoredMessage) => isHeld(other) && originOf(other) === originOf(copy);
+  return copies.some(isItsHold) || mayBeCarried(state, message);
 }
 
 function holdStands(
