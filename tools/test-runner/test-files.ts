@@ -30,7 +30,7 @@ const KINDS: readonly (readonly [RegExp, TestKind])[] = [
     /^dist\/test\/interop\/\w+\/(membership|page-commands-checkout|rolling-restart)/,
     'processAlone',
   ],
-  [/^dist\/test\/interop\/broker-groups\/moves\./, 'processAlone'],
+  [/^dist\/test\/interop\/(broker-groups\/moves|sites\/(disaster|switch-over))\./, 'processAlone'],
   [/^dist\/test\/jepsen-like\/(harness|smoke|moves|sites)/, 'processAlone'],
   [/^dist\/test\/(interop|upgrade)\/|\.long\./, 'process'],
 ];
