@@ -150,7 +150,20 @@ test('a new group creates nothing while a group is silent, although another has 
     equal(group.replica.state.topicCount(), 0);
   }
   a.isSilent = false;
-  equal((await c.send({})).length, 1, 'there is no catalogue to wait for');
+  await c.replica.raiseLevel(c.replica.state.featureLevelMax);
+  await groups.clock.advanceSettling(SETTLE_MS);
+  await c.call(CREATE);
+  equal((await c.send({})).length, 1);
+});
+
+test('a second group that is asked for a topic at once still gets the users of the first', async (t) => {
+  const groups = new Groups();
+  const a = await groups.add(t, 'broker-a', JOINING);
+  await a.call(SHOP);
+  const b = await groups.add(t, 'broker-b', JOINING);
+  await Promise.all([b.call(CREATE), groups.clock.advanceSettling(SETTLE_MS)]);
+  deepEqual(itemIn(b, 'user shop'), itemIn(a, 'user shop'));
+  deepEqual(await differencesOf(b), {});
 });
 
 test('a new group waits for its first feature level, and then takes the catalogue', async (t) => {
@@ -345,12 +358,13 @@ test('two catalogues that meet take no changes, until one gives way', async (t) 
 
 test('a topic that a group creates while its promise to join commits stays open there', async (t) => {
   const groups = new Groups();
-  await (await groups.add(t, 'broker-a', JOINING)).call(CREATE);
+  const a = await groups.add(t, 'broker-a', JOINING);
   const b = await groups.add(t, 'broker-b', JOINING);
   b.replica.commitMode = 'held';
   while (b.replica.openCount < 1) await groups.clock.advanceSettling(10);
   const creating = b.call(CREATE);
   while (b.replica.openCount < 2) await groups.clock.advanceSettling(10);
+  await a.call(CREATE);
   b.replica.commitOpen(1);
   await groups.clock.advanceSettling(10);
   b.replica.commitMode = 'auto';

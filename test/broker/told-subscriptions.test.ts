@@ -3,6 +3,7 @@ import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { itemIdOf } from '../../src/broker/group/spans/subscriptions.ts';
 import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
@@ -113,4 +114,25 @@ test('a copy that misses the deletion of a consumer group still withdraws its re
   groups.intercept = intercept;
   await run();
   equal(releasedEpoch(), 0);
+});
+
+test('a broadcasting group that was told as a clustering one loses its lag, and a clustering one keeps it', async (t) => {
+  const { b, c, consume, create, lagAt, run, send } = await open(t);
+  await create(1, false);
+  for (const at of [b, c]) await send(at);
+  const tell = (at: BrokerGroup, isBroadcasting: boolean) => {
+    const topicId = itemIdOf(at.replica.state, 'topic', TOPIC);
+    const told = { topic: TOPIC, topicId, group: GROUP, groupId: 0, isOnlyIfUsed: false };
+    return at.call({ kind: 'subscriptionsTell', subscriptions: [{ ...told, isBroadcasting }] });
+  };
+  await tell(c, false);
+  equal(await lagAt(c), 1);
+  await tell(c, true);
+  equal(await lagAt(c), null);
+
+  await consume(b);
+  await send(b);
+  await run(1_000);
+  await tell(b, true);
+  equal(await lagAt(b), 1);
 });

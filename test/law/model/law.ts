@@ -8,6 +8,7 @@ import {
   type Copy,
   type Decision,
   type Letter,
+  type Place,
   type Reader,
   type Send,
   SKEW_MS_MAX,
@@ -254,17 +255,40 @@ function lastOpening(ledger: Ledger, reader: Reader, send: Send): Span {
       each.group === reader.group &&
       each.topic === send.topic &&
       !ledger.decisions.some((other) => isDeletedBy(other, send) && other.fromMs <= each.untilMs) &&
-      send.places.some(({ brokerGroup, queueId, queueOffset }) =>
-        each.to.some(
-          (to) =>
-            (to.brokerGroup ?? brokerGroup) === brokerGroup &&
-            to.queueId === queueId &&
-            to.queueOffset <= queueOffset,
-        ),
-      ),
+      send.places.some((place) => isReachedBy(each, place) && !isInGap(ledger, each, send, place)),
   );
   const replays = ledger.accountOf(reader, send).replays.filter(({ isDone }) => isDone);
   return [...resets, ...replays].reduce<Span>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
+}
+
+type Reset = Extract<Decision, { kind: 'reset' }>;
+
+function isReachedBy({ to }: Reset, { brokerGroup, queueId, queueOffset }: Place): boolean {
+  return to.some(
+    (each) =>
+      (each.brokerGroup ?? brokerGroup) === brokerGroup &&
+      each.queueId === queueId &&
+      each.queueOffset <= queueOffset,
+  );
+}
+
+/** A fixed queue has a gap when one broker group has removed its span, and another still has an earlier one. */
+function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boolean {
+  const isLeft = (copy: Copy) => removalOf(copy, reset.fromMs) === undefined;
+  const own = keptCopiesOf(send);
+  if (own.length === 0 || own.some(isLeft)) return false;
+  const isEarlier = (other: Place) =>
+    other.queueId === place.queueId &&
+    other.queueOffset < place.queueOffset &&
+    isReachedBy(reset, other);
+  return sends.some(
+    (other) =>
+      other.topic === send.topic &&
+      other.places.some(isEarlier) &&
+      keptCopiesOf(other).some(
+        (copy) => isLeft(copy) && own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup),
+      ),
+  );
 }
 
 /** Its places may then be those of other messages, in the next topic of that name. */

@@ -90,7 +90,11 @@ export class Forming {
     const mayJoin = isStarting() || state.featureLevel >= CATALOGUE_LEVEL;
     if (this.#joining() !== 'new' || !mayJoin || this.#others().length === 0) return;
     const { hasOlder, silence, standings } = await this.#survey();
-    const home = standings.find(({ phase }) => phase === 'home' || hasJoined(phase))?.home;
+    // A group that has served founds the catalogue when this one joins it. Its users must reach this group too.
+    const elder = hasOlder ? undefined : standings.find(({ seniority }) => seniority > 0);
+    const home =
+      standings.find(({ phase }) => phase === 'home' || hasJoined(phase))?.home ??
+      elder?.brokerGroup;
     if (home === undefined) {
       if (silence !== null && !hasOlder) throw notYet(silence);
       return;

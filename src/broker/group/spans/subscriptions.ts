@@ -9,7 +9,7 @@ import {
   itemKey,
   STANDING,
 } from '../../../store/state/features/catalogue/tables.ts';
-import { queueBitsOf, TRAIT } from '../../../store/state/features/consumers/readers.ts';
+import { queueBitsOf, READERS_LEVEL, readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import {
   ORDER_GATE as LIMITS,
@@ -139,12 +139,22 @@ async function recordReaders(
 
 function verdictOn(
   { groupId: here, state }: GroupContext,
-  { group, groupId, isOnlyIfUsed, topic, topicId }: ToldSubscription,
+  { group, groupId, isBroadcasting, isOnlyIfUsed, topic, topicId }: ToldSubscription,
 ): 'new' | 'known' | 'needless' | 'differs' | 'needsGroup' {
   if (topicId === 0 || itemIdOf(state, 'topic', topic) !== topicId) return 'differs';
   if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the copy creates a consumer group of the catalogue. Else a late call would bring a deleted one back.
   if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
   if (state.group(group) === null) return 'needsGroup';
-  return state.pulling.isBroadcasting(group, topic) === null ? 'new' : 'known';
+  const known = state.pulling.isBroadcasting(group, topic);
+  if (known === null) return 'new';
+  // Offsets that outlived a deletion look like those of a clustering group, and may have been told as such.
+  const isCorrected = isBroadcasting && !known && !hasClusteringReader(state, group, topic);
+  return isCorrected ? 'new' : 'known';
+}
+
+/** Below the level of readers, there may be one. */
+function hasClusteringReader(state: DerivedState, group: string, topic: string): boolean {
+  if (state.featureLevel < READERS_LEVEL) return true;
+  return state.rows(readers).get({ group, topic, clientId: '' }) !== null;
 }
