@@ -111,8 +111,9 @@ async function resetTargetOf(
     );
     return null;
   }
+  const isAhead = (span: ChainSpan) => isLater(span) && (!span.isPulled || queueOffset < span.end);
   const open = chain.filter(
-    (span) => span.isReset || isLater(span) || (span.hasOffset && !span.isPulled),
+    (span) => span.isReset || isAhead(span) || (span.hasOffset && !span.isPulled),
   );
   const target = (firstUnfinished(open, 'consumerOffset') ?? pending).consumerOffset;
   // A member arrives at a broker group once, for all its spans, and may still have some of them ahead.

@@ -43,7 +43,7 @@ export function judgeDuplicates(ledger: Ledger): void {
       const standing = all.slice(spareCount, at).filter((earlier) => {
         if (promised === 'no try stored twice' && earlier.first.bornMs !== later.first.bornMs)
           return false;
-        if (late.includes(later) && earlier.first.bornMs > later.first.bornMs) return false;
+        if (late.includes(later) && earlier.first.bornMs !== later.first.bornMs) return false;
         // One request can be stored twice, if the node that passes it on repeats it.
         const { storedMs } = later.first === earlier.first ? later.copy : later.first;
         return excuseOf(ledger, send, earlier, storedMs) === null;
