@@ -245,6 +245,18 @@ test('a member finds a reset after its queue has moved there and back, and skips
   }
 });
 
+test('a member that has read a span that began after a reset is not sent back into it', async (t) => {
+  const { a, b, groups, pull, reset, store } = await openQueue(t);
+  await store(a, 'A0');
+  await pull(0);
+  await reset({ kind: 'latest' });
+  await groups.move(0, b);
+  await store(b, 'B1');
+  await groups.move(0, a);
+  await store(a, 'A2');
+  deepEqual([await pull(1), await pull(2)], ['found B1@1 2', 'found A2@2 3']);
+});
+
 test('a pull that waits while its topic becomes fixed gets nothing at its old offsets', async (t) => {
   const { a, b, groups } = await openGroups(t);
   await groups.createSpread(1);

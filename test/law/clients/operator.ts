@@ -134,7 +134,10 @@ export class Operator {
 
   async createGroup({ name: group, maxAttempts, deadLetterTopic }: ConsumerGroup): Promise<void> {
     const policy = { maxAttempts, deadLetterTopic, firstDelayMs: 1_000, lastDelayMs: 4_000 };
-    await this.ask({ kind: 'groupChange', group, mayCreate: true, ...policy });
+    const answer = await this.ask({ kind: 'groupChange', group, mayCreate: true, ...policy });
+    if (answer !== null || deadLetterTopic === '') return;
+    for (const name of this.#cluster.names)
+      for (const { seen } of this.listed.get(`${name} ${group}`) ?? []) seen.isUnlisted = true;
   }
 
   async listLetters(group: ConsumerGroup): Promise<readonly KnownLetter[]> {

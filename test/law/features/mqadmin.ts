@@ -14,7 +14,7 @@ function isShared({ cluster }: Stage, topic: string, name: string): boolean {
   const { closed = [], spans = [] } = cluster.placementOf(topic) ?? {};
   const owners = [...new Map(spans.map((span) => [span.queueId, span.brokerGroup])).values()];
   // A broker group that has only just started has no topic yet.
-  const has = (g: string) => cluster.named(g)?.leader?.replica.state.topic(topic) != null;
+  const has = (g: string) => cluster.named(g)?.options.log.state.topic(topic) != null;
   const open = cluster.names.filter((g) => !closed.includes(g) && has(g));
   return (spans.length > 0 ? owners : open).some((each) => each !== name);
 }

@@ -185,6 +185,8 @@ export interface Letter {
   isReplayed: boolean;
   /** An operator has purged it, so that its broker group can retire. */
   isGivenUp: boolean;
+  /** Its group was made anew and was refused its former dead-letter topic, so no listing shows it. */
+  isUnlisted?: boolean;
 }
 
 /** A request takes effect at some moment between its start and its answer. */

@@ -395,7 +395,10 @@ export function judgeMessages(ledger: Ledger, listedMs: number): void {
       ledger.violate('unaccounted', `${reader.name} lacks ${send.name}`, send, reader);
     for (const letter of ledger.accountOf(reader, send).letters) {
       const { lastSeenMs } = letter;
-      ledger.judges('a dead letter stays', null);
+      const excuse = letter.isUnlisted
+        ? 'its group was refused its former dead-letter topic'
+        : null;
+      if (!ledger.judges('a dead letter stays', excuse)) continue;
       if (lastSeenMs >= listedMs || isLetterTaken(ledger, reader, send, letter)) continue;
       const what = `the letter of ${reader.name} for ${send.name}, last seen at ${lastSeenMs} ms, is gone`;
       ledger.violate('letterLost', what, send, reader);
