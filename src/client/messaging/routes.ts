@@ -1,6 +1,6 @@
 /**
- * The nodes that serve a topic, refreshed every 30 s. Calls go to them in turn; a failed call tries the next node until
- * its deadline.
+ * The nodes that serve a topic, refreshed every 30 s and when all of them fail. Calls go to them in turn; a failed call
+ * tries the next node until its deadline.
  */
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
@@ -36,6 +36,7 @@ export class Routes {
   readonly #options: RoutesOptions;
   readonly #channels = new Map<string, NodeChannel>();
   readonly #known = new Map<string, KnownRoute>();
+  readonly #renewals = new Map<string, Promise<readonly Place[]>>();
   #turn = 0;
 
   constructor(options: RoutesOptions) {
@@ -46,7 +47,8 @@ export class Routes {
     const nowMs = this.#options.clock.monotonicMs();
     const known = this.#known.get(topic);
     if (known !== undefined && nowMs < known.untilMs) return known.places;
-    const places = this.#ask(topic);
+    const deadline = { deadlineAtMs: this.#options.clock.wallMs() + this.#options.timeoutMs };
+    const places = this.#untilAnswered(deadline, () => this.#ask(topic, deadline));
     this.#known.set(topic, { places, untilMs: nowMs + ROUTE_AGE_MS_MAX });
     try {
       return await places;
@@ -62,14 +64,17 @@ export class Routes {
     attempt: (channel: NodeChannel, place: Place, limits: CallLimits) => Promise<Response>,
     { timeoutMs = this.#options.timeoutMs, attemptMs = ATTEMPT_MS_MAX, ...more }: CallTimes = {},
   ): Promise<Response> {
-    const places = await this.placesOf(topic);
+    let places = await this.placesOf(topic);
     const first = this.#turn++;
-    const inTurn = places.map((_place, at) => places[(first + at) % places.length]!); // within it
     const deadlineAtMs = this.#options.clock.wallMs() + timeoutMs;
     const deadline = { deadlineAtMs, signal: more.signal };
-    return this.#untilAnswered(inTurn, deadline, attemptMs, (place, limits) =>
-      attempt(this.channelTo(place.address), place, limits),
-    );
+    return this.#untilAnswered(deadline, async (round) => {
+      if (round > 0) places = await this.#renewed(topic, places, deadline);
+      const inTurn = places.map((_place, at) => places[(first + at) % places.length]!); // within it
+      return this.#round(inTurn, deadline, attemptMs, (place, limits) =>
+        attempt(this.channelTo(place.address), place, limits),
+      );
+    });
   }
 
   channelTo(address: string): NodeChannel {
@@ -85,44 +90,80 @@ export class Routes {
     this.#channels.clear();
   }
 
-  async #ask(topic: string): Promise<readonly Place[]> {
-    const { clock, seeds, timeoutMs } = this.#options;
+  /** After a failover, other nodes serve the topic. Calls that fail together share one question. */
+  #renewed(topic: string, old: readonly Place[], deadline: CallLimits): Promise<readonly Place[]> {
+    const renewal =
+      this.#renewals.get(topic) ??
+      this.#ask(topic, { deadlineAtMs: deadline.deadlineAtMs })
+        .then((places) => {
+          if (places instanceof MessagingError) return old;
+          const untilMs = this.#options.clock.monotonicMs() + ROUTE_AGE_MS_MAX;
+          this.#known.set(topic, { places: Promise.resolve(places), untilMs });
+          return places;
+        })
+        .finally(() => this.#renewals.delete(topic));
+    this.#renewals.set(topic, renewal);
+    return renewal;
+  }
+
+  async #ask(topic: string, deadline: CallLimits): Promise<readonly Place[] | MessagingError> {
     const request = { topic: { name: topic } };
-    const deadline = { deadlineAtMs: clock.wallMs() + timeoutMs };
-    const answer = await this.#untilAnswered(seeds, deadline, ATTEMPT_MS_MAX, (address, limits) =>
-      this.channelTo(address).call<Answer & { readonly messageQueues: readonly MessageQueue[] }>(
-        'queryRoute',
-        request,
-        limits,
-      ),
+    const answer = await this.#round(
+      this.#options.seeds,
+      deadline,
+      ATTEMPT_MS_MAX,
+      (address, limits) =>
+        this.channelTo(address).call<Answer & { readonly messageQueues: readonly MessageQueue[] }>(
+          'queryRoute',
+          request,
+          limits,
+        ),
     );
+    if (answer instanceof MessagingError) return answer;
     const places = answer.messageQueues.flatMap((queue) => {
       const [address] = queue.broker?.endpoints?.addresses ?? [];
       return address === undefined ? [] : [{ address: `${address.host}:${address.port}`, queue }];
     });
-    if (places.length > 0) return places;
-    throw new MessagingError(null, `No node serves topic "${topic}" now`);
+    return places.length > 0
+      ? places
+      : new MessagingError(null, `No node serves topic "${topic}" now`);
   }
 
-  async #untilAnswered<Target, Response extends Answer>(
+  async #untilAnswered<Response>(
+    deadline: CallLimits,
+    tryAll: (round: number) => Promise<Response | MessagingError>,
+  ): Promise<Response> {
+    for (let round = 0; ; round++) {
+      const outcome = await tryAll(round);
+      if (!(outcome instanceof MessagingError)) return outcome;
+      if (this.#isFinal(outcome, deadline)) throw outcome;
+      await delay(this.#options.clock, ROUND_PAUSE_MS, deadline.signal ?? NEVER);
+    }
+  }
+
+  /** Tries each target once. @returns the first answer, or the last failure */
+  async #round<Target, Response extends Answer>(
     targets: readonly Target[],
-    { deadlineAtMs, signal = NEVER }: CallLimits,
+    deadline: CallLimits,
     attemptMs: number,
     attempt: (target: Target, limits: CallLimits) => Promise<Response>,
-  ): Promise<Response> {
-    const { clock } = this.#options;
-    for (let tries = 1; ; tries++) {
-      const target = targets[(tries - 1) % targets.length]!; // never empty
-      const attemptAtMs = Math.min(deadlineAtMs, clock.wallMs() + attemptMs);
-      const outcome = await attempt(target, { deadlineAtMs: attemptAtMs, signal }).then(
+  ): Promise<Response | MessagingError> {
+    const { deadlineAtMs, signal = NEVER } = deadline;
+    for (let at = 0; ; at++) {
+      const attemptAtMs = Math.min(deadlineAtMs, this.#options.clock.wallMs() + attemptMs);
+      // The list is never empty.
+      const outcome = await attempt(targets[at]!, { deadlineAtMs: attemptAtMs, signal }).then(
         (answer) => failureOf(answer.status) ?? answer,
         troubleOf,
       );
       if (!(outcome instanceof MessagingError)) return outcome;
       signal.throwIfAborted();
-      if (!isTransient(outcome) || clock.wallMs() + ROUND_PAUSE_MS > deadlineAtMs) throw outcome;
-      if (tries % targets.length === 0) await delay(clock, ROUND_PAUSE_MS, signal);
+      if (at === targets.length - 1 || this.#isFinal(outcome, deadline)) return outcome;
     }
+  }
+
+  #isFinal(failure: MessagingError, { deadlineAtMs }: CallLimits): boolean {
+    return !isTransient(failure) || this.#options.clock.wallMs() + ROUND_PAUSE_MS > deadlineAtMs;
   }
 }
 
