@@ -13,6 +13,7 @@ export const LOCK_NAME = 'LOCK';
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id';
 /** Field 22 of /proc/<pid>/stat, counted from 1; the name in field 2 may hold spaces. */
 const START_TIME_FIELD = 22;
+const THREAD_COUNT_FIELD = 20;
 const FIELDS_UP_TO_NAME = 2;
 
 export interface Owner {
@@ -131,12 +132,15 @@ async function readPidNamespace(): Promise<string> {
   }
 }
 
-/** @returns null when there is no such process, or no /proc. */
+/** @returns null when there is no such process, or no /proc. One that has ended and was not collected counts as none. */
 async function readStartTime(pid: number): Promise<string | null> {
   const text = await readIfThere(`/proc/${pid}/stat`);
   if (text === null) return null;
   const afterName = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return afterName[START_TIME_FIELD - FIELDS_UP_TO_NAME - 1] ?? null;
+  const fieldAt = (number: number) => afterName[number - FIELDS_UP_TO_NAME - 1];
+  // The first thread can be a zombie while another one still writes.
+  if (afterName[0] === 'Z' && fieldAt(THREAD_COUNT_FIELD) === '1') return null;
+  return fieldAt(START_TIME_FIELD) ?? null;
 }
 
 async function readIfThere(path: string): Promise<string | null> {

@@ -101,6 +101,25 @@ test('the file alone keeps others away from a live owner', async () => {
   await assert.rejects(lockDirectory(directory), { reason: 'directoryLocked' });
 });
 
+test('the lock of a process that has ended and was not collected is taken over', async () => {
+  // `cat` never collects the child that it inherits from the shell.
+  const parent = spawn('sh', ['-c', 'cat <&3 >/dev/null & echo $!; exec cat'], {
+    stdio: ['pipe', 'pipe', 'inherit', 'pipe'],
+  });
+  children.push(parent);
+  const lines = createInterface({ input: parent.stdout! });
+  const pid = Number((await once(lines, 'line'))[0]);
+  parent.stdin!.write('the shell is gone\n');
+  await once(lines, 'line');
+  process.kill(pid, 'SIGKILL');
+  const fields = () => readFileSync(`/proc/${pid}/stat`, 'utf8').split(' ');
+  while (fields()[2] !== 'Z') await setImmediate();
+  const directory = newDirectory();
+  const bootId = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  writeFileSync(join(directory, 'LOCK'), JSON.stringify({ pid, bootId, startTime: fields()[21] }));
+  await (await lockDirectory(directory)).release();
+});
+
 const stale = [
   { name: 'a process of another boot', text: '{"pid":1,"bootId":"other","startTime":"1"}' },
   { name: 'a process id in use by a younger process', text: '' },
