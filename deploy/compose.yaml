@@ -6,7 +6,7 @@ name: mq-raft
 
 x-broker: &broker
   image: mq-raft
-  build: { context: .., dockerfile: deploy/Dockerfile }
+  pull_policy: never
   restart: unless-stopped
   # Process 1 would ignore a SIGTERM that comes while Node.js is still loading.
   init: true
@@ -26,16 +26,23 @@ x-broker: &broker
     MQ_RAFT_BROKER_ADMIN_FROM: brokers
     MQ_RAFT_BROKER_AUTO_CREATE_TOPICS: "true"
 
+x-namesrv: &namesrv
+  image: mq-raft
+  pull_policy: never
+  restart: unless-stopped
+  init: true
+  command: [mq-raft-namesrv, --listen, "0.0.0.0:9876"]
+
 services:
-  namesrv-1: &namesrv
-    image: mq-raft
+  # The one service that builds the image. All others wait for it.
+  namesrv-1:
+    <<: *namesrv
     build: { context: .., dockerfile: deploy/Dockerfile }
-    restart: unless-stopped
-    init: true
-    command: [mq-raft-namesrv, --listen, "0.0.0.0:9876"]
+    pull_policy: build
     ports: ["9876:9876"]
   namesrv-2:
     <<: *namesrv
+    depends_on: [namesrv-1]
     ports: ["9877:9876"]
 
   # Clients inside and outside of the containers use the same ports, so each broker has its own.

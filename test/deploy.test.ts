@@ -56,3 +56,12 @@ test('the brokers of the compose file have settings that they take', () => {
     assertStarts(name, command.slice(1), Object.fromEntries(given));
   }
 });
+
+test('compose builds the image once, and no service pulls one of that name', () => {
+  const { services } = parse(read('deploy/compose.yaml'), { merge: true });
+  const all = Object.values<{ build?: object; pull_policy: string }>(services);
+  deepEqual(
+    all.map(({ build, pull_policy }) => [build !== undefined, pull_policy]),
+    [[true, 'build'], ...all.slice(1).map(() => [false, 'never'])],
+  );
+});

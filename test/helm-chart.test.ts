@@ -1,7 +1,7 @@
 /** The Helm chart, and the plain manifests that are generated from it, give the servers settings that they take. */
-import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -23,8 +23,12 @@ function template(values: object, ...flags: string[]) {
 }
 
 /** Of a founder and a name server, by the servers' own parsers. */
-function settingsOf(manifests: ReturnType<typeof manifestsOf>, name = 'mq-raft') {
-  const { variables } = podOf(manifests, `${name}-1`);
+function settingsOf(
+  manifests: ReturnType<typeof manifestsOf>,
+  name = 'mq-raft',
+  pod = `${name}-1`,
+) {
+  const { variables } = podOf(manifests, pod);
   const founders = { MQ_RAFT_BROKER_MEMBERS: variables['FOUNDERS'] };
   const broker = settleServer(BROKER_SETTINGS, [], { ...variables, ...founders });
   ok(broker.kind === 'settled', JSON.stringify(broker));
@@ -67,10 +71,47 @@ test('each pod has an init process, and the hooks are valid commands', async () 
     ok(spec.shareProcessNamespace);
     ok(podOf(manifests, 'mq-raft-namesrv-0').spec.shareProcessNamespace);
     const hooks = Object.values(container.lifecycle ?? {}).map(({ exec }) => exec.command[2] ?? '');
-    equal(hooks.length, 2);
-    for (const hook of hooks)
-      deepEqual(await commandProblems(hook.replace('$MQ_RAFT_BROKER_NODE_ID', 'mq-raft-1')), []);
+    const lines = [...hooks, ...(container.command[2]?.match(/mq-raft undrain[^;]*/) ?? [])];
+    equal(lines.length, 2);
+    for (const line of lines) {
+      doesNotMatch(line, /\|\|/);
+      deepEqual(await commandProblems(line.replace(/\$\w+/g, 'mq-raft-1')), []);
+    }
   }
+});
+
+test('an image without a tag gets the version of the package', { skip }, () => {
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const cases = [
+    ['registry.example.com:5000/mq-raft', `registry.example.com:5000/mq-raft:${version}`],
+    ['mq-raft:own', 'mq-raft:own'],
+    ['mq-raft@sha256:ab', 'mq-raft@sha256:ab'],
+  ];
+  for (const [image, wanted] of cases) {
+    const manifests = manifestsOf(template({ image }).stdout);
+    for (const pod of ['mq-raft-0', 'mq-raft-namesrv-0'])
+      equal(podOf(manifests, pod).container.image, wanted);
+  }
+  for (const directory of [OPEN, PRODUCTION])
+    ok(readFileSync(`${directory}/kustomization.yaml`, 'utf8').includes(`newTag: "${version}"`));
+});
+
+test('a further group has its own founders, and clients outside are told names that reach each pod', {
+  skip,
+}, () => {
+  const values = {
+    groups: [{ id: 'broker-b', replicas: 5 }],
+    zones: ['a', 'b', 'c'],
+    external: { domain: 'mq.example.com' },
+  };
+  const manifests = manifestsOf(template(values).stdout);
+  const { broker } = settingsOf(manifests, 'mq-raft', 'mq-raft-broker-b-1');
+  deepEqual([broker['group-id'], broker.zone], ['broker-b', null]);
+  match(JSON.stringify(broker.members), /mq-raft-broker-b-2.mq-raft-broker-b:10912/);
+  equal(broker['advertise-remoting'], 'mq-raft-broker-b-1.mq.example.com:10911');
+  equal(broker['advertise-raft'], 'mq-raft-broker-b-1.mq-raft-broker-b:10912');
+  equal(broker.namesrv[0], 'mq-raft-namesrv-0.mq-raft-namesrv:9876');
+  equal(Object.keys(manifests).filter((name) => name.endsWith('-external')).length, 3 + 5 + 2);
 });
 
 test('helm lint finds nothing', { skip }, () => {
@@ -115,6 +156,9 @@ test('values that are misspelt or would open the cluster unnoticed are refused',
     [{ access: { mode: 'enforced' } }, /mode/],
     [{ tls: { secret: '' } }, /need the certificates/],
     [{ broker: { replicas: 1 } }, /replicas/],
+    [{ groups: [{ id: 'broker-b', replicas: 1 }] }, /replicas/],
+    [{ groups: [{ id: 'broker-a' }] }, /broker-a is taken/],
+    [{ clientDomain: 'svc', external: { domain: 'example.com' } }, /one address/],
     [{ broker: { settings: { 'access-mode': 'off' } } }, /sets access-mode itself/],
     [{ broker: { settings: { TLS_MODE: 'off' } } }, /sets TLS_MODE itself/],
   ] as const;

@@ -10,11 +10,15 @@ interface SecretKey {
 }
 
 interface Container {
+  readonly image: string;
   readonly command: readonly string[];
   readonly env?: readonly {
     readonly name: string;
     readonly value?: string;
-    readonly valueFrom?: { readonly secretKeyRef?: SecretKey };
+    readonly valueFrom?: {
+      readonly secretKeyRef?: SecretKey;
+      readonly fieldRef?: { readonly fieldPath: string };
+    };
   }[];
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
   readonly lifecycle?: Readonly<Record<string, { readonly exec: { readonly command: string[] } }>>;
@@ -57,7 +61,9 @@ export function podOf(
     // Kubernetes refuses a number or a boolean.
     ok(valueFrom !== undefined || typeof value === 'string', `${name} is no string`);
     const expanded = value?.replaceAll(/\$\((\w+)\)/g, (all, key: string) => variables[key] ?? all);
-    const found = expanded ?? (place === undefined ? pod : secretOf(place));
+    // Of the downward API: a pod that is bound to no node has no zone.
+    const own = valueFrom?.fieldRef?.fieldPath === 'metadata.name' ? pod : '';
+    const found = expanded ?? (place === undefined ? own : secretOf(place));
     if (found !== null) variables[name] = found;
   }
   return { spec, container, variables };

@@ -8,7 +8,15 @@ spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: mq-raft } }
 ---
-# One broker group. Clients connect to mq-raft-client:8081; they are told the names of the pods.
+# Clients connect here, and are told the names of the pods.
+apiVersion: v1
+kind: Service
+metadata:
+  name: mq-raft-client
+spec:
+  selector: { app: mq-raft }
+  ports: [{ name: grpc, port: 8081 }]
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -24,14 +32,6 @@ spec:
     - { name: raft, port: 10912 }
     - { name: http, port: 9910 }
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: mq-raft-client
-spec:
-  selector: { app: mq-raft }
-  ports: [{ name: grpc, port: 8081 }]
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -44,7 +44,7 @@ spec:
   podManagementPolicy: Parallel
   selector: { matchLabels: { app: mq-raft } }
   template:
-    metadata: { labels: { app: mq-raft } }
+    metadata: { labels: { app: mq-raft, mq-raft-brokers: mq-raft } }
     spec:
       # Longer than drain and stop-grace-seconds together.
       terminationGracePeriodSeconds: 120
@@ -52,18 +52,21 @@ spec:
       # could not kill itself when its disk hangs.
       shareProcessNamespace: true
       # OnRootMismatch: otherwise every start would open the data files to the group.
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: mq-raft } } }
       volumes:
         # 288 is mode 0440.
         - { name: key, secret: { secretName: "mq-raft-key", defaultMode: 288 } }
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: { matchLabels: { app: mq-raft } }
       containers:
         - name: broker
-          image: "mq-raft"
+          image: "mq-raft:0.4.0"
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           # The first three pods found the group. Later ones join with the token that `mq-raft member add` printed.
           command:
             - sh
@@ -73,6 +76,8 @@ spec:
                 mq-raft-[012]) export MQ_RAFT_BROKER_MEMBERS="$FOUNDERS" ;;
                 *) export MQ_RAFT_BROKER_JOIN="mq-raft-0.mq-raft:10912,mq-raft-1.mq-raft:10912,mq-raft-2.mq-raft:10912" ;;
               esac
+              # The last stop may have drained this node. Ending that needs a leader, which may need this node first.
+              (until sleep 5 && mq-raft undrain "$MQ_RAFT_BROKER_NODE_ID" --group "$MQ_RAFT_BROKER_GROUP_ID" --yes; do :; done) &
               exec mq-raft-broker
           env:
             - { name: MQ_RAFT_BROKER_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -108,11 +113,9 @@ spec:
           startupProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 120 }
           livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5 }
-          # Move clients away before a stop and back after a start. Both commands need a majority, so their
-          # failure must not block the pod.
+          # Moves clients away. A refusal becomes the event FailedPreStopHook, and the pod stops all the same.
           lifecycle:
-            preStop: { exec: { command: [sh, -c, 'mq-raft drain "$MQ_RAFT_BROKER_NODE_ID" --yes --wait 60s || true'] } }
-            postStart: { exec: { command: [sh, -c, 'mq-raft undrain "$MQ_RAFT_BROKER_NODE_ID" --yes --wait 60s || true'] } }
+            preStop: { exec: { command: [sh, -c, 'mq-raft drain "$MQ_RAFT_BROKER_NODE_ID" --group "$MQ_RAFT_BROKER_GROUP_ID" --yes --wait 60s'] } }
           resources: {"requests":{"cpu":"1","memory":"1Gi"}}
           volumeMounts:
             - { name: data, mountPath: /data }

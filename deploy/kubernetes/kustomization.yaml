@@ -7,4 +7,4 @@ resources:
 images:
   - name: mq-raft
     newName: mq-raft
-    newTag: latest
+    newTag: "0.4.0"

@@ -35,13 +35,21 @@ spec:
       # could not kill itself when its disk hangs.
       shareProcessNamespace: true
       # OnRootMismatch: otherwise every start would open the data files to the group.
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: mq-raft-namesrv } } }
       volumes:
         # 288 is mode 0440.
         - { name: key, secret: { secretName: "mq-raft-key", defaultMode: 288 } }
       containers:
         - name: namesrv
-          image: "mq-raft"
+          image: "mq-raft:0.4.0"
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           command:
             - mq-raft-namesrv
             - --listen=0.0.0.0:9876

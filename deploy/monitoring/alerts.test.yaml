@@ -227,3 +227,35 @@ tests:
         exp_alerts:
           - exp_labels: { instance: n1, severity: critical }
             exp_annotations: { summary: "n1 refuses sends, because its best standby lacks 1000 messages" }
+
+  - name: the nodes of one broker group stop answering, and then all
+    interval: 15s
+    input_series:
+      - series: mqraft_build_info{instance="a1", job="mq-raft", cluster="c", group="a", node="a1", version="1"}
+        values: "1x8 stale"
+      - series: up{instance="a1", job="mq-raft"}
+        values: "1x8 0x80"
+      - series: mqraft_build_info{instance="b1", job="mq-raft", cluster="c", group="b", node="b1", version="1"}
+        values: "1x40 stale"
+      - series: up{instance="b1", job="mq-raft"}
+        values: "1x40 0x48"
+    alert_rule_test:
+      - { eval_time: 2m, alertname: MqRaftGroupDown }
+      - { eval_time: 9m, alertname: MqRaftAllDown }
+      - eval_time: 9m
+        alertname: MqRaftGroupDown
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c, group: a }
+            exp_annotations: { summary: No node of broker group a answers Prometheus }
+      - eval_time: 9m
+        alertname: MqRaftNodeNotScraped
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a1, job: mq-raft }
+            exp_annotations: { summary: a1 does not answer Prometheus }
+      - eval_time: 12m
+        alertname: MqRaftAllDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No broker answers Prometheus
+              description: "If `mq-raft status` shows them running, look at the targets of Prometheus: its credentials may be refused."

@@ -3,6 +3,28 @@
 groups:
   - name: mq-raft-safety
     rules:
+      # Brokers that are down have no series, so no other rule fires.
+      - alert: MqRaftAllDown
+        expr: absent(mqraft_build_info)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No broker answers Prometheus
+          description: "If `mq-raft status` shows them running, look at the targets of Prometheus: its credentials may be refused."
+      - alert: MqRaftGroupDown
+        expr: |
+          count by (cluster, group) (max_over_time(mqraft_build_info[1d]) and on (instance) up == 0)
+            unless count by (cluster, group) (mqraft_build_info)
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: No node of broker group {{ $labels.group }} answers Prometheus
+      - alert: MqRaftNodeNotScraped
+        expr: up{job=~".*mq-raft.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
       - alert: MqRaftNoLeader
         expr: |
           sum by (cluster, group) (

@@ -1,5 +1,6 @@
 apiVersion: v2
 name: mq-raft
-description: One mq-raft broker group and its name servers, with access control enforced and TLS required
+description: mq-raft broker groups and their name servers, with access control enforced and TLS required
 type: application
-version: 0.1.0
+version: 0.4.0
+appVersion: "0.4.0"

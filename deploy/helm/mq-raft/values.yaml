@@ -5,13 +5,23 @@ name: mq-raft
 clusterId: kubernetes
 groupId: broker-a
 
-# Built from deploy/Dockerfile.
+# Built from deploy/Dockerfile. Without a tag or digest it gets the chart's version, so that a restart upgrades no pod.
 image: mq-raft
 imagePullSecrets: []
 
 # For clients in other namespaces: appended to the addresses that brokers tell them, such as mq.svc.cluster.local.
 # The certificates must cover the longer names too.
 clientDomain: ""
+
+# For clients outside Kubernetes: each pod gets a service, and brokers tell clients the name POD.DOMAIN. The services carry
+# that name for external-dns; otherwise point it at them yourself. The certificates must cover it.
+external:
+  domain: ""
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# Values of the nodes' label topology.kubernetes.io/zone. The pods of each group, and the name servers, are spread over them.
+zones: []
 
 access:
   mode: enforce
@@ -42,6 +52,9 @@ broker:
   # More keys of docs/configuration.md, such as retention-hours: 168.
   # After the first installation, change retention and limits with `mq-raft cluster settings`.
   settings: {}
+
+# Further broker groups, each with its `id` and any of the keys of `broker`. Its pods are named NAME-ID-0 and so on.
+groups: []
 
 namesrv:
   replicas: 2

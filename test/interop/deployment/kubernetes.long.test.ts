@@ -56,7 +56,7 @@ function startPod(site: Site, pod: Pod) {
       const directory = join(site.cwd, secret === undefined ? pod : `secrets/${secret}`);
       return result.replace(new RegExp(`(^|=)${mountPath}/`), `$1${directory}/`);
     }, text);
-  mkdirSync(join(site.cwd, pod));
+  mkdirSync(join(site.cwd, pod), { recursive: true });
   const lines = Object.entries(variables).map(([k, v]) => `export ${k}=${quoted(mounted(v))}\n`);
   writeFileSync(join(site.cwd, `${pod}.env`), lines.join(''));
   const command = container.command.map((word) => quoted(mounted(word))).join(' ');
@@ -108,11 +108,17 @@ test(
       await site.until(OUTSIDE, `${admin} mq-raft send orders paid ${namesrv}`);
       for (const pod of founders) await assertClosed(site, pod);
 
-      const hooks = podOf(MANIFESTS, 'mq-raft-0').container.lifecycle ?? {};
-      for (const hook of ['preStop', 'postStart']) {
-        const line = hooks[hook]?.exec.command[2]?.replace(' || true', '') ?? 'false';
-        await site.run(1, inPod(`sh -c ${quoted(line)}`));
-      }
+      // A pod is drained, and then all stop: none finds a leader when it starts.
+      const { lifecycle } = podOf(MANIFESTS, 'mq-raft-0').container;
+      await site.run(
+        1,
+        inPod(`sh -c ${quoted(lifecycle?.['preStop']?.exec.command[2] ?? 'false')}`),
+      );
+      const drained = `${inPod('mq-raft member list -o json')} >members.json && grep -c 'rained":true' members.json`;
+      equal(await site.run(1, drained), '1\n');
+      for (const pod of founders) await site.run(1, `kill -KILL "$(cat ${pod}.pid)"`);
+      await Promise.all(founders.map((pod) => startPod(site, pod)));
+      await site.until(1, `{ ${drained}; true; } | grep -x 0`);
 
       const [begin = '', storeToken = '', , finish = ''] = replace;
       await site.run(2, 'kill -KILL "$(cat mq-raft-1.pid)"');

@@ -1,7 +1,20 @@
-{{- $name := .Values.name -}}
-{{- $domain := ternary "" (print "." .Values.clientDomain) (empty .Values.clientDomain) -}}
-{{- $broker := .Values.broker -}}
-# One broker group. Clients connect to {{ $name }}-client:8081; they are told the names of the pods.
+{{- $groups := prepend (.Values.groups | default list) (dict "id" .Values.groupId) -}}
+# Clients connect here, and are told the names of the pods.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Values.name }}-client
+spec:
+  selector: { {{ ternary "app" "mq-raft-brokers" (empty .Values.groups) }}: {{ .Values.name }} }
+  ports: [{ name: grpc, port: 8081 }]
+{{- $seen := dict "client" true "namesrv" true "archive" true }}
+{{- range $at, $group := $groups }}
+{{- if and $at (hasKey $seen $group.id) }}{{ fail (printf "groups: the id %s is taken" $group.id) }}{{ end }}
+{{- $_ := set $seen $group.id true }}
+{{- $name := ternary $.Values.name (print $.Values.name "-" $group.id) (eq $at 0) }}
+{{- $broker := mergeOverwrite (deepCopy $.Values.broker) $group }}
+{{- $suffix := include "mq-raft.clientSuffix" (list $ $name) }}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,14 +29,6 @@ spec:
     - { name: remoting, port: 10911 }
     - { name: raft, port: 10912 }
     - { name: http, port: 9910 }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-client
-spec:
-  selector: { app: {{ $name }} }
-  ports: [{ name: grpc, port: 8081 }]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -45,19 +50,14 @@ spec:
   podManagementPolicy: Parallel
   selector: { matchLabels: { app: {{ $name }} } }
   template:
-    metadata: { labels: { app: {{ $name }} } }
+    metadata: { labels: { app: {{ $name }}, mq-raft-brokers: {{ $.Values.name }} } }
     spec:
       # Longer than drain and stop-grace-seconds together.
       terminationGracePeriodSeconds: 120
-      {{- include "mq-raft.pod" (list . $broker) | nindent 6 }}
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: { matchLabels: { app: {{ $name }} } }
+      {{- include "mq-raft.pod" (list $ $broker $name) | nindent 6 }}
       containers:
         - name: broker
-          image: {{ quote .Values.image }}
+          {{- include "mq-raft.container" $ | nindent 10 }}
           # The first three pods found the group. Later ones join with the token that `mq-raft member add` printed.
           command:
             - sh
@@ -67,40 +67,46 @@ spec:
                 {{ $name }}-[012]) export MQ_RAFT_BROKER_MEMBERS="$FOUNDERS" ;;
                 *) export MQ_RAFT_BROKER_JOIN="{{ include "mq-raft.addresses" (list $name 3 10912) }}" ;;
               esac
+              # The last stop may have drained this node. Ending that needs a leader, which may need this node first.
+              (until sleep 5 && mq-raft undrain "$MQ_RAFT_BROKER_NODE_ID" --group "$MQ_RAFT_BROKER_GROUP_ID" --yes; do :; done) &
               exec mq-raft-broker
           env:
             - { name: MQ_RAFT_BROKER_NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: MQ_RAFT_BROKER_CLUSTER_ID, value: {{ quote .Values.clusterId }} }
-            - { name: MQ_RAFT_BROKER_GROUP_ID, value: {{ quote .Values.groupId }} }
+            - { name: MQ_RAFT_BROKER_CLUSTER_ID, value: {{ quote $.Values.clusterId }} }
+            - { name: MQ_RAFT_BROKER_GROUP_ID, value: {{ quote $broker.id }} }
             - name: FOUNDERS
               value: {{ range $i := until 3 }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}={{ $name }}-{{ $i }}.{{ $name }}:10912{{ end }}
             - name: MQ_RAFT_BROKER_TOKEN
               valueFrom: { secretKeyRef: { name: {{ quote $broker.tokenSecret }}, key: token, optional: true } }
+            {{- if $.Values.zones }}
+            # Kubernetes copies this label from the node, from version 1.35 on.
+            - { name: MQ_RAFT_BROKER_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
+            {{- end }}
             - { name: MQ_RAFT_BROKER_DIR, value: /data/broker }
             - { name: MQ_RAFT_BROKER_GRPC, value: "0.0.0.0:8081" }
             - { name: MQ_RAFT_BROKER_REMOTING, value: "0.0.0.0:10911" }
             - { name: MQ_RAFT_BROKER_RAFT, value: "0.0.0.0:10912" }
             - { name: MQ_RAFT_BROKER_HTTP, value: "0.0.0.0:9910" }
-            - { name: MQ_RAFT_BROKER_ADVERTISE_GRPC, value: "$(MQ_RAFT_BROKER_NODE_ID).{{ $name }}{{ $domain }}:8081" }
-            - { name: MQ_RAFT_BROKER_ADVERTISE_REMOTING, value: "$(MQ_RAFT_BROKER_NODE_ID).{{ $name }}{{ $domain }}:10911" }
+            - { name: MQ_RAFT_BROKER_ADVERTISE_GRPC, value: "$(MQ_RAFT_BROKER_NODE_ID){{ $suffix }}:8081" }
+            - { name: MQ_RAFT_BROKER_ADVERTISE_REMOTING, value: "$(MQ_RAFT_BROKER_NODE_ID){{ $suffix }}:10911" }
             - { name: MQ_RAFT_BROKER_ADVERTISE_RAFT, value: "$(MQ_RAFT_BROKER_NODE_ID).{{ $name }}:10912" }
-            - { name: MQ_RAFT_BROKER_ADVERTISE_HTTP, value: "$(MQ_RAFT_BROKER_NODE_ID).{{ $name }}{{ $domain }}:9910" }
+            - { name: MQ_RAFT_BROKER_ADVERTISE_HTTP, value: "$(MQ_RAFT_BROKER_NODE_ID){{ $suffix }}:9910" }
             # Pod addresses change, so brokers and the command line in the pod identify themselves by the cluster key.
-            - { name: MQ_RAFT_BROKER_ACCESS_MODE, value: {{ .Values.access.mode }} }
+            - { name: MQ_RAFT_BROKER_ACCESS_MODE, value: {{ $.Values.access.mode }} }
             - { name: MQ_RAFT_BROKER_ACCESS_KEY_FILE, value: /etc/mq-raft/access.key }
             - { name: MQ_RAFT_CREDENTIALS, value: /etc/mq-raft/access.key }
-            {{- if .Values.tls.secret }}
-            - { name: MQ_RAFT_BROKER_TLS_MODE, value: {{ .Values.tls.mode }} }
-            - { name: MQ_RAFT_BROKER_TLS_CLIENT_AUTH, value: {{ quote .Values.tls.clientAuth }} }
+            {{- if $.Values.tls.secret }}
+            - { name: MQ_RAFT_BROKER_TLS_MODE, value: {{ $.Values.tls.mode }} }
+            - { name: MQ_RAFT_BROKER_TLS_CLIENT_AUTH, value: {{ quote $.Values.tls.clientAuth }} }
             - { name: MQ_RAFT_BROKER_TLS_CERT, value: /etc/mq-raft-tls/broker.pem }
             - { name: MQ_RAFT_BROKER_TLS_KEY, value: /etc/mq-raft-tls/broker.pem }
             - { name: MQ_RAFT_BROKER_TLS_CA, value: /etc/mq-raft-tls/ca.crt }
             {{- end }}
             {{- /* Before that, some servers may still lack their certificates. */}}
-            {{- if or (eq .Values.tls.mode "required") (eq .Values.tls.clientAuth "nodes") }}
+            {{- if or (eq $.Values.tls.mode "required") (eq $.Values.tls.clientAuth "nodes") }}
             - { name: MQ_RAFT_CA, value: /etc/mq-raft-tls/ca.crt }
             {{- end }}
-            {{- if .Values.requireSecurity }}
+            {{- if $.Values.requireSecurity }}
             - { name: MQ_RAFT_BROKER_REQUIRE_SECURITY, value: "true" }
             {{- end }}
             {{- range $key, $value := $broker.settings }}
@@ -113,7 +119,7 @@ spec:
             {{- end }}
             # For the broker, and for the command line in the pod.
             - name: MQ_RAFT_BROKER_NAMESRV
-              value: {{ include "mq-raft.addresses" (list (print $name "-namesrv") .Values.namesrv.replicas 9876) }}
+              value: {{ include "mq-raft.addresses" (list (print $.Values.name "-namesrv") $.Values.namesrv.replicas 9876) }}
             - { name: MQ_RAFT_NAMESRV, value: "$(MQ_RAFT_BROKER_NAMESRV)" }
           ports:
             - { name: grpc, containerPort: 8081 }
@@ -124,15 +130,13 @@ spec:
           startupProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 120 }
           livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5 }
-          # Move clients away before a stop and back after a start. Both commands need a majority, so their
-          # failure must not block the pod.
+          # Moves clients away. A refusal becomes the event FailedPreStopHook, and the pod stops all the same.
           lifecycle:
-            preStop: { exec: { command: [sh, -c, 'mq-raft drain "$MQ_RAFT_BROKER_NODE_ID" --yes --wait 60s || true'] } }
-            postStart: { exec: { command: [sh, -c, 'mq-raft undrain "$MQ_RAFT_BROKER_NODE_ID" --yes --wait 60s || true'] } }
+            preStop: { exec: { command: [sh, -c, 'mq-raft drain "$MQ_RAFT_BROKER_NODE_ID" --group "$MQ_RAFT_BROKER_GROUP_ID" --yes --wait 60s'] } }
           resources: {{ toJson $broker.resources }}
           volumeMounts:
             - { name: data, mountPath: /data }
-            {{- include "mq-raft.secretMounts" . | nindent 12 }}
+            {{- include "mq-raft.secretMounts" $ | nindent 12 }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
@@ -141,3 +145,5 @@ spec:
         {{- with $broker.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
+{{- include "mq-raft.external" (list $ $name $broker.replicas (dict "grpc" 8081 "remoting" 10911)) }}
+{{- end }}

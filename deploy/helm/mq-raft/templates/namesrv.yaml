@@ -22,10 +22,10 @@ spec:
   template:
     metadata: { labels: { app: {{ $name }}-namesrv } }
     spec:
-      {{- include "mq-raft.pod" (list . .Values.namesrv) | nindent 6 }}
+      {{- include "mq-raft.pod" (list . .Values.namesrv (print $name "-namesrv")) | nindent 6 }}
       containers:
         - name: namesrv
-          image: {{ quote .Values.image }}
+          {{- include "mq-raft.container" . | nindent 10 }}
           command:
             - mq-raft-namesrv
             - --listen=0.0.0.0:9876
@@ -50,3 +50,4 @@ metadata:
 spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: {{ $name }}-namesrv } }
+{{- include "mq-raft.external" (list . (print $name "-namesrv") .Values.namesrv.replicas (dict "namesrv" 9876)) }}
