@@ -497,6 +497,8 @@ const WITH_GROUPS: Readonly<Record<string, string>> = {
   'catalogue rejoin': 'interop/broker-groups/moving-commands',
   'catalogue settle': 'upgrade/two-groups-catalogue',
   'catalogue show': 'upgrade/two-groups-catalogue',
+  'cluster apply': 'interop/deployment/cluster-file',
+  'cluster export': 'interop/deployment/cluster-file',
   'cluster rebalance': 'interop/broker-groups/moving-commands',
   'cluster retire': 'interop/broker-groups/moving-commands',
   'topic move': 'interop/broker-groups/moving-commands',

@@ -61,7 +61,7 @@ async function runCommand(
   work: Parameters<Run>[1],
   effect: Effect,
 ): Promise<number> {
-  const { invocation, close } = openInvocation(command, environment, () =>
+  const { invocation, close } = openInvocation(command.optsWithGlobals(), environment, () =>
     doingOf(command, environment, effect),
   );
   try {

@@ -60,7 +60,8 @@ interface Listing {
 }
 
 export class NodeDirectory {
-  readonly #options: NodeDirectoryOptions;
+  #options: NodeDirectoryOptions;
+  #isClosed = false;
   #known: Listing | null = null;
   #asking: Promise<Listing> | null = null;
   /** Valid as long as `groups` is, so that a bulk send does not ask for a route per message. */
@@ -156,7 +157,19 @@ export class NodeDirectory {
     throw new NoNodesKnown(`No node of broker group ${name} is registered`);
   }
 
+  /** From now on it asks these name servers. Connections to the others are closed. */
+  moveTo(addresses: readonly string[], connect: (address: string) => NameServer): void {
+    if (this.#isClosed) return;
+    const before = this.#options.nameServers;
+    const nameServers = addresses.map(
+      (address) => before.find((each) => each.address === address) ?? connect(address),
+    );
+    for (const each of before) if (!nameServers.includes(each)) each.close();
+    this.#options = { ...this.#options, nameServers };
+  }
+
   close(): void {
+    this.#isClosed = true;
     for (const nameServer of this.#options.nameServers) nameServer.close();
   }
 

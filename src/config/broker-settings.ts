@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { CLUSTER_ID, CLUSTER_ID_RULE } from '../base/cluster-name.ts';
 import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
+import { NAME_SERVER_COUNT_MAX } from '../protocol/name-server-list.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
 import { accessProblems, accessSettings } from './access-settings.ts';
 import { clusterSettings } from './cluster-settings.ts';
@@ -43,7 +44,6 @@ const STOP_GRACE_SECONDS_MAX = 3_600;
 /** A sanity bound. */
 const FEATURE_LEVEL_LIMIT = 1_000;
 export const FOUNDER_COUNT_MAX = 9;
-export const NAME_SERVER_COUNT_MAX = 16;
 
 const isLiteral = (text: string): boolean => parseHostAddress(text) !== null;
 
@@ -207,7 +207,7 @@ const table = {
     standard: [],
     standardText: 'none',
     help: 'name servers to register with',
-    more: 'List all of them, because name servers do not share data.',
+    more: 'List all of them, because name servers do not share data. The [setting of the cluster](operations/cluster-file.md#name-servers) `name-servers` overrules it.',
     example: '10.0.0.1:9876,10.0.0.2:9876',
   }),
   ...tlsSettings,

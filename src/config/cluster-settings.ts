@@ -2,21 +2,22 @@
 import * as z from 'zod';
 import {
   declarationOf,
+  OWN_SETTING_KEYS,
+  type OwnSettingKey,
   type OwnSettings,
-  SETTING_KEYS,
   type SettingKey,
   type SettingValues,
   unrecordedDefault,
   valueProblem,
 } from '../protocol/cluster-settings.ts';
 import type { Setting } from './setting.ts';
-import type { Origin } from './settle.ts';
+import { type Origin, valueOfText } from './settle.ts';
 
 /** In a file, `keep-unconsumed` is null by default: as a leader last recorded it. */
-type Values = Omit<SettingValues, 'keep-unconsumed'> & {
+type Values = Pick<SettingValues, Exclude<OwnSettingKey, 'keep-unconsumed'>> & {
   readonly 'keep-unconsumed': boolean | null;
 };
-type Table = { readonly [Key in SettingKey]: Setting<z.ZodType<Values[Key]>> };
+type Table = { readonly [Key in OwnSettingKey]: Setting<z.ZodType<Values[Key]>> };
 
 function settingOf(key: SettingKey): Setting {
   const line = declarationOf(key);
@@ -30,17 +31,22 @@ function settingOf(key: SettingKey): Setting {
   const common = { ...words, schema, isOfCluster: true } as const;
   if (line.form === 'number') return { ...common, form: 'number', value: line.unit };
   if (line.form === 'switch') return { ...common, form: 'switch', value: 'true|false' };
-  return { ...common, form: 'text', value: line.choices.join('|') };
+  return { ...common, form: 'text', value: line.form === 'text' ? 'text' : line.choices.join('|') };
+}
+
+/** Reads a value as people write it, such as `90d`. The result is not checked. */
+export function settingValueOf(key: SettingKey, text: string): unknown {
+  return valueOfText(text, settingOf(key));
 }
 
 // Each schema accepts only values of its key's form.
 export const clusterSettings = Object.fromEntries(
-  SETTING_KEYS.map((key) => [key, settingOf(key)]),
+  OWN_SETTING_KEYS.map((key) => [key, settingOf(key)]),
 ) as Table;
 
 /** Those that the operator has given. @param origins omitted: a value counts as given unless it is the default */
 export function ownSettingsOf(values: Values, origins?: ReadonlyMap<string, Origin>): OwnSettings {
-  const given = SETTING_KEYS.filter((key) =>
+  const given = OWN_SETTING_KEYS.filter((key) =>
     origins ? origins.get(key)?.kind !== 'default' : values[key] !== unrecordedDefault(key),
   );
   return Object.fromEntries(

@@ -1,8 +1,10 @@
-/** The part of the page's API (api.ts) that is about clients, the last hour, placement, users and quotas. */
-import type { QuotaDescription, UserDescription } from '../protocol/broker-api.ts';
+/** The part of the page's API (api.ts) that is about clients, the last hour, placement, topics, users, quotas and settings. */
+
+import type { PurgePlan, QuotaDescription, UserDescription } from '../protocol/broker-api.ts';
 import type { SilentGroup } from '../protocol/failure-reason.ts';
 import type { Quota } from '../protocol/quota.ts';
 import type { AccessRuleDescription } from '../protocol/requests/access.ts';
+import type { SettingDescription, SettingPlan } from '../protocol/requests/settings.ts';
 import type { ListedClient } from '../protocol/requests/watching.ts';
 
 /** Numbers are strings, because they are URL parameters. */
@@ -39,6 +41,15 @@ export interface ClusterQuestions {
   placement: { asks: ListQuery & { readonly brokerGroup?: string }; answer: PlacementPage };
   users: { asks: ListQuery & { readonly name?: string }; answer: Paged<UserDescription> };
   quotas: { asks: ListQuery; answer: Paged<QuotaRow> };
+  settings: {
+    asks: Subject;
+    answer: Incomplete & { readonly settings: readonly SettingDescription[] };
+  };
+  /** Fails if a broker group does not answer. */
+  purgePlan: {
+    asks: { readonly topic: string };
+    answer: { readonly plans: readonly GroupPurgePlan[] };
+  };
 }
 
 interface OfUser {
@@ -56,6 +67,21 @@ export interface ClusterChanges {
     asks: { readonly topic: string; readonly keepsUnconsumed: boolean };
     answer: object;
   };
+  topicEdit: { asks: TopicEdit; answer: object };
+  /** The offsets are those of a plan, so that messages which have come since stay. */
+  topicPurge: {
+    asks: {
+      readonly topic: string;
+      readonly withDelayed: boolean;
+      readonly plans: readonly { readonly brokerGroup: string; readonly beforeOffset: number }[];
+    };
+    answer: object;
+  };
+  topicDelete: { asks: { readonly topic: string }; answer: object };
+  settingSet: {
+    asks: { readonly key: string; readonly value: string; readonly isDryRun: boolean };
+    answer: { readonly plans: readonly SettingPlan[] };
+  };
   groupPause: { asks: { readonly group: string; readonly isPaused: boolean }; answer: object };
   userAdd: { asks: OfUser & { readonly isSuper: boolean }; answer: Secret };
   userRotate: { asks: OfUser & { readonly keepOldMs: number }; answer: Secret };
@@ -72,6 +98,18 @@ export interface ClusterChanges {
   };
   /** A limit of 0 removes the quota. */
   quotaSet: { asks: { readonly quotas: readonly Quota[] }; answer: object };
+}
+
+export type GroupPurgePlan = PurgePlan & { readonly brokerGroup: string };
+
+/** Omitted fields stay as they are, and so do the types if none is given. */
+export interface TopicEdit {
+  readonly topic: string;
+  readonly messageTypes: readonly number[];
+  readonly queueCount?: number;
+  readonly permission?: number;
+  readonly minRetentionMs?: number;
+  readonly maxRetentionMs?: number;
 }
 
 export interface NewTopic {

@@ -38,6 +38,7 @@ import type {
   ListQuery,
   Paged,
 } from './api-cluster.ts';
+import type { MessageQuery, WholeMessage } from './api-files.ts';
 
 /** The URL parameters and the answer of each query, by name. */
 export interface Questions extends ClusterQuestions {
@@ -50,6 +51,7 @@ export interface Questions extends ClusterQuestions {
   groups: { asks: ListQuery & { readonly withLetters?: string }; answer: GroupPage };
   group: { asks: { readonly name: string }; answer: GroupView };
   find: { asks: { readonly id: string; readonly topic?: string }; answer: MessagePage };
+  message: { asks: MessageQuery; answer: WholeMessage };
   trace: { asks: TraceQuery; answer: MessageTrace };
   browse: { asks: BrowseQuery; answer: MessagePage };
   search: { asks: SearchQuery; answer: SearchStep };
@@ -60,6 +62,11 @@ export interface Questions extends ClusterQuestions {
     answer: ClusterAccount & Incomplete;
   };
   losses: { asks: AccountAsked; answer: ClusterLosses & Incomplete };
+  /** As `mq-raft account -o csv` prints it. */
+  accountFile: {
+    asks: AccountAsked & { readonly losses?: string };
+    answer: { readonly csv: string };
+  };
   outlook: { asks: { readonly topic?: string }; answer: Outlook & Incomplete };
   operations: { asks: { readonly group: string }; answer: Operations };
   audit: { asks: { readonly find?: string; readonly only?: string }; answer: ClusterAudit };

@@ -27,6 +27,7 @@ import { Operations } from './views/operations.tsx';
 import { Placement } from './views/placement.tsx';
 import { Quotas } from './views/quotas.tsx';
 import { Safety } from './views/safety.tsx';
+import { Settings } from './views/settings.tsx';
 import { Account, SignIn } from './views/sign-in.tsx';
 import { Sites } from './views/sites.tsx';
 import { Topic } from './views/topic.tsx';
@@ -179,6 +180,8 @@ function Shown({ place }: { readonly place: Place }): VNode {
       return <Users place={place} />;
     case 'quotas':
       return <Quotas place={place} />;
+    case 'settings':
+      return <Settings />;
     case 'operations':
       return <Operations place={place} />;
     case 'audit':

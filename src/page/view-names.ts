@@ -12,6 +12,7 @@ export const VIEWS = [
   'operations',
   'users',
   'quotas',
+  'settings',
   'audit',
 ] as const;
 export type MenuView = (typeof VIEWS)[number];

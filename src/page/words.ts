@@ -16,6 +16,7 @@ import { operationsEn, operationsZh } from './words/operations.ts';
 import { placementEn, placementZh } from './words/placement.ts';
 import { quotasEn, quotasZh } from './words/quotas.ts';
 import { safetyEn, safetyZh } from './words/safety.ts';
+import { settingsEn, settingsZh } from './words/settings.ts';
 import { sitesEn, sitesZh } from './words/sites.ts';
 import { topicsEn, topicsZh } from './words/topics.ts';
 import { traceEn, traceZh } from './words/trace.ts';
@@ -44,6 +45,7 @@ export const en = {
   placement: placementEn,
   users: usersEn,
   quotas: quotasEn,
+  settings: settingsEn,
   codes: codesEn,
 };
 
@@ -71,5 +73,6 @@ export const zh: Words = {
   placement: placementZh,
   users: usersZh,
   quotas: quotasZh,
+  settings: settingsZh,
   codes: codesZh,
 };

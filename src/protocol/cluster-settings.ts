@@ -4,6 +4,7 @@
  */
 import { KIB, MIB } from '../base/sizes.ts';
 import { CAPACITY_MAX, DEFAULT_CAPACITIES } from './capacity.ts';
+import { parseNameServerList } from './name-server-list.ts';
 
 export const SETTINGS_LEVEL = 4;
 
@@ -18,6 +19,8 @@ interface Words<Value> {
   readonly standardText?: string;
   /** A topic can have a value of its own. */
   readonly isPerTopic?: true;
+  /** Only `cluster settings` gives it a value: a broker has no flag for it. */
+  readonly isRecordedOnly?: true;
   /** One line, for lists. */
   readonly help: string;
   /** When to set it, and caveats. */
@@ -37,11 +40,19 @@ export type SettingDeclaration = Words<SettingValue> &
     | ({ readonly form: 'number'; readonly isWhole: boolean } & Range)
     | { readonly form: 'switch' }
     | { readonly form: 'choice'; readonly choices: readonly string[] }
+    | ({ readonly form: 'text' } & Syntax)
   );
+
+interface Syntax {
+  /** Completes "must be". */
+  readonly syntax: string;
+  readonly isValid: (text: string) => boolean;
+}
 
 const amount = (line: Words<number> & Range) =>
   ({ ...line, form: 'number', isWhole: line.unit === 'bytes' || line.unit === 'count' }) as const;
 const onOff = (line: Words<boolean>) => ({ ...line, form: 'switch' }) as const;
+const words = (line: Words<string> & Syntax) => ({ ...line, form: 'text' }) as const;
 
 /** One of a few words, without blanks. */
 export function choice<const Word extends string>(
@@ -192,6 +203,15 @@ export const CLUSTER_SETTINGS = {
     more: 'A node that is cut off does not learn of revoked rights or deleted topics for this long.',
     example: '3600',
   }),
+  'name-servers': words({
+    standard: 'own',
+    isRecordedOnly: true,
+    syntax: 'CLUSTER=HOST:PORT/REGION,... or own',
+    isValid: (text) => text === 'own' || parseNameServerList(text) !== null,
+    help: "the name servers of all brokers, and their regions; with own, each node's `namesrv`",
+    more: '`mq-raft cluster apply` sets it.',
+    example: 'payments=10.0.0.1:9876/east,10.1.0.1:9876/west',
+  }),
 } as const satisfies Record<string, SettingDeclaration>;
 
 export type SettingKey = keyof typeof CLUSTER_SETTINGS;
@@ -203,6 +223,12 @@ export type OwnSettings = { readonly [Key in SettingKey]?: SettingValues[Key] | 
 
 // `Object.keys` forgets the type of the keys.
 export const SETTING_KEYS = Object.keys(CLUSTER_SETTINGS) as readonly SettingKey[];
+
+/** The keys that a broker's flags, variables and file have too. */
+export type OwnSettingKey = Exclude<SettingKey, 'name-servers'>;
+export const OWN_SETTING_KEYS = SETTING_KEYS.filter(
+  (key): key is OwnSettingKey => declarationOf(key).isRecordedOnly !== true,
+);
 
 export function isSettingKey(key: string): key is SettingKey {
   return Object.hasOwn(CLUSTER_SETTINGS, key);
@@ -233,6 +259,8 @@ export function valueProblem(key: SettingKey, value: unknown): string | null {
     const isKnown = line.choices.some((word) => word === value);
     return isKnown ? null : `must be ${line.choices.join(' or ')}`;
   }
+  if (line.form === 'text')
+    return typeof value === 'string' && line.isValid(value) ? null : `must be ${line.syntax}`;
   const ofUnit = line.unit === 'count' ? '' : ` of ${line.unit}`;
   if (typeof value !== 'number' || !Number.isFinite(value)) return `must be a number${ofUnit}`;
   if (line.isWhole && !Number.isInteger(value)) return `must be a whole number${ofUnit}`;

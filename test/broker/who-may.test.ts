@@ -11,7 +11,7 @@ import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import type { AccessGate, Asker } from '../../src/broker/front/access/access-gate.ts';
 import { changeHandlers } from '../../src/broker/front/http/api/changes.ts';
 import { questionHandlers } from '../../src/broker/front/http/api/questions.ts';
-import { needsOfPage } from '../../src/broker/front/http/http-access.ts';
+import { needsOfMessages, needsOfPage } from '../../src/broker/front/http/http-access.ts';
 import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import {
   RESPONSE_CODE as CODE,
@@ -118,6 +118,11 @@ async function declared(
   return rows;
 }
 
+function needsOf(method: string, path: string): Needs {
+  const url = new URL(`http://node${path}?topic=${TOPIC}&group=${GROUP}`);
+  return (method === 'GET' ? needsOfMessages(url) : null) ?? needsOfPage(method, path);
+}
+
 async function pages(access: AccessGate): Promise<Rows> {
   const sources = { cluster: {}, identity: {} } as never;
   const questions = Object.keys(questionHandlers(sources, {} as never));
@@ -130,7 +135,7 @@ async function pages(access: AccessGate): Promise<Rows> {
   ];
   const rows = new Map<string, string>();
   for (const [method, path] of asked) {
-    rows.set(`${method} ${path}`, await judged(access, needsOfPage(method, path)));
+    rows.set(`${method} ${path}`, await judged(access, needsOf(method, path)));
   }
   return rows;
 }

@@ -95,8 +95,12 @@ export type RegistrationEvent =
 export interface RunningRegistration {
   /** By the last answer of each name server; undefined: none knows two histories of this group. */
   nameConflict(): NameConflict | undefined;
+  /** The name servers that have not answered the last registration. */
+  unreached(): readonly string[];
   /** A name server serves this history of the group, and none refuses it. */
   isServed(): boolean;
+  /** From now on it registers with these name servers, and leaves the routes of the others. */
+  moveTo(addresses: readonly string[]): void;
   /** Takes the node out of the routes, best effort, within a second. */
   close(): Promise<void>;
 }
@@ -105,7 +109,8 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   const { replica, clock } = options;
   const connect = options.connect ?? ((address: string) => new NameServerClient(address));
   const sequence = new Sequence(clock.wallMs());
-  const links = options.nameServers.map((address) => new Link(connect(address), sequence, options));
+  const linkTo = (address: string) => new Link(connect(address), sequence, options);
+  let links = options.nameServers.map(linkTo);
   const tellAll = (): void => {
     for (const link of links) link.tell();
   };
@@ -126,13 +131,24 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   tellAll();
 
   let closing: Promise<void> | null = null;
+  let leaving: Promise<unknown> = Promise.resolve();
   return {
     nameConflict: () => conflictOf(links),
+    unreached: () => links.filter(({ isReached }) => !isReached).map(({ address }) => address),
     isServed: () =>
       links.some(({ standing }) => standing === 'served') &&
       links.every(({ standing }) => standing !== 'refused'),
+    moveTo: (addresses) => {
+      if (closing !== null) return;
+      const gone = links.filter(({ address }) => !addresses.includes(address));
+      const added = addresses.filter((each) => links.every(({ address }) => address !== each));
+      const fresh = added.map(linkTo);
+      links = [...links.filter((link) => !gone.includes(link)), ...fresh];
+      leaving = Promise.all([leaving, ...gone.map((link) => link.close())]);
+      for (const link of fresh) link.tell();
+    },
     close: () => {
-      closing ??= Promise.all(links.map((link) => link.close())).then(() => undefined);
+      closing ??= Promise.all([leaving, ...links.map((link) => link.close())]).then(() => {});
       return closing;
     },
   };
@@ -196,6 +212,14 @@ class Link {
     this.#nameServer = nameServer;
     this.#sequence = sequence;
     this.#options = options;
+  }
+
+  get isReached(): boolean {
+    return this.#reached === true;
+  }
+
+  get address(): string {
+    return this.#nameServer.address;
   }
 
   tell(): void {

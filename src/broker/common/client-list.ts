@@ -19,7 +19,8 @@ export function clientListOf(
     const { address, clientId, role, topics } = client;
     if (group !== '' && (role !== 'consumer' || client.group !== group)) continue;
     if (topic !== '' && !topics.includes(topic)) continue;
-    if (![clientId, address, client.group].some(has) && !topics.some(has)) continue;
+    if (![clientId, address, client.group, client.user ?? ''].some(has) && !topics.some(has))
+      continue;
     if (clients.length === CLIENT_LIST.perNodeMax) {
       return { kind: 'clients', clients, isCut: true, silentNodes: [] };
     }

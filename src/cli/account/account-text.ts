@@ -1,5 +1,6 @@
 /** An account for people: one column for the topic, and one for each consumer group. */
 import { countText } from '../../base/count-text.ts';
+import { dateOf, groupPeriodOf, type Period, topicPeriodOf } from '../../client/account-figures.ts';
 import type { ClusterAccount } from '../../client/cluster-account.ts';
 import {
   ACCOUNT_TERMS,
@@ -20,7 +21,6 @@ import {
   widthOf,
   wrap,
 } from '../output/text.ts';
-import { dateOf, groupPeriodOf, type Period, topicPeriodOf } from './figures.ts';
 
 /** `rare`: left out while it is 0 in every column. */
 type Row<Counts> = readonly [

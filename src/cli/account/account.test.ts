@@ -3,10 +3,10 @@ import { type TestContext, test } from 'node:test';
 import { type Fixture, GROUP, openBroker, TOPIC } from '../../../test/broker/broker-fixture.ts';
 import { ClusterTerminal } from '../../../test/cli/cluster-terminal.ts';
 import { answered } from '../../../test/cli/memory-environment.ts';
+import { csvText } from '../../base/csv.ts';
 import { dayText } from '../../base/parse-day.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { ACCOUNT_LIMITS, DAY_MS } from '../../protocol/requests/account.ts';
-import { csvText } from '../output/csv.ts';
 
 async function open(t: TestContext, count = 1, featureLevel = 3) {
   const brokers: Fixture[] = [];

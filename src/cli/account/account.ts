@@ -1,6 +1,8 @@
 /** `mq-raft account`. */
 import type { Command } from 'commander';
 import { parseDay } from '../../base/parse-day.ts';
+import { accountCsv, lossesCsv } from '../../client/account-csv.ts';
+import { dateOf } from '../../client/account-figures.ts';
 import { chosenGroups } from '../../client/admin-client.ts';
 import {
   type AccountQuery,
@@ -16,10 +18,9 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, OutputForm, Run } from '../invocation/invocation.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
 import { printable, timeText } from '../output/text.ts';
-import { accountCsv, accountJson } from './account-data.ts';
+import { accountJson } from './account-data.ts';
 import { accountText } from './account-text.ts';
-import { dateOf } from './figures.ts';
-import { lossesCsv, lossesJson, lossesText } from './losses-output.ts';
+import { lossesJson, lossesText } from './losses-output.ts';
 
 interface AccountOptions {
   readonly output: OutputForm;

@@ -1,8 +1,9 @@
-/** What left a topic unconsumed, as text, JSON and CSV. */
+/** What left a topic unconsumed, as text and JSON. */
 import { countText } from '../../base/count-text.ts';
+import { lossObject } from '../../client/account-csv.ts';
+import { dateOf } from '../../client/account-figures.ts';
 import type { AccountQuery, ClusterLoss, ClusterLosses } from '../../client/cluster-account.ts';
 import type { LossCause } from '../../protocol/requests/account.ts';
-import { csvText } from '../output/csv.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   cell,
@@ -13,7 +14,6 @@ import {
   tableLines,
   timeText,
 } from '../output/text.ts';
-import { dateOf } from './figures.ts';
 
 const CAUSES: Readonly<Record<LossCause, string>> = {
   age: 'expired: retention-hours',
@@ -70,33 +70,4 @@ export function lossesJson(
     droppedUntilTime: droppedUntilMs === null ? null : new Date(droppedUntilMs).toISOString(),
     missingBrokerGroups: missing,
   });
-}
-
-const CSV_COLUMNS = [
-  ...(['firstAt', 'lastAt', 'group', 'messageCount', 'cause', 'actor'] as const),
-  ...(['brokerGroup', 'queueId', 'isLite', 'firstOffset', 'lastOffset'] as const),
-];
-
-export function lossesCsv(topic: string, losses: readonly ClusterLoss[]): string {
-  const rows = losses
-    .map(lossObject)
-    .map((loss) => [topic, ...CSV_COLUMNS.map((name) => loss[name])]);
-  return csvText([['topic', ...CSV_COLUMNS], ...rows]);
-}
-
-function lossObject(loss: ClusterLoss) {
-  const { actor, brokerGroup, cause, fromOffset, group, messageCount, queueId, toOffset } = loss;
-  return {
-    group: group || null,
-    messageCount,
-    cause,
-    actor: actor || null,
-    firstAt: new Date(loss.firstAtMs).toISOString(),
-    lastAt: new Date(loss.lastAtMs).toISOString(),
-    brokerGroup,
-    queueId,
-    isLite: loss.isLite === true,
-    firstOffset: queueId === null ? null : String(fromOffset),
-    lastOffset: queueId === null ? null : String(toOffset - 1),
-  };
 }

@@ -11,7 +11,7 @@ import {
   rejoins,
   usedIds,
 } from '../../store/offline/restore/restore-plan.ts';
-import { quoted } from '../invocation/command-words.ts';
+import { quoted, shellWord } from '../invocation/command-words.ts';
 import { progressText, rateText } from '../log/log-verify-output.ts';
 import { keptSitesFacts, keptSitesOf } from '../output/kept-sites.ts';
 import { labelled, sizeText } from '../output/log-words.ts';
@@ -222,9 +222,9 @@ function startLine(
 ): string {
   const { groupId, segmentSizeBytes } = manifest.identity;
   const identity = `--node-id ${nodeId} --cluster-id ${clusterId} --group-id ${groupId}`;
-  const place = `--dir ${wordOf(resolve(directory))} --raft ${raftAddress}`;
+  const place = `--dir ${wordOf(resolve(directory))} --raft ${shellWord(raftAddress)}`;
   const size = `--segment-size-bytes ${segmentSizeBytes}`;
-  return `mq-raft-broker ${identity} --members ${members} ${place} ${size}`;
+  return `mq-raft-broker ${identity} --members ${shellWord(members)} ${place} ${size}`;
 }
 
 function wordOf(path: string): string {

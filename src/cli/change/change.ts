@@ -83,20 +83,23 @@ export interface ChangeKind {
 }
 
 export function addChangeOptions(command: Command): Command {
-  return command
+  command
     .addOption(brokerGroupOption())
     .option('--dry-run', 'print the plan and all checks, and change nothing')
     .option('--yes', 'do not ask')
     .option('--if-config <n>', 'only if config entry #n is in force', parseConfigIndex)
     .option('--if-plan <hash>', 'only if the plan is still the one with this hash')
     .option('--wait [duration]', 'wait this long for completion (default: 5m)', parseWait)
-    .option('--no-wait', 'return once the change has started')
-    .addOption(
-      new Option('--allow <risk>', 'accept a risk reported by a check')
-        .choices(ALLOWANCES)
-        .argParser(collectedRisk),
-    )
-    .option('--steal', 'take over the lock of another operator');
+    .option('--no-wait', 'return once the change has started');
+  return addAllowOption(command).option('--steal', 'take over the lock of another operator');
+}
+
+export function addAllowOption(command: Command): Command {
+  return command.addOption(
+    new Option('--allow <risk>', 'accept a risk reported by a check')
+      .choices(ALLOWANCES)
+      .argParser(collectedRisk),
+  );
 }
 
 export function brokerGroupOption(): Option {

@@ -3,6 +3,7 @@ import { remainingText } from '../../base/task-progress.ts';
 import type { ChangedResponse, JoinTicket } from '../../protocol/admin/admin.ts';
 import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin/admin-plan.ts';
 import { isLocated, locationFlags } from '../../protocol/requests/sites.ts';
+import { shellWord } from '../invocation/command-words.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled, sizeText } from '../output/log-words.ts';
 import {
@@ -16,6 +17,7 @@ import {
   widthOf,
   wrap,
 } from '../output/text.ts';
+import { anyHostFor } from '../production/broker-config.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
 import { neededFiles, protectionOfNode, securityFlags } from '../production/security-flags.ts';
 import { ADD_NAME_SERVERS, servingFlags } from '../production/serving-flags.ts';
@@ -235,9 +237,9 @@ export function ticketText(
     ...wrap(head, columns).map((line) => paint(line, 'bold')),
     '',
     `  mq-raft-broker --node-id ${nodeId} --cluster-id ${clusterId} --group-id ${groupId} \\`,
-    `    --join ${joinAddresses.join(',')} \\`,
+    `    --join ${shellWord(joinAddresses.join())} \\`,
     `    --token ${token} \\`,
-    `    --raft 0.0.0.0:${port} --advertise-raft ${raftAddress} \\`,
+    `    --raft ${shellWord(`${anyHostFor(raftAddress)}:${port}`)} --advertise-raft ${shellWord(raftAddress)} \\`,
     ...(isLocated(ticket) ? [`    ${locationFlags(ticket)} \\`] : []),
     `    ${serving.listen} \\`,
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),

@@ -1,6 +1,7 @@
 /** `mq-raft cluster`: commands for a whole broker group. */
 
 import { type Command, Option } from 'commander';
+import { allChecksOf, type CheckReport } from '../../protocol/admin/admin-report.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
 import {
   addChangeOptions,
@@ -13,7 +14,11 @@ import { forEachGroup, inEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
+import type { RunCli } from '../support/support-files.ts';
+import { contextChecks } from './context-check.ts';
 import { checkReportJson, checkReportText } from './doctor-output.ts';
+import { applyVerb } from './file/apply.ts';
+import { exportVerb } from './file/export.ts';
 import { initVerb } from './init.ts';
 import { rebalanceVerb, retireVerb } from './moving.ts';
 import { requireVerb } from './require.ts';
@@ -169,10 +174,12 @@ Examples:
       }),
 };
 
-export function addClusterCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'the group as a whole: init, check, events, features';
+export function addClusterCommand(program: Command, run: Run, runCli: RunCli): readonly Command[] {
+  const description = 'the cluster as a whole: apply, check, events, features';
   const verbs = [
     statusVerb,
+    applyVerb(runCli),
+    exportVerb,
     initVerb,
     check,
     events,
@@ -193,12 +200,25 @@ export function addClusterCommand(program: Command, run: Run): readonly Command[
 
 async function showCheck(invocation: Invocation): Promise<CliExit> {
   const { environment, output, paint, print } = invocation;
-  const { report } = await askGroup(invocation, { kind: 'check' });
+  const report = await withContextChecks(
+    invocation,
+    (await askGroup(invocation, { kind: 'check' })).report,
+  );
   const { columns } = environment.stdout;
   print(output === 'json' ? checkReportJson(report) : checkReportText(report, columns, paint));
-  const checks = [...report.checks, ...(report.history?.checks ?? []), report.certificateCheck];
-  const isHealthy = checks.every((each) => each?.verdict !== 'failed');
+  const isHealthy = allChecksOf(report).every(({ verdict }) => verdict !== 'failed');
   return isHealthy ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
+}
+
+async function withContextChecks(
+  invocation: Invocation,
+  report: CheckReport,
+): Promise<CheckReport> {
+  const [{ context }, { preparations }] = [invocation, report];
+  if (context === null || preparations === undefined) return report;
+  const { report: members } = await askGroup(invocation, { kind: 'members' });
+  const checks = [...preparations.checks, ...contextChecks(context, report, members)];
+  return { ...report, preparations: { checks } };
 }
 
 async function showEvents(invocation: Invocation, options: EventsOptions): Promise<CliExit> {

@@ -1,10 +1,10 @@
 /** Results of `cluster check`, and the health reports of nodes. */
-import type { Check } from '../../protocol/admin/admin-plan.ts';
-import type {
-  CheckReport,
-  Departure,
-  MemberHealth,
-  NodeHealth,
+import {
+  allChecksOf,
+  type CheckReport,
+  type Departure,
+  type MemberHealth,
+  type NodeHealth,
 } from '../../protocol/admin/admin-report.ts';
 import { checkJson, checksText } from '../change/plan-output.ts';
 import { zoneText } from '../member/members-output.ts';
@@ -101,31 +101,6 @@ function rowOf({ nodeId, health, clockSkewMs }: MemberHealth): readonly Cell[] {
 
 function msText(ms: number | null): string {
   return ms === null ? '-' : durationText(ms);
-}
-
-function allChecksOf({
-  checks,
-  consumerChecks,
-  securityCheck,
-  settingsCheck,
-  repeatsCheck,
-  certificateCheck,
-  history,
-  capacity,
-  retention,
-  sites,
-}: CheckReport): readonly Check[] {
-  return [
-    ...checks,
-    ...(sites?.checks ?? []),
-    ...(history?.checks ?? []),
-    ...consumerChecks,
-    ...(retention?.checks ?? []),
-    ...(capacity?.checks ?? []),
-    ...[securityCheck, settingsCheck, repeatsCheck, certificateCheck].filter(
-      (each) => each !== undefined,
-    ),
-  ];
 }
 
 export function checkReportJson(report: CheckReport): string {

@@ -59,11 +59,14 @@ const DISPENSABLE = ['fsync p99'];
 
 export function statusText(
   { groups, nameServers }: ClusterStatus,
-  members: MembersReport | null,
+  reports: readonly (MembersReport | null)[],
   columns: number,
   paint: Paint,
 ): string {
-  const lines = groups.flatMap((group) => [...groupLines(group, members, columns, paint), '']);
+  const lines = groups.flatMap((group, at) => [
+    ...groupLines(group, reports[at] ?? null, columns, paint),
+    '',
+  ]);
   if (nameServers.length > 0) {
     const seen = nameServers.map(
       ({ address, isReachable }) =>
@@ -246,12 +249,12 @@ function stateText(state: NodeState, report: NodeReport | null): string {
 
 export function statusJson(
   { groups, nameServers }: ClusterStatus,
-  members: MembersReport | null,
+  reports: readonly (MembersReport | null)[],
 ): string {
   return jsonLine({
     kind: 'status',
-    groups: groups.map((group) => {
-      const leader = leaderOf(group);
+    groups: groups.map((group, at) => {
+      const [leader, members] = [leaderOf(group), reports[at] ?? null];
       return {
         cluster: group.cluster,
         group: group.group,

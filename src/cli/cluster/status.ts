@@ -1,8 +1,9 @@
 /** `mq-raft status`: the state that each node reports. */
 
 import type { Command } from 'commander';
-import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.ts';
-import { STATUS_TIMEOUT_MS } from '../../client/limits.ts';
+import { mapBounded } from '../../base/map-bounded.ts';
+import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
+import { GROUPS_AT_ONCE_MAX, STATUS_TIMEOUT_MS } from '../../client/limits.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
@@ -36,7 +37,9 @@ async function showStatus(invocation: Invocation): Promise<CliExit> {
     () => asking.stop(),
   );
   const { columns } = environment.stdout;
-  const members = await membersOf(invocation, status);
+  const members = await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, (group) =>
+    membersOf(invocation, group),
+  );
   invocation.print(
     output === 'json' ? statusJson(status, members) : statusText(status, members, columns, paint),
   );
@@ -44,17 +47,16 @@ async function showStatus(invocation: Invocation): Promise<CliExit> {
   return isHealthy(status) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 
-/** Asks the leader how many failures the group survives. Only if a single broker group is shown. */
+/** Asks the leader how many failures the group survives. */
 async function membersOf(
   invocation: Invocation,
-  { groups }: ClusterStatus,
+  { group, leader }: GroupStatus,
 ): Promise<MembersReport | null> {
-  const [group, ...others] = groups;
-  if (group === undefined || group.leader === null || others.length > 0) return null;
+  if (leader === null) return null;
   const { signal } = invocation;
   const options = { signal, timeoutMs: STATUS_TIMEOUT_MS };
   try {
-    const answer = await invocation.admin().question({ kind: 'members' }, options);
+    const answer = await invocation.admin().of(group).question({ kind: 'members' }, options);
     return answer.kind === 'members' ? answer.report : null;
   } catch (error) {
     // Without admin rights or a leader, the nodes' own reports are all there is.

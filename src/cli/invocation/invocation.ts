@@ -95,7 +95,7 @@ export type Run = (
 
 export type OutputForm = Invocation['output'] | 'csv';
 
-interface GlobalOptions extends TlsFlags, CredentialFlags {
+export interface GlobalOptions extends TlsFlags, CredentialFlags {
   readonly output: OutputForm;
   readonly namesrv?: string;
   readonly endpoints?: string;
@@ -103,15 +103,16 @@ interface GlobalOptions extends TlsFlags, CredentialFlags {
   readonly context?: string;
   /** The broker group, for commands that address one. */
   readonly group?: string;
+  /** Name servers to ask in place of the chosen addresses. The context's other choices stay. */
+  readonly instead?: readonly string[];
 }
 
 /** @returns the invocation and the function that closes it */
 export function openInvocation(
-  command: Command,
+  options: GlobalOptions,
   environment: CliEnvironment,
   doing: () => Doing,
 ): { readonly invocation: Invocation; readonly close: () => void } {
-  const options: GlobalOptions = command.optsWithGlobals();
   const timeoutMs = options.timeout ?? DEFAULT_TIMEOUT_MS;
   let client: MqClient | null = null;
   let admin: AdminClient | null = null;
@@ -227,7 +228,10 @@ function reachOf(
     if (tls !== null) environment.connectWithTls(tls);
     if (credentials !== null) environment.signAs(credentials);
   }
-  return { ...chosen, tls, credentials };
+  const { instead: addresses } = options;
+  const target =
+    addresses === undefined ? chosen.target : ({ kind: 'nameServers', addresses } as const);
+  return { ...chosen, target, tls, credentials };
 }
 
 function targetFlagsOf(options: GlobalOptions): string {

@@ -1,5 +1,6 @@
 /** Tables and text formatting. Widths count terminal columns; colour is added after padding. */
 
+import { printable } from '../../base/printable.ts';
 import type { Located } from '../../client/every-group.ts';
 import { displayWidth } from './width.ts';
 
@@ -157,17 +158,6 @@ export function rateText(perSecond: number): string {
   return perSecond.toFixed(perSecond > 0 && perSecond < 10 ? 1 : 0);
 }
 
-/** Escapes control characters, so that a terminal does not interpret them. */
-export function printable(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is being replaced
-  return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (character) => {
-    if (character === '\n') return '\\n';
-    if (character === '\t') return '\\t';
-    if (character === '\r') return '\\r';
-    return `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  });
-}
-
 /** Wraps between words; a word longer than `width` gets its own line. */
 export function wrap(text: string, width: number): readonly string[] {
   const lines: string[] = [];
@@ -182,3 +172,5 @@ export function wrap(text: string, width: number): readonly string[] {
   }
   return [...lines, line];
 }
+
+export { printable };

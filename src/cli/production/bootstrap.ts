@@ -42,8 +42,12 @@ export function planGroup(
 }
 
 /** The path is inserted unquoted into a unit and a script. */
+export function isDataDir(path: string): boolean {
+  return /^(\/[\w.-]+)+$/.test(path) && !/^\/(home|root|tmp|var\/tmp)(\/|$)/.test(path);
+}
+
 export function checkDataDir(dataDir: string): void {
-  if (/^(\/[\w.-]+)+$/.test(dataDir) && !/^\/(home|root|tmp|var\/tmp)(\/|$)/.test(dataDir)) return;
+  if (isDataDir(dataDir)) return;
   throw usageError(
     `--data-dir '${dataDir}' cannot be used by the systemd unit`,
     'give an absolute path of A-Z a-z 0-9 _ . - outside of home and temporary directories',

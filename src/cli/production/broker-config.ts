@@ -23,15 +23,18 @@ export interface NewBroker extends Member, Location {
   readonly keepsUnconsumed?: boolean;
   /** For a node of a cluster that exists: the values that it must bring. Absent: it founds one. */
   readonly settings?: readonly SettingRow[] | undefined;
+  /** For a founder of a cluster: the values that it records. Absent: the file suggests some. */
+  readonly founds?: readonly SettingRow[];
   readonly origin:
     | { readonly members: readonly Member[]; readonly segmentSizeBytes: number }
-    | { readonly join: readonly string[]; readonly token: string };
+    | { readonly join: readonly string[]; readonly token: string; readonly expiresAtMs: number };
 }
 
 /** @param accessText the access control settings, with their comments */
 export function brokerConfigText(broker: NewBroker, path: string, accessText: string): string {
   const { nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, origin, region, zone } =
     broker;
+  const anyHost = anyHostFor(raftAddress);
   return `# mq-raft-broker --config ${path}
 # Every key: mq-raft config explain KEY. Check: mq-raft config validate ${path}
 
@@ -50,9 +53,9 @@ ${region === undefined ? '# region: eu' : `region: "${region}"`}
 ${zone === undefined ? '# zone: eu-1a' : `zone: "${zone}"`}
 
 # Listen addresses for RocketMQ 5 clients, for peers and administration, for monitoring.
-grpc: 0.0.0.0:8081
-raft: 0.0.0.0:${portOf(raftAddress)}
-http: 0.0.0.0:9910
+grpc: ${scalar(`${anyHost}:8081`)}
+raft: ${scalar(`${anyHost}:${portOf(raftAddress)}`)}
+http: ${scalar(`${anyHost}:9910`)}
 
 ${advertisedText(broker)}
 
@@ -67,9 +70,25 @@ ${'members' in origin ? segmentText(origin.segmentSizeBytes) : ''}
 ${settingsText(broker)}`;
 }
 
-function settingsText({ settings, keepsUnconsumed }: NewBroker): string {
+/** The listen address of all interfaces. That of IPv6 takes IPv4 connections too. */
+export function anyHostFor(address: string): string {
+  return address.startsWith('[') ? '[::]' : '0.0.0.0';
+}
+
+/** @returns 0 if the file has no token */
+export function tokenExpiryMsOf(configText: string): number {
+  return Date.parse(/^# It expires at (\S+)$/m.exec(configText)?.[1] ?? '') || 0;
+}
+
+function rowsText(rows: readonly SettingRow[]): string {
+  return rows.map(({ key, value }) => `${key}: ${value}\n`).join('');
+}
+
+function settingsText({ founds, settings, keepsUnconsumed }: NewBroker): string {
+  if (founds !== undefined)
+    return `# The cluster records these at its first start. After that, change them in the cluster file.\n${rowsText(founds)}`;
   if (settings === undefined) return FOUNDER_TEXT + (keepsUnconsumed === true ? KEEP_TEXT : '');
-  const lines = settings.map(({ key, value }) => `${key}: ${value}\n`).join('');
+  const lines = rowsText(settings);
   const own =
     lines === ''
       ? ''
@@ -90,6 +109,7 @@ keep-unconsumed: true
 function originText({ origin }: NewBroker): string {
   if ('join' in origin) {
     return `# Used at the first start only: the members to ask, and a token that works once.
+# It expires at ${new Date(origin.expiresAtMs).toISOString()}
 join:${listText(origin.join)}
 token: "${origin.token}"`;
   }
@@ -123,6 +143,6 @@ function listText(addresses: readonly string[]): string {
 }
 
 /** YAML would read the brackets of an IPv6 address as a list. */
-function scalar(address: string): string {
+export function scalar(address: string): string {
   return address.startsWith('[') ? `"${address}"` : address;
 }

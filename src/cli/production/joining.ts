@@ -49,7 +49,11 @@ export function joinerFolder(
   if (raftAddress !== '') directory.checkName(nodeId, machineHostOf(raftAddress));
   return (ticket) => {
     const namesrv = nameServersOf(invocation, clusterNameOf(ticket.clusterId));
-    const origin = { join: ticket.joinAddresses, token: ticket.token };
+    const origin = {
+      join: ticket.joinAddresses,
+      token: ticket.token,
+      expiresAtMs: ticket.expiresAtMs,
+    };
     const host = machineHostOf(ticket.raftAddress);
     // A reinstalled machine needs its name server again.
     const beside = namesrv.filter((address) => machineHostOf(address) === host).slice(0, 1);

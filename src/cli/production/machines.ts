@@ -3,7 +3,7 @@ import { ACCESS_KEY_FILE } from '../../config/access-settings.ts';
 import { portOf } from '../../config/broker-settings.ts';
 import { parseHost } from '../cert/cluster-authority.ts';
 import { usageError } from '../invocation/cli-error.ts';
-import { brokerConfigText, type NewBroker } from './broker-config.ts';
+import { anyHostFor, brokerConfigText, type NewBroker, scalar } from './broker-config.ts';
 import { brokerUnit, CONFIG_DIRECTORY, nameServerUnit } from './units.ts';
 
 export interface Machine {
@@ -74,7 +74,7 @@ ${securityText(broker.nodeId)}`;
 
 function nameServerText(name: string, address: string): string {
   return `# mq-raft-namesrv --config ${CONFIG_DIRECTORY}/namesrv.yaml
-listen: 0.0.0.0:${portOf(address)}
+listen: ${scalar(`${anyHostFor(address)}:${portOf(address)}`)}
 
 # Only brokers that have the cluster key may register.
 ${securityText(name)}

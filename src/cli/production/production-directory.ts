@@ -61,7 +61,7 @@ export class ProductionDirectory {
   /** The production directory that contains this `ca.crt`; null for a copy, or for another authority. */
   static around(trustPath: string, world: World): ProductionDirectory | null {
     const directory = new ProductionDirectory(dirname(dirname(trustPath)), world);
-    const isIt = directory.authority.trustPath === trustPath && directory.#missing().length === 0;
+    const isIt = directory.authority.trustPath === trustPath && directory.exists;
     return isIt ? directory : null;
   }
 
@@ -74,6 +74,10 @@ export class ProductionDirectory {
     this.#world.files.write(this.keyPath, `${key}\n`, SECRET_MODE);
   }
 
+  get exists(): boolean {
+    return this.#missing().length === 0;
+  }
+
   folderOf({ name }: Pick<Machine, 'name'>): string {
     return join(this.path, `mq-raft-${name}`);
   }
@@ -82,14 +86,18 @@ export class ProductionDirectory {
     return this.#world.files.read(this.authority.issuedPath(name)) !== null;
   }
 
+  /** Whether the name has no certificate yet, or one for this host. */
+  mayServe(name: string, host: string): boolean {
+    if (!this.hasIssued(name)) return true;
+    const [issued] = readCertificates(this.authority.issuedPath(name), this.#world);
+    return issued?.certificate[ipOf(host) === null ? 'checkHost' : 'checkIP'](host) !== undefined;
+  }
+
   /** @throws CliError if the name has a certificate for something else */
   checkName(name: string, host: string): void {
     const path = this.authority.issuedPath(name);
     if (name === ADMINISTRATOR) throw usageError(`${name} is the name of the administrator`);
-    if (!this.hasIssued(name)) return;
-    const [issued] = readCertificates(path, this.#world);
-    const check = ipOf(host) === null ? 'checkHost' : 'checkIP';
-    if (issued?.certificate[check](host) !== undefined) return;
+    if (this.mayServe(name, host)) return;
     throw refusal(
       `${path} is not a certificate for ${host}`,
       'choose another name, or delete the file if nothing uses it',

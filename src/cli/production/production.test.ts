@@ -61,6 +61,8 @@ test('init --production writes a secure folder for each machine, and a context',
   const { files, stdout } = group.terminal;
   for (const id of ['n1', 'n2', 'n3']) equal(brokerIn(group, `/pay/mq-raft-${id}`)['node-id'], id);
   equal(brokerIn(group, '/pay/mq-raft-n1')['keep-unconsumed'], true);
+  const { grpc, http, raft } = brokerIn(group, '/pay/mq-raft-n3');
+  deepEqual([grpc, raft, http], ['[::]:8081', '[::]:10912', '[::]:9910']);
   const nameServers = [...files.keys()].filter((path) => path.endsWith('namesrv.yaml'));
   deepEqual(nameServers, ['/pay/mq-raft-n1/namesrv.yaml', '/pay/mq-raft-ns-10.0.0.9/namesrv.yaml']);
   for (const path of nameServers) {

@@ -3,6 +3,8 @@
  * register nowhere.
  */
 import { hostOf, portOf } from '../../config/broker-settings.ts';
+import { shellWord } from '../invocation/command-words.ts';
+import { anyHostFor } from './broker-config.ts';
 
 /** Defaults of a broker. */
 const GRPC_PORT = 8081;
@@ -32,7 +34,9 @@ export function servingFlags(
   place: number | null,
 ): ServingFlags {
   const isTrial = isLoopback(raftAddress);
-  const address = isTrial ? (/^127[.\d]+/.exec(raftAddress)?.[0] ?? '127.0.0.1') : '0.0.0.0';
+  const address = isTrial
+    ? (/^(127[.\d]+|\[::1\])/.exec(raftAddress)?.[0] ?? '127.0.0.1')
+    : anyHostFor(raftAddress);
   const [host, raftPort] = [hostOf(raftAddress), Number(portOf(raftAddress))];
   const chosen = (port: number, distance: number): number => {
     if (place !== null) return port + place;
@@ -42,10 +46,17 @@ export function servingFlags(
   const [grpc, http] = [chosen(GRPC_PORT, 1), chosen(HTTP_PORT, 2)];
   const reachable = nameServers.filter((each) => isTrial || !isLoopback(each));
   return {
-    listen: `--grpc ${address}:${grpc} --http ${address}:${http}`,
-    advertise: isTrial ? null : `--advertise-grpc ${host}:${grpc} --advertise-http ${host}:${http}`,
-    nameServers: reachable.length === 0 ? null : `--namesrv ${reachable.join(',')}`,
+    listen: `--grpc ${at(address, grpc)} --http ${at(address, http)}`,
+    advertise: isTrial
+      ? null
+      : `--advertise-grpc ${at(host, grpc)} --advertise-http ${at(host, http)}`,
+    nameServers: reachable.length === 0 ? null : `--namesrv ${shellWord(reachable.join(','))}`,
   };
+}
+
+/** A shell would take the brackets of an IPv6 address for a pattern. */
+function at(host: string, port: number): string {
+  return shellWord(`${host}:${port}`);
 }
 
 function isLoopback(address: string): boolean {

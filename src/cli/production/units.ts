@@ -10,6 +10,8 @@ export function brokerUnit(dataDir: string): string {
 Description=mq-raft broker
 Wants=network-online.target
 After=network-online.target
+# Without its disk, the broker would find an empty directory.
+RequiresMountsFor=${dataDir}
 StartLimitIntervalSec=600
 StartLimitBurst=30
 

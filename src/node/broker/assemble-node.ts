@@ -23,6 +23,7 @@ import {
   logTransactionParked,
 } from './logging/leader-logging.ts';
 import { logOverruledSettings } from './logging/overruled-settings.ts';
+import { type NodeNameServers, nameServersOf } from './name-servers.ts';
 import { startAdmin } from './node-admin.ts';
 import type { NodePorts } from './node-ports.ts';
 import { refusingFormerCallers } from './ports/former-callers.ts';
@@ -56,10 +57,17 @@ export function assembleNode(ports: NodePorts) {
   });
   logOverruledSettings(ports.logger, broker.settings, replica.state);
   access.follow(broker.freshness);
-  const { gateway, client, cluster, started } = openGateway(ports, broker);
+  const nameServers = nameServersOf(ports, broker);
+  const { gateway, client, cluster, started } = openGateway(ports, broker, nameServers);
   brokerGroups = cluster;
   const isServed = () => registration?.isServed() === true;
-  const admin = startAdmin(ports, { broker, brokerGroups, nameConflict, isServed });
+  const registeredAt = () => {
+    const unreached = registration?.unreached() ?? nameServers.addresses();
+    return nameServers
+      .places()
+      .map((at) => ({ ...at, isReached: !unreached.includes(at.address) }));
+  };
+  const admin = startAdmin(ports, { broker, brokerGroups, nameConflict, isServed, registeredAt });
   const link = linkFront(replica.state, gateway, (update) => {
     copy.take(update);
     fronts?.update(update);
@@ -80,7 +88,7 @@ export function assembleNode(ports: NodePorts) {
     peerGateway: refusingFormerCallers(gateway, replica),
     endpoints: endpointOptions(ports, broker, front),
     register: (isClassicServed: boolean): RunningRegistration => {
-      registration = register(ports, broker, isClassicServed);
+      registration = register(ports, broker, nameServers, isClassicServed);
       return registration;
     },
     /** Call it after the endpoints have closed, and before the replica closes. */
@@ -163,17 +171,18 @@ function endpointOptions(ports: NodePorts, { bodies, counters }: Broker, front: 
 function register(
   ports: NodePorts,
   { freshness }: Broker,
+  nameServers: NodeNameServers,
   isClassicServed: boolean,
 ): RunningRegistration {
   const { options, access, clock, logger, network, replica, security } = ports;
-  const { advertised: addresses, nameServers, remoting } = options;
+  const { advertised: addresses, remoting } = options;
   const isServed = isClassicServed && remoting !== null;
   const registration = startRegistration({
     addresses,
     clock,
     replica,
     freshness,
-    nameServers: security.refusal === null ? nameServers : [],
+    nameServers: security.refusal === null ? nameServers.addresses() : [],
     connect: (address) => network.connectNameServer(address, access.registrationKey),
     onEvent: (event) => logRegistrationEvent(logger, event),
     awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
@@ -182,6 +191,9 @@ function register(
     onReplaced: ports.onReplaced,
     createsTopics: () => ports.copy.settings()['auto-create-topics'],
     classic: isServed ? { address: remoting.advertised, zone: options.location.zone } : null,
+  });
+  nameServers.onChange((all) => {
+    if (security.refusal === null) registration.moveTo(all);
   });
   security.onChange(() => {
     if (security.refusal !== null) void registration.close();

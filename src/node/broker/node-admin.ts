@@ -18,6 +18,7 @@ export interface NodeAdminOptions {
   readonly nameConflict: () => NameConflict | undefined;
   /** Whether the name servers send clients to this history of the group. */
   readonly isServed: () => boolean;
+  readonly registeredAt: () => NonNullable<NodeFacts['nameServers']>;
   readonly broker: Broker;
   readonly brokerGroups: BrokerGroups;
 }
@@ -37,6 +38,7 @@ export function startAdmin(
     // Unrepaired damage. While there is any, no other member may leave.
     repair: integrity.report().repair?.damage ?? '',
     nameConflict: told.nameConflict(),
+    nameServers: told.registeredAt(),
     unrecorded: broker.settings.unrecorded(),
     exposure: exposureOf(options, security),
   });

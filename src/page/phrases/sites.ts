@@ -79,6 +79,13 @@ export const sitesZh: Readonly<Record<keyof typeof SITES, string>> = {
   needsSecondStandby: '一个重启时须有另一个，否则发送会在 {countMax} 条消息后停止',
   lookAtStandby:
     '请检查灾备节点及其链路；它缺少的日志会被保留，可能占满磁盘（docs/operations/standby.md）',
+  needsNameServerIn: '{region} 有一个名称服务器，且所有成员都已在其上注册',
+  addNameServer:
+    '请在集群文件中写明它及其地域，然后运行 mq-raft cluster apply（docs/operations/cluster-file.md）',
+  noNameServerIn: '成员不知道 {region} 有任何名称服务器',
+  nameServersUnlocated: '未记录 {addresses} 所在的地域',
+  allRegisteredAt: '所有成员都已在 {region} 的 {addresses} 注册',
+  notRegisteredAt: '未在 {region} 的 {addresses} 注册：{nodeIds}',
   needsNoZoneMajority: '任何可用区都不应拥有多数派（{count} 个投票成员中的 {majority} 个）',
   spreadVoters: '失去可用区 {zone} 就无法提交：请将投票成员分布到至少三个可用区',
   survivesAny: '可承受任意一个<domain>故障',

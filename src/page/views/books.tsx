@@ -3,11 +3,12 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { GroupAccount, GroupCounts, TopicCounts } from '../../protocol/requests/account.ts';
 import type { Questions } from '../api.ts';
-import { useAnswer } from '../ask.ts';
+import { ask, useAnswer } from '../ask.ts';
+import { Download } from '../download.tsx';
 import { TextField } from '../fields.tsx';
 import { countText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, type Column, Facts, Foreign, Mark, NameLink, Table } from '../parts.tsx';
+import { Answered, type Column, Facts, Head, Mark, NameLink, Table } from '../parts.tsx';
 import { type Place, stayWith } from '../place.ts';
 import type { Words } from '../words.ts';
 import { Attention } from './attention.tsx';
@@ -28,15 +29,24 @@ export function Books({ place }: { readonly place: Place }): VNode {
   const { name: topic } = place;
   const { after = '', day = '', group = '' } = place.asks;
   const asked = { topic, ...(day !== '' && { day }), ...(group !== '' && { group }) };
+  const stem = [topic, group, day].filter(Boolean).join('-');
+  const csvOf = async (asks: Questions['accountFile']['asks']) => [
+    (await ask('accountFile', asks)).csv,
+  ];
   const key = JSON.stringify([asked, after]);
   return (
     <>
       <p class="back">
         <NameLink view="topics" name={topic} />
       </p>
-      <h1 tabIndex={-1}>
-        <Foreign text={books.title(topic)} />
-      </h1>
+      <Head title={books.title(topic)}>
+        <Download text={books.download} name={`${stem}.csv`} read={() => csvOf(asked)} />
+        <Download
+          text={books.downloadLosses}
+          name={`${stem}-losses.csv`}
+          read={() => csvOf({ ...asked, losses: '1' })}
+        />
+      </Head>
       <Attention subject={{ topic }} />
       <Choice key={`choice ${key}`} place={place} />
       <Counts key={key} asks={{ ...asked, ...(after !== '' && { after }) }} place={place} />

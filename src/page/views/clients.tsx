@@ -130,6 +130,10 @@ function clientColumns({ clients, common, groups }: Words): readonly Column<Clie
       ),
     },
     {
+      title: clients.user,
+      cell: ({ user }) => (user === undefined ? '–' : <Foreign text={user} />),
+    },
+    {
       title: clients.roleAndGroup,
       cell: ({ group, role }) => (
         <>

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { BrowseQuery, FoundView, MessagePage } from '../api.ts';
 import { type Live, useAnswer } from '../ask.ts';
+import { DownloadMessages } from '../download.tsx';
 import { useWords } from '../language.ts';
 import { Answered, Empty } from '../parts.tsx';
 import { linkTo, type Place } from '../place.ts';
@@ -162,7 +163,10 @@ function Cards({
             {Boolean(page.unreadQueueCount) && (
               <p class="notice warn">{messages.unread(page.unreadQueueCount ?? 0)}</p>
             )}
-            <p class="quiet">{messages.count(page.messages.length)}</p>
+            <div class="head">
+              <p class="quiet">{messages.count(page.messages.length)}</p>
+              <DownloadMessages found={page.messages} />
+            </div>
             <div class={look}>{page.messages.map(children)}</div>
           </>
         )

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { SearchQuery, SearchStep } from '../api.ts';
 import { AskFailed, ask } from '../ask.ts';
+import { DownloadMessages } from '../download.tsx';
 import { sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered } from '../parts.tsx';
@@ -52,7 +53,10 @@ export function Search({ query }: { readonly query: SearchQuery }): VNode {
                 {foundCount > SHOWN_MAX && ` ${search.lastOnly(SHOWN_MAX)}`}
                 <span class="detail">{search.scope}</span>
               </div>
-              {cursor !== null && further}
+              <div class="buttons start">
+                {messages.length > 0 && <DownloadMessages found={messages} />}
+                {cursor !== null && further}
+              </div>
             </div>
             {messages.length > 0 && (
               <div class="card entries">

@@ -12,6 +12,7 @@ import { Attention } from './attention.tsx';
 import { ClientsOf } from './clients.tsx';
 import { GroupTable, LagNote } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
+import { DeleteTopic, EditTopic, PurgeTopic } from './topic-changes.tsx';
 import { KeepUnconsumed, SendTest } from './topic-forms.tsx';
 import { acceptsText } from './topics.tsx';
 
@@ -21,6 +22,7 @@ const QUEUES_MAX = 256;
 export function Topic({ name }: { readonly name: string }): VNode {
   const live = useAnswer('topic', { name });
   const { books, topics } = useWords();
+  const topic = live.answer?.topic;
   return (
     <>
       <p class="back">
@@ -29,8 +31,21 @@ export function Topic({ name }: { readonly name: string }): VNode {
       <Head title={name}>
         <a href={linkTo('account', name)}>{books.link}</a>
         <a href={linkTo('messages', '', { topic: name })}>{topics.look}</a>
-        {live.answer !== null && (
-          <Action text={topics.send}>{(close) => <SendTest topic={name} onClose={close} />}</Action>
+        {topic !== undefined && (
+          <>
+            <Action text={topics.send}>
+              {(close) => <SendTest topic={name} onClose={close} />}
+            </Action>
+            <Action text={topics.edit}>
+              {(close) => <EditTopic topic={topic} onClose={close} />}
+            </Action>
+            <Action text={topics.purge}>
+              {(close) => <PurgeTopic topic={topic} onClose={close} />}
+            </Action>
+            <Action text={topics.delete}>
+              {(close) => <DeleteTopic topic={topic} onClose={close} />}
+            </Action>
+          </>
         )}
       </Head>
       <Answered live={live} silent={live.answer?.silent ?? []}>

@@ -7,6 +7,8 @@ const amountEn = ({ messageCount, of }: Backlog): string =>
   plural(messageCount, of === 'messages' ? 'message' : 'dead letter');
 
 export const booksEn = {
+  download: 'Download as CSV',
+  downloadLosses: 'Download the losses',
   link: 'Account',
   title: (topic: string) => `Account of ${topic}`,
   day: 'Day (UTC)',
@@ -116,6 +118,8 @@ const amountZh = ({ messageCount, of }: Backlog): string =>
   `${number(messageCount)} 条${of === 'messages' ? '消息' : '死信'}`;
 
 export const booksZh: typeof booksEn = {
+  download: '下载 CSV',
+  downloadLosses: '下载损失记录',
   link: '对账',
   title: (topic) => `${topic} 的对账`,
   day: '日期（UTC）',

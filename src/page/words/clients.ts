@@ -3,7 +3,8 @@ import { number, plural } from './counts.ts';
 
 export const clientsEn = {
   title: 'Connected clients',
-  find: 'Id, address, group or topic',
+  find: 'Id, address, user, group or topic',
+  user: 'User',
   client: 'Client',
   role: 'Role',
   roles: { producer: 'producer', consumer: 'consumer' },
@@ -24,7 +25,8 @@ export const clientsEn = {
 
 export const clientsZh: typeof clientsEn = {
   title: '已连接的客户端',
-  find: 'ID、地址、组或主题',
+  find: 'ID、地址、用户、组或主题',
+  user: '用户',
   client: '客户端',
   role: '角色',
   roles: { producer: '生产者', consumer: '消费者' },

@@ -16,6 +16,7 @@ export const frameEn = {
     sites: 'Sites',
     users: 'Users',
     quotas: 'Quotas',
+    settings: 'Settings',
   },
   common: {
     skip: 'Skip to the content',
@@ -49,6 +50,7 @@ export const frameEn = {
     change: 'Change',
     remove: 'Remove',
     save: 'Save',
+    download: 'Download',
     noMatch: 'Nothing matches this filter.',
     more: (count: number) => `and ${number(count)} more`,
   },
@@ -69,6 +71,7 @@ export const frameZh: typeof frameEn = {
     sites: '站点',
     users: '用户',
     quotas: '配额',
+    settings: '设置',
   },
   common: {
     skip: '跳到正文',
@@ -101,6 +104,7 @@ export const frameZh: typeof frameEn = {
     change: '修改',
     remove: '删除',
     save: '保存',
+    download: '下载',
     noMatch: '没有符合条件的项。',
     more: (count) => `另有 ${number(count)} 项`,
   },

@@ -1,4 +1,5 @@
 /** Texts for topics, in both languages. */
+import { number, plural } from './counts.ts';
 
 export const topicsEn = {
   topics: {
@@ -55,6 +56,23 @@ export const topicsEn = {
     sendIntro: 'This is a real message: every consumer group of the topic gets it.',
     optional: (label: string) => `${label} (optional)`,
     sent: 'Stored as',
+    edit: 'Edit',
+    permission: 'Permission',
+    readAndWrite: 'read and write',
+    unchanged: 'as it is',
+    minHours: 'Keep at least, in hours',
+    maxHours: 'Keep at most, in hours',
+    raiseQueues: 'Raise the queues of each broker group to',
+    keysMove: 'With more queues, the keys of a classic queue selector change their queue.',
+    keepsLess: 'Messages may be deleted sooner, also unconsumed ones.',
+    purge: 'Purge',
+    purgeIntro:
+      'The topic, its settings and open transactions stay, and so do messages that arrive from now on.',
+    withDelayed: 'Also delayed messages',
+    delete: 'Delete',
+    deleteIntro: 'The topic goes, with its messages and the offsets of all consumer groups.',
+    removes: (count: number, heldCount: number) =>
+      `Removes ${plural(count, 'message')}${heldCount === 0 ? '' : `, and ${number(heldCount)} waiting`}.`,
   },
 };
 
@@ -112,5 +130,21 @@ export const topicsZh: typeof topicsEn = {
     sendIntro: '这是一条真实的消息：该主题的所有消费者组都会收到。',
     optional: (label) => `${label}（可选）`,
     sent: '已存储，ID 为',
+    edit: '编辑',
+    permission: '权限',
+    readAndWrite: '读写',
+    unchanged: '保持不变',
+    minHours: '至少保留的小时数',
+    maxHours: '最多保留的小时数',
+    raiseQueues: '将每个 Broker 组的队列数增加到',
+    keysMove: '增加队列后，Remoting 队列选择器的键会落到其他队列。',
+    keepsLess: '消息可能更早被删除，包括未消费的消息。',
+    purge: '清空',
+    purgeIntro: '主题、其设置和未决事务会保留，此后到达的消息也会保留。',
+    withDelayed: '包括定时消息',
+    delete: '删除',
+    deleteIntro: '将删除该主题、其消息以及所有消费者组的位点。',
+    removes: (count, heldCount) =>
+      `将删除 ${number(count)} 条消息${heldCount === 0 ? '' : `，以及 ${number(heldCount)} 条等待中的消息`}。`,
   },
 };

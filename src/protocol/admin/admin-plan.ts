@@ -156,6 +156,9 @@ export const CHECK_IDS = [
   'wayBack',
   'lastStandby',
   'standbyLag',
+  'standbyNameServer',
+  /** Made by the command line. */
+  'contextNameServer',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

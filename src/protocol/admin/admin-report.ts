@@ -1,5 +1,6 @@
 /** What nodes say about the group and themselves when an operator asks (admin.ts). */
 
+import { nameServerPlace } from '../name-server-list.ts';
 import {
   decimal,
   failureReason,
@@ -26,7 +27,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
-import { checkFields } from './admin-plan.ts';
+import { type Check, checkFields } from './admin-plan.ts';
 
 /** `incoming`, `outgoing`: in a joint phase, voters of the new or the old set only. */
 export const MEMBER_ROLES = ['voter', 'learner', 'incoming', 'outgoing'] as const;
@@ -114,6 +115,12 @@ const departure = {
   userCount: field(2, u32),
 };
 
+const knownNameServer = {
+  ...nameServerPlace,
+  /** It has taken the node's last registration. */
+  isReached: field(3, flag),
+};
+
 /** A node's report about itself; answered without a leader. */
 export const nodeHealth = {
   nodeId: field(1, nodeId),
@@ -162,6 +169,8 @@ export const nodeHealth = {
   region: field(50, optional(text)),
   /** Its values of the settings that the cluster has not recorded; absent from older versions. */
   unrecorded: field(80, optional(message({ settings: field(1, list(settingRow)) }))),
+  /** Absent from older versions. */
+  nameServers: field(81, optional(message({ all: field(1, list(knownNameServer)) }))),
 };
 
 const memberHealth = {
@@ -198,6 +207,8 @@ export const checkReport = {
   settingsCheck: field(80, optional(message(checkFields))),
   /** Separate for the same reason; absent once the cluster has chosen. */
   repeatsCheck: field(87, optional(message(checkFields))),
+  /** Separate for the same reason: about what a disaster needs. Absent if nothing is prepared for one. */
+  preparations: field(88, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent in a group without locations. */
   sites: field(50, optional(message({ checks: field(1, list(checkFields)) }))),
 };
@@ -262,6 +273,7 @@ export const featuresReport = {
 export type MemberReport = ValueOf<typeof member>;
 export type MembersReport = ValueOf<typeof membersReport>;
 export type Departure = ValueOf<typeof departure>;
+export type KnownNameServer = ValueOf<typeof knownNameServer>;
 export type NodeHealth = ValueOf<typeof nodeHealth>;
 export type MemberHealth = ValueOf<typeof memberHealth>;
 export type CheckReport = ValueOf<typeof checkReport>;
@@ -269,3 +281,30 @@ export type AdminEvent = ValueOf<typeof event>;
 export type EventsReport = ValueOf<typeof eventsReport>;
 export type CatchupReport = ValueOf<typeof catchupReport>;
 export type FeaturesReport = ValueOf<typeof featuresReport>;
+
+export function allChecksOf({
+  checks,
+  consumerChecks,
+  securityCheck,
+  settingsCheck,
+  repeatsCheck,
+  certificateCheck,
+  history,
+  capacity,
+  retention,
+  sites,
+  preparations,
+}: CheckReport): readonly Check[] {
+  return [
+    ...checks,
+    ...(sites?.checks ?? []),
+    ...(preparations?.checks ?? []),
+    ...(history?.checks ?? []),
+    ...consumerChecks,
+    ...(retention?.checks ?? []),
+    ...(capacity?.checks ?? []),
+    ...[securityCheck, settingsCheck, repeatsCheck, certificateCheck].filter(
+      (each) => each !== undefined,
+    ),
+  ];
+}

@@ -81,6 +81,13 @@ export const SITES = {
     'a second one while the first restarts, or sends stop after {countMax} messages',
   lookAtStandby:
     'look at the standby and the link to it; the log that it lacks is kept, and may fill the disk (docs/operations/standby.md)',
+  needsNameServerIn: 'a name server in {region}, at which every member is registered',
+  addNameServer:
+    'name it and its region in the cluster file, and run mq-raft cluster apply (docs/operations/cluster-file.md)',
+  noNameServerIn: 'the members know no name server in {region}',
+  nameServersUnlocated: 'the region of {addresses} is not recorded',
+  allRegisteredAt: 'every member is registered at {addresses} in {region}',
+  notRegisteredAt: 'not registered at {addresses} in {region}: {nodeIds}',
   needsNoZoneMajority: 'no zone with {majority} of {count} voters, a majority',
   spreadVoters:
     'without zone {zone} nothing is committed: spread the voters over three zones or more',

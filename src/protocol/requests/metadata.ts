@@ -380,9 +380,12 @@ const SUMMED = [
 function mergeTopics(a: TopicDescription, b: TopicDescription): TopicDescription {
   const nextMs = Math.min(a.nextDeliveryAtMs ?? Infinity, b.nextDeliveryAtMs ?? Infinity);
   const unlistedCount = (a.unlistedCount ?? 0) + (b.unlistedCount ?? 0);
+  // A broker group that passes the topic's messages on adds no queues.
+  const openCountOf = ({ isClosed, queueCount }: TopicDescription) => (isClosed ? 0 : queueCount);
   return {
     ...a,
-    queueCount: a.isFixed === true ? a.queueCount : a.queueCount + b.queueCount,
+    ...(a.isClosed && { isClosed: b.isClosed === true }),
+    queueCount: a.isFixed === true ? a.queueCount : openCountOf(a) + openCountOf(b),
     queues: mergeTopicRows([...a.queues, ...b.queues]),
     delayedCount: (a.delayedCount ?? 0) + (b.delayedCount ?? 0),
     ...(nextMs !== Infinity && { nextDeliveryAtMs: nextMs }),

@@ -1,7 +1,7 @@
 /** For the web page: who is connected, the last hour, and present rates. For the first two any node asks the others, so they need no leader. */
 import { onCluster } from '../security/access.ts';
 import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
-import { listOf, orNull, word } from './call-fields.ts';
+import { listOf, optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { mergeByName } from './route-by.ts';
 
@@ -21,6 +21,8 @@ const client = {
   topicCount: field(9, u32),
   /** The node that it is connected to. */
   node: field(10, text),
+  /** Absent if it has not proved a name. */
+  user: field(11, optional(text)),
 };
 
 /** Empty fields match every client. */

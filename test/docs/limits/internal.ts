@@ -18,7 +18,8 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
   'broker/common/quota-meters.ts': 'QUOTA_LIMITS.repeatDebtMsMax',
   'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax
-    ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax`,
+    ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax
+    ACCESS_LIMITS.pollersMax ACCESS_LIMITS.pollPauseMsMax`,
   'broker/front/classic/limits.ts':
     'REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.loggedLengthMax',
   'broker/front/grpc/limits.ts': `BACKGROUND_CALLS_MAX BACKGROUND_QUEUE_MAX CLIENTS_ALIKE_MS_MAX

@@ -1,5 +1,6 @@
 /** The limits that operators meet. */
 
+import { NAME_SERVER_COUNT_MAX } from '../../../src/protocol/name-server-list.ts';
 import { OUTLOOK_LISTED_MAX } from '../../../src/protocol/requests/outlook.ts';
 import {
   access,
@@ -120,11 +121,7 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
       ],
       ['Administrative calls at once', count(admin.ADMIN_CALLS_MAX), 'busy'],
       ["Changes in the group's history", count(state.AUDIT_LINES_MAX), 'the oldest is dropped'],
-      [
-        'Name servers of a broker',
-        count(settings.NAME_SERVER_COUNT_MAX),
-        'the broker does not start',
-      ],
+      ['Name servers of a broker', count(NAME_SERVER_COUNT_MAX), 'the broker does not start'],
       ['Nodes at a name server', count(namesrv.NODE_COUNT_MAX), 'the registration is refused'],
       [
         'One registration',

@@ -1,5 +1,6 @@
 /** The page in a real browser: clients, new topics and messages, users, quotas, the search, the account and the last hour. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import type { MqClient } from '../../../src/client/mq-client.ts';
@@ -51,7 +52,7 @@ async function aScene(owner: Owner): Promise<Scene> {
   const leader = await cluster.leader();
   const { http } = cluster.nodes.find(({ nodeId }) => nodeId !== leader) ?? cluster.node(leader);
   const scope = page.locator('dialog[open], main:not(:has(dialog[open]))');
-  const isOpening = /^(Add a|Create a|Send a|Set a)|^Change$/;
+  const isOpening = /^(Add a|Create a|Send a|Set a)|^(Change|Edit)$/;
   return {
     owner,
     cluster,
@@ -100,6 +101,61 @@ async function createAndSend({ client, fill, open, page, press, see }: Scene): P
   equal((await client.topicDescribe('refunds')).keepsUnconsumed, true);
   await open('placement');
   await page.getByRole('row', { name: /refunds.*broker-a 3 queues · 1 message/ }).waitFor();
+}
+
+async function saved({ page, press }: Scene, button: string): Promise<string> {
+  const [download] = await Promise.all([page.waitForEvent('download'), press(button)]);
+  return readFileSync(await download.path(), 'utf8');
+}
+
+async function downloadAndRemove(scene: Scene): Promise<void> {
+  const { client, fill, open, page, press, see } = scene;
+  // Longer than the page shows.
+  const body = 'é'.repeat(40_000);
+  await client.send([aMessage('refunds', body)]);
+  await open('messages?topic=refunds');
+  await see('2 messages');
+  const bodies = (await saved(scene, 'Download'))
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line).body);
+  deepEqual(bodies, [body, '{"id":9007199254740993,"a":1,"a":"<i>"}']);
+
+  await open('topics/refunds');
+  await press('Edit');
+  await page.getByRole('dialog').getByLabel('Permission').selectOption('4');
+  await fill('Keep at least', '48');
+  await press('Save');
+  await see('at least 2 days');
+  equal((await client.topicDescribe('refunds')).permission, 4);
+  await press('Purge');
+  await see('Removes 2 messages.');
+  await fill('Type refunds', 'refunds');
+  await press('Purge');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await open('account/refunds');
+  match(await saved(scene, 'Download as CSV'), /^day,topic,group,.*\r\n,refunds,,0,2,/);
+  match(await saved(scene, 'Download the losses'), /\nrefunds,.*,purge,page@/);
+  await open('topics/refunds');
+  await press('Delete');
+  await fill('Type refunds', 'refunds');
+  await press('Delete');
+  await page.getByRole('heading', { name: 'Topics' }).waitFor();
+  await rejects(client.topicDescribe('refunds'), { code: 'topicNotFound' });
+}
+
+async function changeSettings({ fill, open, page, press, see }: Scene): Promise<void> {
+  await open('settings');
+  await press('Change');
+  await fill('Value', '-1');
+  await press('Show the effect');
+  await see('must not be negative');
+  await fill('Value', '70');
+  await press('Show the effect');
+  await see('Nothing is deleted at once.');
+  await fill('Type retention-hours', 'retention-hours');
+  await press('Save');
+  await page.getByRole('row', { name: /retention-hours.* 70 / }).waitFor();
 }
 
 async function search({ open, press, see }: Scene): Promise<void> {
@@ -208,10 +264,12 @@ test('the page shows and changes clients, topics, users and accounts', options, 
     scene.page.on('pageerror', (error) => errors.push(error.message));
     await listClients(scene);
     await createAndSend(scene);
+    await downloadAndRemove(scene);
     await search(scene);
     await manageUsers(scene);
     await tellWhatIsAtRisk(scene);
     await showAccount(scene);
+    await changeSettings(scene);
     await outliveLeader(scene);
     deepEqual(errors, []);
   }, LONG_BODY_TIMEOUT_MS),

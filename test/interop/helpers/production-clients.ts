@@ -1,7 +1,7 @@
 /**
  * The two clients that production.long.test.ts runs inside its site.
  *
- *   send CA SECRET NAME       sends NAME-1, NAME-2, ... until the file NAME.stop exists, and prints each that is stored
+ *   send CA SECRET NAME [TO]  sends NAME-1, NAME-2, ... until the file NAME.stop exists, and prints each that is stored
  *   anonymous CA ADDRESS...   tries each port without credentials, with and without TLS; prints the answers
  */
 import { existsSync, readFileSync } from 'node:fs';
@@ -12,14 +12,19 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { connect } from '../../../src/bin/library.ts';
 import { openSender } from './secured-sender.ts';
 
+const ENDPOINTS = '10.0.0.1:8081;10.0.0.2:8081;10.0.0.3:8081';
 const SEND_INTERVAL_MS = 100;
 const SEND_TIMEOUT_MS = 60_000;
 
 const [mode, caPath = '', ...args] = process.argv.slice(2);
 const ca = readFileSync(caPath, 'utf8');
 
-async function send([secretKey = '', name]: readonly string[]): Promise<void> {
-  const mq = connect('10.0.0.1:8081;10.0.0.2:8081;10.0.0.3:8081', {
+async function send([
+  secretKey = '',
+  name,
+  endpoints = ENDPOINTS,
+]: readonly string[]): Promise<void> {
+  const mq = connect(endpoints, {
     ca,
     timeoutMs: SEND_TIMEOUT_MS,
     credentials: { accessKey: 'shop', secretKey },

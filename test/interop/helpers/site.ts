@@ -15,13 +15,13 @@ import { waitFor } from './test-cluster.ts';
 /** Machine N is 10.0.0.N and mqN.example.com. */
 const MACHINES = [1, 2, 3, 4, 5, 6];
 const PROGRAMS = { 'mq-raft': 'mq-raft', 'mq-raft-broker': 'broker', 'mq-raft-namesrv': 'namesrv' };
-const SETUP = `
+const setupOf = (machines: readonly number[]): string => `
 mount -t tmpfs none /run
 mount --bind var-lib /var/lib
 mount --bind hosts /etc/hosts
 hostname localhost
 ip link add switch up type bridge
-for n in ${MACHINES.join(' ')}; do
+for n in ${machines.join(' ')}; do
   ip netns add 10.0.0.$n
   ip link add port$n type veth peer name eth0 netns 10.0.0.$n
   ip link set port$n master switch up
@@ -54,12 +54,12 @@ export class Site {
   }
 
   /** Needs what `whyNoContainers` checks. */
-  static async open(owner: Owner): Promise<Site> {
+  static async open(owner: Owner, machines: readonly number[] = MACHINES): Promise<Site> {
     const cwd = aWorkingDirectory(owner);
     for (const folder of ['bin', 'var-lib']) mkdirSync(join(cwd, folder));
-    const hosts = MACHINES.map((n) => `10.0.0.${n} mq${n}.example.com\n`);
+    const hosts = machines.map((n) => `10.0.0.${n} mq${n}.example.com\n`);
     writeFileSync(join(cwd, 'hosts'), `127.0.0.1 localhost\n${hosts.join('')}`);
-    const holder = spawn('unshare', [...CONTAINER, 'sh', '-ec', SETUP], {
+    const holder = spawn('unshare', [...CONTAINER, 'sh', '-ec', setupOf(machines)], {
       cwd,
       stdio: ['pipe', 'pipe', 'inherit'],
     });

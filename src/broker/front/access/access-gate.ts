@@ -42,6 +42,7 @@ import { Enforcement, type EnforcementOptions, isOperation } from './enforcement
 import { Permissions } from './permissions.ts';
 import { type AccessEvent, RefusalBook } from './refusal-book.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
+import { isUnfinished, RepeatedPolls } from './repeated-polls.ts';
 import { type Lookup, touchedBy } from './touched.ts';
 import { whileAuthorized } from './while-authorized.ts';
 
@@ -73,6 +74,7 @@ export class AccessGate {
   /** Bulk reads such as backups make many calls, so they are recorded once a minute. */
   readonly #bulkReads: RefusalBook;
   readonly #refusals: RefusalBook;
+  readonly #polls: RepeatedPolls;
 
   constructor(options: AccessGateOptions) {
     this.#options = options;
@@ -80,6 +82,7 @@ export class AccessGate {
     this.#authenticator = new Authenticator(options);
     this.#permissions = new Permissions(options, this.#authenticator);
     this.#enforcement = new Enforcement(options, this.#permissions);
+    this.#polls = new RepeatedPolls(clock);
     this.#rules = new CurrentRules(clock);
     options.state.access.watch?.(() => {
       for (const recheck of this.#rechecks) recheck();
@@ -367,7 +370,10 @@ export class AccessGate {
       await tell(failureOf(error));
       throw error;
     }
-    await tell(troubleOf(answer) ?? 'done');
+    const trouble = troubleOf(answer);
+    // A failure is always recorded.
+    const state = trouble !== null && isUnfinished(trouble) ? trouble.message : null;
+    if (!this.#polls.isRepeated(asker, request, state)) await tell(trouble ?? 'done');
     return answer;
   }
 

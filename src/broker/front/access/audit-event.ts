@@ -14,6 +14,8 @@ export interface Named {
 
 export type Outcome = Worded | 'done' | 'allowed' | 'failed';
 
+const SETTING_CHANGES = ['settingPut', 'POST /api/settingSet'];
+
 const TOLD = [
   'topic',
   'group',
@@ -67,7 +69,8 @@ export function eventOf(
   const about = Object.entries(request).flatMap(([name, value]: readonly [string, unknown]) => {
     if (name === 'secret' && value !== undefined) return 'secret=(changed)';
     // The `key` of other requests is a message's.
-    const isSetting = request.kind === 'settingPut' && (name === 'key' || name === 'value');
+    const isSetting =
+      SETTING_CHANGES.includes(request.kind) && (name === 'key' || name === 'value');
     const isTold = isSetting || TOLD.includes(name);
     if (!isTold || value === undefined || value === null || value === '') return [];
     return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`;

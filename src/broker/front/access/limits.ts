@@ -1,5 +1,8 @@
 /** Bounds of access control, each with its reason. */
 export const ACCESS_LIMITS = {
+  /** Operators whose last request is remembered, and the longest pause between two polls of one command. */
+  pollersMax: 64,
+  pollPauseMsMax: 20_000,
   /** Most recent pairs of user and address kept. */
   oldSecretUsesMax: 1_000,
   /** Cached decisions per user, one for each topic or consumer group in use. */

@@ -126,6 +126,10 @@ class TelemetryStream implements ClientStream {
     return this.#caller.peer;
   }
 
+  get user(): string | undefined {
+    return this.#asker.kind === 'user' ? this.#asker.name : undefined;
+  }
+
   get wanted(): string {
     return this.#call.getHost();
   }

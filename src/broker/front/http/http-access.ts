@@ -1,7 +1,7 @@
 /** The permissions that HTTP paths need, and the credentials of a request: Basic, Bearer or a client certificate. */
 import type { IncomingMessage } from 'node:http';
 import { verifiedIdentityOf } from '../../../io/certificate-identity.ts';
-import { type Needs, onCluster } from '../../../protocol/security/access.ts';
+import { type Needs, onCluster, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import { tokenOfHeader } from '../../../protocol/security/access-token.ts';
 import { signatureOfBasic } from '../../../protocol/security/signature.ts';
 import type { AccessGate, Asker } from '../access/access-gate.ts';
@@ -25,7 +25,7 @@ const PUBLIC = new Set([
 
 /** These show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(
-  ['find', 'trace', 'browse', 'search', 'letters', 'waiting', 'audit', 'users'].map(
+  ['find', 'message', 'trace', 'browse', 'search', 'letters', 'waiting', 'audit', 'users'].map(
     (name) => `/api/${name}`,
   ),
 );
@@ -46,6 +46,17 @@ export function purposeOfPage(method: string, path: string): Purpose {
 export function needsOfPage(method: string, path: string): Needs {
   if (PUBLIC.has(path)) return 'anybody';
   return method === 'POST' || FOR_OPERATORS.has(path) ? 'operator' : [onCluster('get')];
+}
+
+/** With `enforce`, the rules say whose messages a user sees, as on the command line. null: the path shows none. */
+export function needsOfMessages({ pathname, searchParams }: URL): Needs | null {
+  const [name, topic] = [pathname.slice('/api/'.length), searchParams.getAll('topic').at(-1) ?? ''];
+  if (name === 'letters')
+    return [onCluster('get'), onGroup(searchParams.getAll('group').at(-1) ?? '', 'sub')];
+  // These two look in all topics, and their handlers leave out what the user may not read.
+  if (name === 'waiting' || (name === 'find' && topic === '')) return [onCluster('get')];
+  const isOfTopic = ['find', 'message', 'trace', 'browse', 'search'].includes(name);
+  return isOfTopic ? [onCluster('get'), onTopic(topic, 'sub')] : null;
 }
 
 export function askerOfRequest(access: AccessGate, request: IncomingMessage): Asker {

@@ -5,7 +5,7 @@ import { createAdminCallClient } from '../../../client/admin-client.ts';
 import { Connections } from '../../../client/connections.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AdminCall, AdminReply } from '../../../protocol/admin/admin.ts';
-import type { Departure } from '../../../protocol/admin/admin-report.ts';
+import type { Departure, KnownNameServer } from '../../../protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../../protocol/broker-api.ts';
 import type { Worded } from '../../../protocol/failures/reasons.ts';
 import type { SecurityReport } from '../../../protocol/requests/security.ts';
@@ -44,6 +44,7 @@ export interface NodeFacts {
   readonly nameConflict?: NameConflict | undefined;
   /** Its values of the settings that the cluster has not recorded. */
   readonly unrecorded?: readonly SettingRow[];
+  readonly nameServers?: readonly KnownNameServer[];
 }
 
 /** Long-running work on one node. Each returns a sentence for the operator, or throws AdminError. */

@@ -43,6 +43,7 @@ import { sameSecurityCheck } from './plan/requirement.ts';
 import { classicRepeatsCheck, sameSettingsCheck } from './plan/settings-check.ts';
 import { siteHealthChecks } from './plan/site-checks.ts';
 import { standbyLagCheck } from './plan/standby-lag-check.ts';
+import { standbyNameServerChecks } from './plan/standby-name-servers.ts';
 import { zoneChecks } from './plan/zone-checks.ts';
 import { type GroupView, isWellIn } from './view/group-view.ts';
 import type { Answers } from './view/survey.ts';
@@ -83,11 +84,13 @@ export function examine(
     ...siteHealthChecks(view, stall),
     ...(standbys ? [standbyLagCheck(standbys)] : []),
   ];
+  const preparations = standbyNameServerChecks(view.membership.members, healths);
   const ofCertificates = certificateCheck(healths);
   const settingsCheck = sameSettingsCheck(healths);
   const repeatsCheck = classicRepeatsCheck(healths);
   return {
     members,
+    ...(preparations.length > 0 && { preparations: { checks: preparations } }),
     ...(repeatsCheck && { repeatsCheck }),
     ...(settingsCheck && { settingsCheck }),
     ...(ofCertificates && { certificateCheck: ofCertificates }),

@@ -1,8 +1,7 @@
 /** `mq-raft cluster settings [get|set]`. */
 import type { Command } from 'commander';
-import { clusterSettings } from '../../../config/cluster-settings.ts';
+import { settingValueOf } from '../../../config/cluster-settings.ts';
 import { nearestWord } from '../../../config/nearest.ts';
-import { valueOfText } from '../../../config/settle.ts';
 import {
   declarationOf,
   isSettingKey,
@@ -91,7 +90,7 @@ async function show(
 
 function textOfValue(key: SettingKey, text: string, topic: Word): string {
   if (topic !== undefined && text === INHERIT) return '';
-  const value = valueOfText(text, clusterSettings[key]);
+  const value = settingValueOf(key, text);
   const problem = valueProblem(key, value);
   if (problem === null) return String(value);
   const todo = `for example ${declarationOf(key).example}`;

@@ -12,6 +12,7 @@ import {
   SurvivingHistory,
 } from '../../../store/offline/reconcile/surviving-history.ts';
 import { CliError, usageError } from '../../invocation/cli-error.ts';
+import { severalGroups } from '../../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import { Progress } from '../../invocation/progress.ts';
@@ -21,6 +22,7 @@ import {
   readingTrouble,
   type StoreDirectory,
 } from '../../log/log-directory.ts';
+import { withBrokerGroup } from '../../output/json.ts';
 import {
   directoryJson,
   directoryText,
@@ -47,8 +49,8 @@ export const reconcileVerb: Verb = {
   name: 'reconcile',
   short: null,
   description: 'list what a fail-over has lost, from directories of the old site',
-  help: `The directories belong to one broker group, and are only read. Give all that you
-have. --resend stores each message once, however often you run it.
+  help: `The directories are only read. Give all that you have, of all broker groups.
+--resend stores each message once, however often you run it.
 
 Examples:
   mq-raft site reconcile /mnt/old/n1 /mnt/old/n2 --export lost.jsonl
@@ -83,34 +85,86 @@ async function reconcile(
   checkExportPath(options.export, directories);
   // The states in the list change with each message that is stored, so it is never the same again.
   if (options.resend) await requireNoExport(environment.stores.disk, options);
-  const tally = new Tally();
-  const text = () =>
-    `${tally.counts.message.committed + tally.counts.message.unknown} messages ...`;
+  const comparisons: Comparison[] = [];
+  const countOf = ({ tally: { counts } }: Comparison) =>
+    counts.message.committed + counts.message.unknown;
+  const text = () => `${comparisons.reduce((sum, each) => sum + countOf(each), 0)} messages ...`;
   const progress = new Progress(environment.stderr, environment.clock, text);
   const show = (lines: string): Promise<void> => {
     progress.erase();
     print(lines);
     return environment.stdout.drained();
   };
+  const requireUnused = async (): Promise<void> => {
+    for (const { stillUnused } of stores) await stillUnused();
+  };
   try {
-    const history = await historyOf(invocation, directories[0] ?? '');
-    const logs: OldLog[] = [];
-    for (const directory of directories) logs.push(await read(invocation, directory, history));
-    for (const { stillUnused } of stores) await stillUnused();
-    await show(logs.map(output === 'json' ? directoryJson : directoryText).join(''));
-    await list(invocation, { history, logs, options }, (item) => {
-      tally.add(item);
-      return show(output === 'json' ? itemJson(item, false) : itemText(item));
+    for (const [brokerGroup, own] of await byBrokerGroup(invocation, directories)) {
+      const history = await historyOf(invocation, brokerGroup);
+      const logs: OldLog[] = [];
+      for (const directory of own) logs.push(await read(invocation, directory, history));
+      comparisons.push({ history, logs, tally: new Tally() });
+    }
+    await requireUnused();
+    await exporting(invocation, options, async (add) => {
+      for (const comparison of comparisons) {
+        const { history, logs, tally } = comparison;
+        const json = (line: string) =>
+          comparisons.length > 1 ? withBrokerGroup(line, history.groupId) : line;
+        const say = (asJson: string, asText: string) =>
+          show(output === 'json' ? json(asJson) : asText);
+        const heading = comparisons.length > 1 ? `== ${history.groupId}\n` : '';
+        await say(logs.map(directoryJson).join(''), heading + logs.map(directoryText).join(''));
+        await list(invocation, comparison, options, async (item) => {
+          tally.add(item);
+          await add?.(json(itemJson(item, true)));
+          await say(itemJson(item, false), itemText(item));
+        });
+        await requireUnused();
+        const missing = missingVotersOf(logs, history);
+        await say(summaryJson(tally, missing), summaryText(tally, missing));
+      }
     });
-    for (const { stillUnused } of stores) await stillUnused();
-    const summary = output === 'json' ? summaryJson : summaryText;
-    await show(summary(tally, missingVotersOf(logs, history)));
   } finally {
     progress.stop();
   }
-  if (tally.states.lacking > 0) invocation.note('Add --resend to store the lacking messages.');
-  if (options.resend && tally.states.refused > 0) return CLI_EXIT.failure;
-  return tally.unreadableCount > 0 ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+  await noteOtherGroups(invocation, comparisons);
+  const some = (has: (tally: Tally) => boolean) => comparisons.some(({ tally }) => has(tally));
+  if (some(({ states }) => states.lacking > 0))
+    invocation.note('Add --resend to store the lacking messages.');
+  if (options.resend && some(({ states }) => states.refused > 0)) return CLI_EXIT.failure;
+  return some(({ unreadableCount }) => unreadableCount > 0) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+}
+
+/** With --group, all count as that group's, and one of another is refused when it is read. */
+async function byBrokerGroup(invocation: Invocation, directories: readonly string[]) {
+  const groups = new Map<string, readonly string[]>();
+  for (const directory of directories) {
+    const { names } = await viewStore(invocation.environment.stores.disk, directory).catch(
+      (error: unknown) => Promise.reject(readingTrouble(error, directory)),
+    );
+    // A directory with a damaged superblock is refused by the reader, which names the cause.
+    const brokerGroup =
+      invocation.brokerGroup.brokerGroup ?? names?.groupId ?? [...groups.keys()].at(-1);
+    if (brokerGroup === undefined) throw refusal(`${directory} has no valid superblock`);
+    groups.set(brokerGroup, [...(groups.get(brokerGroup) ?? []), directory]);
+  }
+  return [...groups].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+/** "Complete" is said of one broker group. */
+async function noteOtherGroups(
+  invocation: Invocation,
+  comparisons: readonly Comparison[],
+): Promise<void> {
+  const groups = (await severalGroups(invocation, { usesClient: true })) ?? [];
+  const others = groups.filter(({ group }) =>
+    comparisons.every(({ history }) => history.groupId !== group),
+  );
+  if (others.length > 0)
+    invocation.note(
+      `No directory of ${others.map(({ group }) => group).join(', ')} was given, so the list lacks what was lost there.`,
+    );
 }
 
 const STOP = 'stop the broker: a node of the old site must not run';
@@ -144,12 +198,7 @@ function takenExport(path: string, why: string): CliError {
   return refusal(`${path} ${why}`, 'give another --export, or --overwrite');
 }
 
-async function historyOf(invocation: Invocation, directory: string): Promise<SurvivingHistory> {
-  const { names } = await viewStore(invocation.environment.stores.disk, directory).catch(
-    (error: unknown) => Promise.reject(readingTrouble(error, directory)),
-  );
-  const brokerGroup = invocation.brokerGroup.brokerGroup ?? names?.groupId;
-  if (brokerGroup === undefined) throw refusal(`${directory} has no valid superblock`);
+async function historyOf(invocation: Invocation, brokerGroup: string): Promise<SurvivingHistory> {
   const answer = await invocation
     .client()
     .askGroup(brokerGroup, { kind: 'termHistory' }, callOptionsOf(invocation));
@@ -175,49 +224,53 @@ async function read(
 interface Comparison {
   readonly history: SurvivingHistory;
   readonly logs: readonly OldLog[];
-  readonly options: ReconcileOptions;
+  readonly tally: Tally;
 }
 
 async function list(
   invocation: Invocation,
-  { history, logs, options }: Comparison,
-  show: (item: JudgedItem) => Promise<void>,
+  { history, logs }: Comparison,
+  options: ReconcileOptions,
+  onItem: (item: JudgedItem) => Promise<void>,
 ): Promise<void> {
   const { environment, signal } = invocation;
-  const { disk, scratch, writable } = environment.stores;
+  const { disk, scratch } = environment.stores;
   const branches = lostBranchesOf(logs, history);
   const isComplete =
     missingVotersOf(logs, history)?.length === 0 &&
     branches.every(({ unreadable }) => unreadable.length === 0);
-  const run = (onItem: typeof show) =>
-    scratch((store) =>
-      reconcileBranches(branches, {
-        disk,
-        signal,
-        scratch: store,
-        isResending: options.resend === true,
-        allowsNewTopics: options.intoNewTopics === true,
-        mayLackRecalls: !isComplete && options.evenIfRecalled !== true,
-        ask: async (request) =>
-          (await invocation.client().askGroup(history.groupId, request, callOptionsOf(invocation)))
-            .outcomes,
-        onItem,
-      }),
-    );
+  await scratch((store) =>
+    reconcileBranches(branches, {
+      disk,
+      signal,
+      scratch: store,
+      isResending: options.resend === true,
+      allowsNewTopics: options.intoNewTopics === true,
+      mayLackRecalls: !isComplete && options.evenIfRecalled !== true,
+      ask: async (request) =>
+        (await invocation.client().askGroup(history.groupId, request, callOptionsOf(invocation)))
+          .outcomes,
+      onItem,
+    }),
+  );
+}
+
+/** @param work gets null without --export */
+async function exporting(
+  { environment }: Invocation,
+  options: ReconcileOptions,
+  work: (add: ((line: string) => Promise<void>) | null) => Promise<void>,
+): Promise<void> {
+  const { writable } = environment.stores;
   try {
-    if (options.export === undefined) return await run(show);
+    if (options.export === undefined) return await work(null);
     const path = resolve(options.export);
-    await writeLines(
-      writable,
-      path,
-      (add) => run((item) => add(itemJson(item, true)).then(() => show(item))),
-      async (part) => {
-        const isTaken = options.overwrite !== true && (await differs(writable, path, part));
-        if (!isTaken) return writable.publish(part, path);
-        await writable.remove(part);
-        throw takenExport(path, 'has another list');
-      },
-    );
+    await writeLines(writable, path, work, async (part) => {
+      const isTaken = options.overwrite !== true && (await differs(writable, path, part));
+      if (!isTaken) return writable.publish(part, path);
+      await writable.remove(part);
+      throw takenExport(path, 'has another list');
+    });
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     const todo = 'rerun the command: no message is stored twice';

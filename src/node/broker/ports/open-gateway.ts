@@ -13,6 +13,7 @@ import { MqClient } from '../../../client/mq-client.ts';
 import { NodeDirectory } from '../../../client/node-directory.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { listedGroups } from '../../../store/state/features/placement/listed-groups.ts';
+import type { NodeNameServers } from '../name-servers.ts';
 import type { NodePorts } from '../node-ports.ts';
 import { asCaller } from './former-callers.ts';
 
@@ -25,7 +26,11 @@ export interface OpenGateway {
   readonly started: Promise<void>;
 }
 
-export function openGateway(ports: NodePorts, broker: Broker): OpenGateway {
+export function openGateway(
+  ports: NodePorts,
+  broker: Broker,
+  nameServers: NodeNameServers,
+): OpenGateway {
   const { options, access, clock, network, replica, onSuperseded } = ports;
   const memberRaftAddress = (member: NodeId) => addressOf(replica, member);
   // Runs after sockets have been polled, so that calls from many clients, and gRPC calls that arrive one by one, are
@@ -41,8 +46,10 @@ export function openGateway(ports: NodePorts, broker: Broker): OpenGateway {
     soon,
   });
   const { clusterId, groupId } = replica.status();
-  const servers = options.nameServers.map((address) => network.connectNameServer(address, null));
+  const connectTo = (address: string) => network.connectNameServer(address, null);
+  const servers = nameServers.addresses().map(connectTo);
   const directory = new NodeDirectory({ nameServers: servers, endpoints: [], clock });
+  nameServers.onChange((addresses) => directory.moveTo(addresses, connectTo));
   const timeoutMs = OTHER_GROUPS.routeCallMs;
   const connect = (address: string) =>
     asCaller(network.connectBroker(address), replica, onSuperseded);

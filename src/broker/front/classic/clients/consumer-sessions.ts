@@ -17,11 +17,18 @@ export function classicConsumers(members: LocalMembers): ConsumerSource {
       }
     },
     *clients() {
-      for (const { address, heartbeat, program } of members.peers) {
+      for (const { address, asker, heartbeat, program } of members.peers) {
         if (heartbeat === null) continue;
         const { clientId, consumerGroups, producerGroups } = heartbeat;
         const [language, version] = [program.language, releaseOf(program.version)];
-        const client = { clientId, protocol: 'remoting', address, language, version } as const;
+        const client = {
+          clientId,
+          protocol: 'remoting',
+          address,
+          language,
+          version,
+          ...(asker?.kind === 'user' && { user: asker.name }),
+        } as const;
         for (const group of producerGroups) {
           if (group !== INNER_PRODUCER) yield { ...client, role: 'producer', group, topics: [] };
         }

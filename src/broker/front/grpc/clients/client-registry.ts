@@ -37,6 +37,7 @@ export interface ClientStream {
   /** From the client's headers. */
   readonly namespace: string;
   readonly version: string;
+  readonly user?: string | undefined;
   /** @returns false when the client cannot be asked at the moment */
   askAbout(topic: string, transaction: OrphanedTransaction): boolean;
   /** @returns false when the client cannot be told at the moment */

@@ -41,6 +41,7 @@ export function grpcConsumers(clients: ClientRegistry): ConsumerSource {
           address: stream.peer,
           language: LANGUAGES[languageOf(settings)] ?? '',
           version: stream.version,
+          ...(stream.user !== undefined && { user: stream.user }),
           group: group === null ? '' : storageName(group, stream.namespace),
           topics: (topics ?? []).map((topic) => storageName(topic, stream.namespace)),
         };

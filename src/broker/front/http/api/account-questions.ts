@@ -1,15 +1,17 @@
 /** The account of a topic, its losses, and the outlook of retention. */
 import { parseDay } from '../../../../base/parse-day.ts';
+import { accountCsv, lossesCsv } from '../../../../client/account-csv.ts';
 import {
   type AccountQuery,
   type AccountSource,
+  readAccount,
   readAccountPage,
   readLosses,
 } from '../../../../client/cluster-account.ts';
 import type { AccountAsked } from '../../../../page/api.ts';
 import { silentGroup } from '../../../../protocol/failure-reason.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { dayOf } from '../../../../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS, dayOf } from '../../../../protocol/requests/account.ts';
 import { checkGroupName, checkTopicName, quoted } from '../../../common/names.ts';
 import { API_LIMITS } from '../limits.ts';
 import type { PageSources, SilentGroup } from './page-sources.ts';
@@ -21,7 +23,7 @@ const { callMs, listMs, lossesMax, restPerWork } = API_LIMITS;
 export function accountQuestions(
   { clock, cluster }: PageSources,
   shared: SharedAnswers,
-): Pick<QuestionHandlers, 'account' | 'losses' | 'outlook'> {
+): Pick<QuestionHandlers, 'account' | 'accountFile' | 'losses' | 'outlook'> {
   const fromAll = <Answer>(key: string, read: (source: AccountSource) => Promise<Answer>) => {
     const answer = async () => {
       const silent: SilentGroup[] = [];
@@ -46,6 +48,17 @@ export function accountQuestions(
       return fromAll(`account ${JSON.stringify(query)}`, (source) =>
         readAccountPage(source, query),
       );
+    },
+    // A file must not pass for the whole, so it fails if a broker group does not answer.
+    accountFile: async ({ losses, ...asks }) => {
+      const query = queryOf(asks, clock.wallMs());
+      const source: AccountSource = {
+        brokerGroups: cluster.groups,
+        ask: (brokerGroup, request) => cluster.ask(brokerGroup, request, callMs),
+      };
+      if (losses === undefined) return { csv: accountCsv(await readAccount(source, query), []) };
+      const countMax = ACCOUNT_LIMITS.keptLossCount * cluster.groups.length;
+      return { csv: lossesCsv(query.topic, (await readLosses(source, query, countMax)).losses) };
     },
     losses: (asks) => {
       const query = queryOf(asks, clock.wallMs());

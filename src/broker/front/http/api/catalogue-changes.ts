@@ -1,15 +1,16 @@
 /**
- * Changes to topics, consumer groups, users, rules and quotas. Each goes to every broker group, as on the command line, and
+ * Changes to topics, consumer groups, users, rules, quotas and settings. Each goes to every broker group, as on the command line, and
  * fails if one does not answer. The services hold the rules.
  */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
+import { PhysicalOffset } from '../../../../base/units.ts';
 import { askEvery } from '../../../../client/every-group.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../../../protocol/security/access.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/security/access-token.ts';
-import { BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
+import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type AnyChange, change } from './change.ts';
 import type { PageSources } from './page-sources.ts';
@@ -29,6 +30,23 @@ const FORMS = {
     isFixed: z.boolean(),
   }),
   topicKeep: z.object({ topic: z.string(), keepsUnconsumed: z.boolean() }),
+  topicEdit: z.object({
+    topic: z.string(),
+    messageTypes: z.array(z.uint32()),
+    queueCount: z.uint32().optional(),
+    permission: z.uint32().optional(),
+    minRetentionMs: z.int().min(0).optional(),
+    maxRetentionMs: z.int().min(0).optional(),
+  }),
+  topicPurge: z.object({
+    topic: z.string(),
+    withDelayed: z.boolean(),
+    plans: z.array(
+      z.object({ brokerGroup: z.string(), beforeOffset: z.int().min(0).transform(PhysicalOffset) }),
+    ),
+  }),
+  topicDelete: z.object({ topic: z.string() }),
+  settingSet: z.object({ key: z.string(), value: z.string(), isDryRun: z.boolean() }),
   groupPause: z.object({ group: z.string(), isPaused: z.boolean() }),
   userAdd: z.object({ user, isSuper: z.boolean() }),
   userRotate: z.object({ user, keepOldMs: z.int().min(0).max(TOKEN_VALIDITY_MS_MAX) }),
@@ -83,6 +101,7 @@ export function catalogueChanges({
     topicKeep: change<'topicKeep', Forms['topicKeep']>(FORMS.topicKeep, (order) =>
       done({ kind: 'topicChange', mayCreate: false, messageTypes: [], ...order }),
     ),
+    ...removingChanges(cluster, inAll),
     groupPause: change<'groupPause', Forms['groupPause']>(FORMS.groupPause, (order) =>
       done({ kind: 'groupChange', mayCreate: false, ...order }),
     ),
@@ -118,6 +137,43 @@ export function catalogueChanges({
     ),
     quotaSet: change<'quotaSet', Forms['quotaSet']>(FORMS.quotaSet, (order) =>
       done({ kind: 'quotaPut', isDryRun: false, ...order }),
+    ),
+  };
+}
+
+/** Those that can remove messages. The account of the losses names the actor. */
+function removingChanges(
+  cluster: PageSources['cluster'],
+  inAll: <R extends BrokerRequest>(request: R) => Promise<AnswerTo<R>>,
+) {
+  return {
+    topicEdit: change<'topicEdit', Forms['topicEdit']>(FORMS.topicEdit, async (order) => {
+      await inAll({ kind: 'topicChange', mayCreate: false, ...order });
+      return {};
+    }),
+    topicPurge: change<'topicPurge', Forms['topicPurge']>(
+      FORMS.topicPurge,
+      async ({ plans, ...order }, { actor }) => {
+        for (const { beforeOffset, brokerGroup } of plans) {
+          const request = { kind: 'topicPurge', ...order, beforeOffset, actor } as const;
+          await cluster.ask(brokerGroup, request, API_LIMITS.changeMs);
+        }
+        return {};
+      },
+    ),
+    topicDelete: change<'topicDelete', Forms['topicDelete']>(
+      FORMS.topicDelete,
+      async (order, { actor }) => {
+        await inAll({ kind: 'topicDelete', ...order, actor });
+        return {};
+      },
+    ),
+    settingSet: change<'settingSet', Forms['settingSet']>(
+      FORMS.settingSet,
+      async (order, { actor }) => {
+        const { plans } = await inAll({ kind: 'settingPut', ...order, actor });
+        return { plans };
+      },
     ),
   };
 }

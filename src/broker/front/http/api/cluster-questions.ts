@@ -1,5 +1,6 @@
 /** Queries about clients, the last hour, placement, users and quotas. */
 
+import { partsOf } from '../../../../client/every-group.ts';
 import type {
   ClientRow,
   History,
@@ -31,7 +32,10 @@ const RATE_UNITS_PER_MESSAGE = 1_000;
 export function clusterQuestions(
   sources: PageSources,
   shared: SharedAnswers,
-): Pick<QuestionHandlers, 'clients' | 'history' | 'placement' | 'users' | 'quotas'> {
+): Pick<
+  QuestionHandlers,
+  'clients' | 'history' | 'placement' | 'users' | 'quotas' | 'settings' | 'purgePlan'
+> {
   const { cluster } = sources;
   return {
     clients: async ({ find = '', from, group = '', role = '', topic = '' }) => {
@@ -56,6 +60,7 @@ export function clusterQuestions(
       const request = { kind: 'trafficHistory', of, name, isLast: false } as const;
       return shared.get(JSON.stringify(request), () => history(sources, request));
     },
+    ...planQuestions(sources),
     placement: async ({ brokerGroup = '', find = '', from }) => {
       const { rows, ...rest } = await shared.get(
         'placement',
@@ -95,6 +100,22 @@ export function clusterQuestions(
   };
 }
 
+function planQuestions({ cluster }: PageSources): Pick<QuestionHandlers, 'settings' | 'purgePlan'> {
+  return {
+    settings: async () => {
+      const { answer, silent } = await cluster.askAll({ kind: 'settingList' }, callMs);
+      return { settings: answer.settings, silent };
+    },
+    purgePlan: async ({ topic = '' }) => {
+      const parts = await partsOf(cluster.groups, async (brokerGroup) => {
+        const { plans } = await cluster.ask(brokerGroup, { kind: 'topicPurgePlan', topic }, listMs);
+        return plans.map((plan) => ({ ...plan, brokerGroup }));
+      });
+      return { plans: parts.flat() };
+    },
+  };
+}
+
 /** A client has one row, however many nodes it is connected to. */
 async function clientRows({ cluster }: PageSources, request: ClientListRequest) {
   const { parts, silent } = await askEach(cluster, async (brokerGroup) => {
@@ -111,6 +132,9 @@ async function clientRows({ cluster }: PageSources, request: ClientListRequest) 
     ({ clientId, group, role }) => `${role} ${group} ${clientId}`,
     (a, b) => ({
       ...(a.protocol === 'unknown' ? b : a),
+      // Clients choose their ids, so two users can have the same.
+      ...(a.user &&
+        b.user && { user: [...new Set(`${a.user}, ${b.user}`.split(', '))].join(', ') }),
       nodes: [...new Set([...a.nodes, ...b.nodes])].sort(),
     }),
   );

@@ -7,11 +7,11 @@ import { offsetBefore } from '../../../../protocol/fork-offsets.ts';
 import type { DeadLetter } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { allSilent, askEach } from './lists.ts';
-import { bodyView, filledQueues, numberOf, withViews } from './message-views.ts';
-import type { PageSources, Rows } from './page-sources.ts';
-import type { QuestionHandlers } from './visitors.ts';
+import { bodyView, filledQueues, numberOf, wholeMessage, withViews } from './message-views.ts';
+import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
+import type { QuestionHandlers, Visitor } from './visitors.ts';
 
-type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
+type Kind = 'find' | 'message' | 'trace' | 'browse' | 'letters' | 'waiting';
 
 const { callMs, lettersMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
 /** For the latest messages of a topic, only this many of its most recently written queues are read. */
@@ -23,16 +23,12 @@ export function messageQuestions(
 ): Pick<QuestionHandlers, Kind> {
   const { cluster } = sources;
   return {
-    find: async ({ id, topic = '' }) => {
-      const request = {
-        kind: 'messageFind',
-        topic,
-        id: String(id),
-        countMax: messagesMax,
-      } as const;
-      const { answer, silent } = await cluster.askAll(request, callMs);
-      return { messages: await withViews(sources, answer.messages.slice(0, messagesMax)), silent };
+    find: async ({ id = '', topic = '' }, { mayRead }) => {
+      const ask = (within: string) => findIn(sources, within, id);
+      const { rows, silent } = await readable(topics, topic, messagesMax, mayRead, ask);
+      return { messages: await withViews(sources, rows), silent };
     },
+    message: (asks) => wholeMessage(sources, asks),
     trace: ({
       bornAtMs,
       bornHost = '',
@@ -56,11 +52,18 @@ export function messageQuestions(
     browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
     letters: ({ group, brokerGroup = '', before = '' }) =>
       letterPage(sources, String(group), brokerGroup, before),
-    waiting: async () => {
-      const asked = { topic: '', id: '', onlyParked: false, countMax: transactionsMax };
+    waiting: async (_asks, { mayRead }) => {
+      const list = async (topic: string) => {
+        const asked = { topic, id: '', onlyParked: false, countMax: transactionsMax };
+        const { answer, silent } = await cluster.askAll(
+          { kind: 'transactionList', ...asked },
+          callMs,
+        );
+        return { ...answer, rows: answer.transactions, silent };
+      };
       const [{ rows, silent }, open] = await Promise.all([
         topics(),
-        cluster.askAll({ kind: 'transactionList', ...asked }, callMs),
+        readable(topics, '', transactionsMax, mayRead, list),
       ]);
       const delayed = rows
         .filter(({ delayedCount }) => delayedCount > 0)
@@ -68,11 +71,8 @@ export function messageQuestions(
           return { topic, count, nextMs };
         })
         .sort((a, b) => (a.nextMs ?? 0) - (b.nextMs ?? 0));
-      const { openCount, parkedCount } = open.answer;
-      const transactions = await withViews(
-        sources,
-        open.answer.transactions.slice(0, transactionsMax),
-      );
+      const { openCount, parkedCount } = open;
+      const transactions = await withViews(sources, open.rows);
       return {
         delayed: delayed.slice(0, rowsMax),
         delayedTopicCount: delayed.length,
@@ -83,6 +83,41 @@ export function messageQuestions(
       };
     },
   };
+}
+
+async function findIn({ cluster }: PageSources, topic: string, id: string) {
+  const request = { kind: 'messageFind', topic, id, countMax: messagesMax } as const;
+  const { answer, silent } = await cluster.askAll(request, callMs);
+  return { rows: answer.messages, silent };
+}
+
+interface Listed {
+  readonly rows: readonly { readonly message: { readonly topic: string } }[];
+  readonly silent: readonly SilentGroup[];
+}
+
+/**
+ * The first messages that the visitor may read. If those of other topics have filled the answer, it asks topic by topic.
+ * @param topic empty: all
+ */
+async function readable<Answer extends Listed>(
+  topics: () => Promise<Rows<TopicRow>>,
+  topic: string,
+  countMax: number,
+  mayRead: Visitor['mayRead'],
+  ask: (topic: string) => Promise<Answer>,
+): Promise<Answer> {
+  const all = await ask(topic);
+  const rows = all.rows.filter(({ message }) => topic !== '' || mayRead(message.topic));
+  if (rows.length === all.rows.length || all.rows.length < countMax)
+    return { ...all, rows: rows.slice(0, countMax) };
+  const parts: Answer[] = [];
+  for (const { topic: each } of (await topics()).rows) {
+    if (parts.reduce((sum, part) => sum + part.rows.length, 0) >= countMax) break;
+    if (mayRead(each)) parts.push(await ask(each));
+  }
+  const silent = allSilent(all.silent, ...parts.map((part) => part.silent));
+  return { ...all, rows: parts.flatMap((part) => part.rows).slice(0, countMax), silent };
 }
 
 /** Messages from a given time, or the latest; newest first. */

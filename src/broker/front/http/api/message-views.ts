@@ -1,8 +1,11 @@
 /** Messages as the page shows them, and the queues in which it looks for them. */
 import type { BodyView, MessageView } from '../../../../page/api.ts';
+import type { MessageQuery, WholeMessage } from '../../../../page/api-files.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
 import type { DeliveredMessage, MessageContents } from '../../../common/broker-api.ts';
+import { FOUND } from '../../../common/limits.ts';
+import { checkTopicName } from '../../../common/names.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askEach } from './lists.ts';
 import type { PageSources } from './page-sources.ts';
@@ -37,6 +40,40 @@ export async function withViews<Row extends { readonly message: DeliveredMessage
     views.push({ ...row, message: { ...shown, body: await bodyView(sources, message) } });
   }
   return views;
+}
+
+/** With all of its body, for a download. Held messages have no place, so it is found by id and store time. */
+export async function wholeMessage(
+  sources: PageSources,
+  asks: MessageQuery,
+): Promise<WholeMessage> {
+  const { brokerGroup = sources.cluster.groups[0] ?? '', id = '', topic = '' } = asks;
+  checkTopicName(topic);
+  const request = { kind: 'messageFind', topic, id, countMax: FOUND.countMax } as const;
+  const { messages } = await sources.cluster.ask(brokerGroup, request, API_LIMITS.callMs);
+  const [storedMs, queueOffset] = [numberOf(asks.storedMs), numberOf(asks.queueOffset)];
+  const { message } =
+    messages.find(
+      (each) =>
+        each.message.storeTimestampMs === storedMs && each.message.queueOffset === queueOffset,
+    ) ?? {};
+  if (message === undefined) throw brokerError('messageGone', { messageId: id.slice(0, 80) });
+  const plain = await plainBody(sources, message);
+  const text = textOf(plain, false);
+  return {
+    topic,
+    messageId: message.messageId,
+    brokerGroup,
+    queueId: message.queueId,
+    queueOffset: String(queueOffset),
+    tag: message.tag,
+    keys: message.keys,
+    messageGroup: message.messageGroup ?? null,
+    properties: message.userProperties,
+    bornHost: message.bornHost,
+    storedAt: new Date(message.storeTimestampMs).toISOString(),
+    ...(text === null ? { bodyBase64: Buffer.from(plain).toString('base64') } : { body: text }),
+  };
 }
 
 export function plainBody(

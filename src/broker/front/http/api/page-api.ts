@@ -9,7 +9,7 @@ import { type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
 import { outcomeOf } from '../../access/grpc-asker.ts';
-import { needsOfPage, peerOf, purposeOfPage } from '../http-access.ts';
+import { needsOfMessages, needsOfPage, peerOf, purposeOfPage } from '../http-access.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type Right, refusalOf } from './callers.ts';
 import type { AnyChange } from './change.ts';
@@ -82,7 +82,8 @@ export class PageApi {
       if (refusal !== null) this.#access.refuse(visitor.asker, named, refusal);
     };
     checkBrowser('look');
-    const needs = needsOfPage(method, url.pathname);
+    const isByRules = this.#access.mode === 'enforce' && method !== 'POST';
+    const needs = (isByRules ? needsOfMessages(url) : null) ?? needsOfPage(method, url.pathname);
     const caller = await this.#access.authorize(
       visitor.asker,
       needs,

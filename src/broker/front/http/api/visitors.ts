@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import * as z from 'zod';
 import type { Questions, Session } from '../../../../page/api.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { onCluster } from '../../../../protocol/security/access.ts';
+import { onCluster, onTopic } from '../../../../protocol/security/access.ts';
 import { parseToken } from '../../../../protocol/security/access-token.ts';
 import { signatureOfSecret } from '../../../../protocol/security/signature.ts';
 import type { AccessGate, Asker } from '../../access/access-gate.ts';
@@ -16,6 +16,7 @@ import { Sessions } from './sessions.ts';
 export interface Visitor {
   readonly asker: Asker;
   readonly mayChange: boolean;
+  readonly mayRead: (topic: string) => boolean;
   readonly csrfToken: string;
   /** The session as reported to the page. */
   readonly session: Session;
@@ -59,6 +60,8 @@ export class Visitors {
     return {
       asker,
       mayChange,
+      mayRead: (topic) =>
+        !isEnforced || access.objectionTo(asker, [onTopic(topic, 'sub')]) === null,
       csrfToken,
       session: {
         ...identity,

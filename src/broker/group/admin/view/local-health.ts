@@ -56,6 +56,7 @@ export function localHealth(options: LocalHealthOptions): NodeHealth {
     departure: told.departure,
     ...(told.region !== undefined && { region: told.region }),
     ...(told.unrecorded !== undefined && { unrecorded: { settings: told.unrecorded } }),
+    ...(told.nameServers !== undefined && { nameServers: { all: told.nameServers } }),
     ...(told.exposure !== undefined && { exposure: told.exposure.message }),
     ...withReason(told.exposure, 'exposureReason'),
     ...(options.security !== undefined && { security: options.security() }),

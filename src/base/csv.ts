@@ -1,5 +1,5 @@
 /** CSV as in RFC 4180, in which no text is a formula for a spreadsheet. */
-import { printable } from './text.ts';
+import { printable } from './printable.ts';
 
 export type CsvValue = string | number | boolean | null;
 

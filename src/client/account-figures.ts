@@ -1,6 +1,6 @@
 /** What the text, the JSON and the CSV of an account have in common. */
-import { dayText } from '../../base/parse-day.ts';
-import { DAY_MS, type GroupCounts, type TopicCounts } from '../../protocol/requests/account.ts';
+import { dayText } from '../base/parse-day.ts';
+import { DAY_MS, type GroupCounts, type TopicCounts } from '../protocol/requests/account.ts';
 
 /** The counts that say how things stand. All others are totals. */
 const BALANCES = ['waiting', 'inFlight', 'retained', 'delayed', 'undecided'];

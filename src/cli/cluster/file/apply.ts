@@ -1,0 +1,254 @@
+/** `mq-raft cluster apply`: shows how a cluster differs from its file, and makes it so. */
+import type { Command } from 'commander';
+import { NoNodesKnown } from '../../../client/node-directory.ts';
+import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change.ts';
+import { CliError, usageError } from '../../invocation/cli-error.ts';
+import { CLI_EXIT } from '../../invocation/exit-codes.ts';
+import {
+  type GlobalOptions,
+  type Invocation,
+  parseDurationMs,
+} from '../../invocation/invocation.ts';
+import { typedConfirmation } from '../../invocation/typed-confirmation.ts';
+import type { Verb } from '../../invocation/verb.ts';
+import type { RunCli } from '../../support/support-files.ts';
+import { Applying, type Undertaking } from './applying.ts';
+import { ClusterAccess } from './cluster-access.ts';
+import type { ClusterFile } from './cluster-file.ts';
+import { type Drift, driftOf } from './drift.ts';
+import { Folders, type Founding } from './folders.ts';
+import type { Step } from './member-steps.ts';
+import { commandOf, printPlan, problemsError } from './output.ts';
+import { parseClusterFile } from './parse.ts';
+import { type Survey, survey } from './survey.ts';
+
+interface ApplyOptions
+  extends GlobalOptions,
+    Pick<ChangeFlags, 'dryRun' | 'yes' | 'wait' | 'allow'> {
+  readonly prune?: true;
+  readonly clusterDir?: string;
+}
+
+export function applyVerb(runCli: RunCli): Verb {
+  return {
+    name: 'apply',
+    short: null,
+    description: 'create or change a cluster as one file describes it',
+    help: `Shows the plan, writes a folder for each new machine, prints the line that
+installs it, and goes on as the machines come up. Repeat it to resume.
+
+Examples:
+  mq-raft cluster apply cluster.yaml --dry-run
+  mq-raft cluster apply cluster.yaml
+  mq-raft cluster apply cluster.yaml --prune --yes`,
+    build: (command, run) =>
+      void addAllowOption(command)
+        .argument('<file>', 'see docs/operations/cluster-file.md, or `cluster export`')
+        .option('--dry-run', 'show the differences, and change nothing')
+        .option('--prune', 'replace, remove or retire what the file lacks')
+        .option('--yes', 'do not ask')
+        .option('--wait [duration]', 'wait this long for the machines (default: 24h)', (text) =>
+          parseDurationMs(text),
+        )
+        .option('--no-wait', 'return when no further step can be done now')
+        .option('--cluster-dir <directory>', "authority, key and folders (default: the context's)")
+        .action((path: string, _options, self: Command) =>
+          run(
+            self,
+            (invocation) => apply(invocation, path, self.optsWithGlobals(), runCli),
+            'change',
+          ),
+        ),
+  };
+}
+
+function readClusterFile({ environment }: Invocation, path: string): ClusterFile {
+  const text = environment.files.read(path);
+  if (text === null)
+    throw usageError(
+      `${path} does not exist`,
+      '`mq-raft cluster export` writes the file of a running cluster',
+    );
+  const parsed = parseClusterFile(text);
+  if ('file' in parsed) return parsed.file;
+  throw problemsError(path, CLI_EXIT.usage, parsed.problems);
+}
+
+async function apply(
+  invocation: Invocation,
+  path: string,
+  options: ApplyOptions,
+  runCli: RunCli,
+): Promise<number> {
+  const file = readClusterFile(invocation, path);
+  const access = new ClusterAccess(invocation, options, file, runCli);
+  const directory = access.directoryFor(path, options.clusterDir);
+  const all = new Folders(directory, file, invocation.environment);
+  if (all.founding.isNew) access.keyPath = directory.keyPath;
+  const seen = await access.with(survey);
+  const founding = foundingOf(file, seen, all, access);
+  const prunes = options.prune === true;
+  const drift = driftOf(file, seen, founding.groups, prunes);
+  const folders = founding.isNew || directory.exists ? all : null;
+  const wordsOf = (step: Step) => [
+    ...step.words,
+    ...flagsOf(step, options, folders, file, founding),
+  ];
+  const job = { invocation, access, path, file, folders, founding, prunes, wordsOf };
+  requireFeasible(job, drift, seen);
+  const isDryRun = options.dryRun === true;
+  const steps = stepLines(job, drift);
+  printPlan(invocation, { cluster: file.cluster, steps, kept: drift.kept, isDryRun });
+  const exit = await checkSteps(job, drift, isDryRun);
+  if (isDryRun || steps.length === 0 || exit !== CLI_EXIT.ok) return exit;
+  await confirm(job, drift, options);
+  if (founding.isNew) {
+    directory.create();
+    access.keyPath = directory.keyPath;
+  }
+  // Before the context, which would make the cluster look like one that is down.
+  if (founding.groups.length > 0) all.founding = founding;
+  if (founding.isNew) directory.writeContext(file.cluster, access.nameServers);
+  access.putContext([
+    ...new Set([...access.nameServers, ...drift.nameServers.map(({ address }) => address)]),
+  ]);
+  const waitMs =
+    options.wait === false ? null : typeof options.wait === 'number' ? options.wait : WAIT_COPY_MS;
+  return new Applying(job).run(seen, waitMs);
+}
+
+/** @throws NoNodesKnown if a cluster that exists does not answer */
+function foundingOf(
+  file: ClusterFile,
+  seen: Survey,
+  folders: Folders,
+  access: ClusterAccess,
+): Founding {
+  const begun = folders.founding;
+  const isUnseen = seen.absence !== null && access.context === null && !folders.directory.exists;
+  const isNew = begun.isNew || isUnseen;
+  if (seen.absence !== null && !isNew) throw seen.absence;
+  const isKnown = (name: string) =>
+    seen.silent.has(name) || seen.groups.some((each) => each.name === name);
+  const groups = file.groups.filter(
+    (group) =>
+      begun.groups.includes(group.name) || (!isKnown(group.name) && folders.isUnknown(group)),
+  );
+  return { groups: groups.map(({ name }) => name), isNew };
+}
+
+function requireFeasible(
+  { file, folders, founding, path }: Undertaking,
+  drift: Drift,
+  seen: Survey,
+): void {
+  const founded = drift.absent.filter(({ name }) => founding.groups.includes(name));
+  const problems = [
+    ...drift.problems,
+    ...founded.flatMap(({ name, nodes, line }) => {
+      const count = nodes.filter(({ isStandby }) => !isStandby).length;
+      if (folders === null)
+        return {
+          line,
+          what: `${name} is new, and only a cluster with a --cluster-dir can get it here; use \`mq-raft init\``,
+        };
+      return count % 2 === 1
+        ? []
+        : {
+            line,
+            what: `${name} has ${count} voters, which survive no more failures than ${count - 1}; name an odd number`,
+          };
+    }),
+    ...(folders?.problemsOf([
+      ...founded.flatMap(({ nodes }) => nodes.filter(({ isStandby }) => !isStandby)),
+      ...drift.steps.flatMap(({ adds }) => adds ?? []),
+    ]) ?? []),
+  ];
+  if (problems.length > 0) throw problemsError(path, CLI_EXIT.refused, problems);
+  if (founding.isNew) folders?.directory.checkContext(file.cluster);
+  const down = drift.absent.find((group) => !founded.includes(group));
+  if (down === undefined) return;
+  const cause =
+    seen.silent.get(down.name) ??
+    new NoNodesKnown('it has run before, and no name server knows it');
+  if ('code' in cause && cause.code !== 'timeout') throw cause;
+  const what = `cluster apply: broker group ${down.name} does not answer; nothing was changed`;
+  const todo = 'look at `mq-raft status`; take a retired group out of the file';
+  throw new CliError({ exit: CLI_EXIT.unavailable, what, why: cause.message, todo }, { cause });
+}
+
+function flagsOf(
+  { kind, adds }: Step,
+  options: ApplyOptions,
+  folders: Folders | null,
+  file: ClusterFile,
+  founding: Founding,
+) {
+  const allowed = (options.allow ?? []).flatMap((risk) => ['--allow', risk]);
+  const written =
+    adds && folders ? ['--cluster-dir', folders.directory.path, '--data-dir', file.dataDir] : [];
+  switch (kind) {
+    case 'change':
+      return [...allowed, ...written];
+    case 'removal':
+    case 'rule':
+      return [...allowed, '--yes'];
+    case 'retirement':
+      return ['--yes', ...(options.wait === false ? [] : ['--wait', `${WAIT_COPY_MS}ms`])];
+    case 'setting':
+      // A shorter retention shows what it deletes, and asks by itself.
+      return options.yes || founding.isNew ? ['--yes'] : [];
+  }
+}
+
+function stepLines({ access, founding }: Undertaking, drift: Drift): readonly string[] {
+  const addresses = drift.nameServers.map(({ address }) => address);
+  const founded = drift.absent.map(({ name, nodes }) => {
+    const voters = nodes.filter(({ isStandby }) => !isStandby).map(({ nodeId }) => nodeId);
+    return `found broker group ${name} with ${voters.join(', ')}`;
+  });
+  const { context } = access;
+  return [
+    ...drift.newNameServers.map((address) => `start name server ${address}`),
+    ...founded,
+    ...(founding.isNew ? ['add the user admin, and a context for it'] : []),
+    ...(access.contextDiffers(addresses)
+      ? [`give context ${context?.name} the name servers ${addresses.join(', ')}`]
+      : []),
+    ...drift.joining.map(({ group, node }) => `wait until ${node.nodeId} has joined ${group}`),
+    ...drift.steps.map(commandOf),
+  ];
+}
+
+/** Dry runs of the steps that could run now, so that one which would be refused stops the others. Shows what a setting deletes. */
+async function checkSteps(
+  { access, invocation, wordsOf }: Undertaking,
+  { steps }: Drift,
+  isDryRun: boolean,
+): Promise<number> {
+  const exits: number[] = [];
+  for (const step of steps.filter(({ awaits }) => awaits === null)) {
+    const isShown = isDryRun && step.words.some((word) => word.startsWith('retention-'));
+    exits.push(
+      await access.run([...wordsOf(step), '--dry-run'], isShown ? invocation.print : () => {}),
+    );
+  }
+  return exits.find((exit) => exit !== CLI_EXIT.ok) ?? CLI_EXIT.ok;
+}
+
+async function confirm(
+  { access, file, founding }: Undertaking,
+  { steps }: Drift,
+  { yes }: ApplyOptions,
+): Promise<void> {
+  const isWeighty = ({ kind }: Step) =>
+    kind === 'removal' || kind === 'retirement' || (kind === 'rule' && !founding.isNew);
+  if (!steps.some(isWeighty)) return;
+  const destruction = {
+    what: 'cluster apply',
+    word: file.cluster,
+    isAgreed: yes === true,
+    details: () => '',
+  };
+  await access.with((invocation) => typedConfirmation(invocation, destruction));
+}

@@ -1,0 +1,226 @@
+/** Reading and writing a cluster file, and the commands that a difference becomes. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { nameServersInForce } from '../../../protocol/name-server-list.ts';
+import type { ClusterFile } from './cluster-file.ts';
+import { driftOf } from './drift.ts';
+import { describe } from './export.ts';
+import { clusterFileText } from './file-text.ts';
+import { commandOf } from './output.ts';
+import { parseClusterFile } from './parse.ts';
+import type { RunningGroup, Survey } from './survey.ts';
+
+const FILE = `cluster: payments
+machines:
+  h1: { region: east, zone: e1 }
+  h2: { region: east, zone: e2 }
+  h3: { region: east, zone: e3 }
+  h4: { region: east, zone: e3 }
+  h5: { region: east, zone: e2 }
+  fd00::6: { region: west }
+name-servers: [h1, h2]
+broker-groups:
+  broker-a:
+    voters: { n1: h1, n2: h2, n3: h3 }
+`;
+
+function read(text: string): ClusterFile {
+  const parsed = parseClusterFile(text);
+  ok('file' in parsed, JSON.stringify(parsed));
+  return parsed.file;
+}
+
+function problemsOf(text: string): readonly string[] {
+  const parsed = parseClusterFile(text);
+  return 'file' in parsed ? [] : parsed.problems.map(({ line, what }) => `${line}: ${what}`);
+}
+
+/** A cluster that runs as the text says. */
+function running(
+  text: string,
+  {
+    learners = [] as string[],
+    caughtUp = [] as string[],
+    dead = '',
+    removed = [] as string[],
+  } = {},
+): Survey {
+  const file = read(text);
+  const groups = file.groups.map(({ name, nodes, sites }) => {
+    const members = nodes.map((node) => {
+      const role = node.isStandby || learners.includes(node.nodeId) ? 'learner' : 'voter';
+      return {
+        ...node,
+        zone: node.zone ?? '',
+        role,
+        isJoining: false,
+        isLive: node.nodeId !== dead,
+      };
+    });
+    const voters = members.filter(({ role }) => role === 'voter').map(({ nodeId }) => nodeId);
+    return {
+      name,
+      report: { clusterId: file.cluster, members, voters, removed, lock: null, featureLevel: 4 },
+      policy: { ...sites, leaderZones: sites.leaders?.zones ?? [] },
+      caughtUp,
+      nameServers: [file.nameServers],
+      settings: file.settings.map((row) => ({ ...row, isRecorded: true })),
+      hasJoined: true,
+    } as unknown as RunningGroup;
+  });
+  const nameServers = file.nameServers.map(({ address }) => ({ address, isReachable: true }));
+  return { groups, silent: new Map(), nameServers, absence: null };
+}
+
+function stepsOf(text: string, seen: Survey, prunes = false): readonly string[] {
+  const { steps, problems, kept } = driftOf(read(text), seen, [], prunes);
+  return [
+    ...problems.map(({ line, what }) => `${line}: ${what}`),
+    ...steps.map(
+      (step) =>
+        commandOf(step).replace(/^mq-raft | --group broker-a/g, '') +
+        (step.awaits === null ? '' : ' (later)'),
+    ),
+    ...kept.map((what) => `keeps ${what}`),
+  ];
+}
+
+test('all mistakes are reported together, each with its line', () => {
+  const text = FILE.replace('n2: h2', 'n2: h9')
+    .replace('n3: h3', 'n3: h1')
+    .replace('h4: { region: east', 'h4: { region: west');
+  deepEqual(
+    problemsOf(
+      `${text}    standby: {}\nsettings:\n  retention-hours: soon\n  retension-bytes: 1\nsites: { survives: rack }\n`,
+    ),
+    [
+      '6: zone e3 is in east too; zones in different regions need different names',
+      '12: h9 is not listed under machines',
+      '12: h1:10912 is used in line 12 too',
+      '13: standby is not a key of broker-a; did you mean standbys?',
+      '15: retention-hours must be a number of hours, for example 168',
+      '16: retension-bytes is not a setting of the cluster; did you mean retention-bytes?',
+      "17: survives must be node or zone or region or off, not 'rack'",
+    ],
+  );
+  match(problemsOf('').join('\n'), /cluster is missing[\s\S]*|name-servers must list/);
+  match(problemsOf(FILE.replace('[h1, h2]', '[h1, $(reboot)]')).join(), /^9: .* must be a machine/);
+});
+
+test('a file as people write it means the same', () => {
+  const loose = `# ours\n${FILE}`
+    .replace('[h1, h2]', 'h1:9876, h2')
+    .replace('n1: h1', 'n1: "h1:10912"')
+    .replaceAll('\n', '\r\n');
+  deepEqual(
+    stepsOf(
+      `\ufeff${loose}settings: { retention-hours: 7d }`,
+      running(`${FILE}settings: { retention-hours: 168 }`),
+    ),
+    [],
+  );
+});
+
+test('no text makes the reader throw', () => {
+  const piece = fc.constantFrom(
+    ...FILE.split(/(?=[\s:])/),
+    '[',
+    ']',
+    '&a',
+    '*a',
+    '<<',
+    '- ',
+    '? ',
+    '__proto__',
+    '~',
+  );
+  const mutated = fc.tuple(fc.nat(FILE.length), fc.nat(20), fc.array(piece, { maxLength: 4 }));
+  fc.assert(
+    fc.property(mutated, ([at, cutCount, pieces]) => {
+      const parsed = parseClusterFile(
+        FILE.slice(0, at) + pieces.join('') + FILE.slice(at + cutCount),
+      );
+      return (
+        'file' in parsed ||
+        (parsed.problems.length > 0 && parsed.problems.every(({ line }) => line >= 1))
+      );
+    }),
+    { numRuns: 300 },
+  );
+});
+
+test('an exported file shows no drift', () => {
+  const text = `${FILE}    standbys: { "007": "[fd00::6]:7000" }\n    sites: { survives: zone, leader-zones: [e2, e1], standby-lag-max: 500 }\nsettings: { keep-unconsumed: true }`;
+  const seen = running(text);
+  const exported = clusterFileText(describe(seen.groups, []));
+  deepEqual(stepsOf(exported, seen, true), []);
+  deepEqual(read(exported).groups[0]?.sites, read(text).groups[0]?.sites);
+  equal(read(exported).settings.length, 1);
+});
+
+test('nothing is removed without --prune', () => {
+  const more =
+    `${FILE}    standbys: { s1: "fd00::6" }\n  broker-b:\n    voters: { b1: h4 }\n`.replace(
+      '[h1, h2]',
+      '[h1, h2, h3]',
+    );
+  deepEqual(stepsOf(FILE, running(more)), [
+    'keeps name server h3:9876',
+    'keeps node s1 of broker-a',
+    'keeps broker group broker-b',
+  ]);
+  deepEqual(stepsOf(FILE, running(more), true), [
+    'cluster settings set name-servers payments=h1:9876/east,h2:9876/east',
+    'member remove s1',
+    'cluster retire broker-b (later)',
+  ]);
+});
+
+test('voters change only when the new ones have the log: within their zone, and the dead one first', () => {
+  const five = FILE.replace('n3: h3', 'n3: h3, n4: h4, n5: h5');
+  const wanted = FILE.replace('n2: h2, n3: h3', 'n4: h4, n5: h5');
+  const learners = ['n4', 'n5'];
+  deepEqual(stepsOf(five, running(five, { learners, caughtUp: ['n4'] })), [
+    'member promote n4 n5 (later)',
+  ]);
+  deepEqual(stepsOf(five, running(five, { learners, caughtUp: learners })), [
+    'member promote n4 n5',
+  ]);
+  deepEqual(stepsOf(wanted, running(five, { learners, caughtUp: learners, dead: 'n3' }), true), [
+    'member replace n3 n4 --planned',
+    'member replace n2 n5 --planned (later)',
+  ]);
+});
+
+test('a file that reuses an id, moves a node or belongs to another cluster is refused', () => {
+  match(
+    stepsOf(FILE.replace('n3: h3', 'n3: h4'), running(FILE)).join(),
+    /^12: n3 runs at h3:10912/,
+  );
+  match(
+    stepsOf(FILE.replace('n3', 'n0'), running(FILE, { removed: ['n0'] }), true).join(),
+    /^12: n0 was removed[^,]*,[^,]*,[^,]*$/,
+  );
+  match(
+    stepsOf(FILE.replace('payments', 'drill'), running(FILE), true).join(),
+    /^1: .* cluster payments, not drill$/,
+  );
+});
+
+test('brokers are sent to other name servers only once those answer', () => {
+  const seen = running(FILE);
+  const text = FILE.replace('[h1, h2]', '[h3]');
+  match(stepsOf(text, seen, true).join(), /payments=h3:9876\/east \(later\)$/);
+  const nameServers = [{ address: 'h3:9876', isReachable: true }];
+  match(stepsOf(text, { ...seen, nameServers }, true).join(), /payments=h3:9876\/east$/);
+});
+
+test('the recorded name servers bind neither a restored copy nor a node that has none', () => {
+  const inForce = (own: string[], clusterId: string) =>
+    nameServersInForce(own, 'payments=a:1/east,b:1', clusterId).map(({ address }) => address);
+  deepEqual(inForce(['c:1'], 'payments'), ['a:1', 'b:1']);
+  deepEqual(inForce(['c:1'], 'drill'), ['c:1']);
+  deepEqual(inForce([], 'payments'), []);
+  deepEqual(inForce(['b:1', 'c:1'], 'payments.2'), ['a:1', 'b:1', 'c:1']);
+});

@@ -1,0 +1,39 @@
+/** What a cluster file says (docs/operations/cluster-file.md). */
+import type { SettingKey } from '../../../protocol/cluster-settings.ts';
+import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
+import type { Location, PolicyChange } from '../../../protocol/requests/sites.ts';
+
+export const RAFT_PORT = 10_912;
+export const NAME_SERVER_PORT = 9_876;
+
+/** `line` is 0 in a description that was not read from a file. */
+interface Lined {
+  readonly line: number;
+}
+
+export interface FileNode extends Location, Lined {
+  readonly nodeId: string;
+  readonly raftAddress: string;
+  readonly isStandby: boolean;
+}
+
+export interface FileGroup extends Lined {
+  readonly name: string;
+  readonly nodes: readonly FileNode[];
+  /** Rules that it omits stay as they are. */
+  readonly sites: PolicyChange;
+}
+
+export interface ClusterFile {
+  readonly cluster: string;
+  readonly dataDir: string;
+  readonly nameServers: readonly NameServerPlace[];
+  readonly groups: readonly FileGroup[];
+  /** Values are as the log has them. */
+  readonly settings: readonly { readonly key: SettingKey; readonly value: string }[];
+}
+
+/** An IPv6 address keeps its brackets. */
+export function hostPartOf(address: string): string {
+  return address.slice(0, address.lastIndexOf(':'));
+}

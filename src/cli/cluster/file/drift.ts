@@ -1,0 +1,132 @@
+/** Compares a cluster file with what runs. Each difference becomes an ordinary command, which has its own checks. */
+import { clusterNameOf } from '../../../base/cluster-name.ts';
+import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
+import {
+  type NameServerPlace,
+  nameServerListText,
+  regionsOfNameServer,
+} from '../../../protocol/name-server-list.ts';
+import type { ClusterFile, FileGroup } from './cluster-file.ts';
+import { addStep, type Changes, compareGroup, sitesSteps } from './member-steps.ts';
+import type { RunningGroup, Survey } from './survey.ts';
+
+export interface Drift extends Changes {
+  /** Broker groups of the file that do not serve. */
+  readonly absent: readonly FileGroup[];
+  /** Those of the file, and those that are kept. */
+  readonly nameServers: readonly NameServerPlace[];
+  /** Those that do not answer, and that not every broker knows. */
+  readonly newNameServers: readonly string[];
+}
+
+/** @param founding broker groups that are new. They serve once they have their feature level and the catalogue */
+export function driftOf(
+  file: ClusterFile,
+  survey: Survey,
+  founding: readonly string[],
+  prunes: boolean,
+): Drift {
+  const changes: Changes = { steps: [], joining: [], kept: [], problems: [] };
+  const serving = survey.groups.filter(
+    ({ name, report, hasJoined }) =>
+      !founding.includes(name) || (hasJoined && report.featureLevel >= SETTINGS_LEVEL),
+  );
+  const other = survey.groups.find(
+    ({ report }) => clusterNameOf(report.clusterId) !== file.cluster,
+  );
+  if (other !== undefined) {
+    const what = `the name servers are those of cluster ${other.report.clusterId}, not ${file.cluster}`;
+    return {
+      ...changes,
+      problems: [{ line: 1, what }],
+      absent: [],
+      nameServers: [],
+      newNameServers: [],
+    };
+  }
+  const absent = file.groups.filter(({ name }) => serving.every((each) => each.name !== name));
+  const names = absent.map(({ name }) => name).join(', ');
+  const awaitsGroups = absent.length === 0 ? null : `${names} to serve`;
+  const servers = compareNameServers(file, survey, { prunes, awaitsGroups }, changes);
+  for (const group of file.groups) {
+    const running = serving.find(({ name }) => name === group.name);
+    if (running !== undefined) compareGroup(group, running, prunes, changes);
+    else if (founding.includes(group.name)) {
+      const standbys = group.nodes.filter(({ isStandby }) => isStandby);
+      const awaits = `${group.name} to serve`;
+      changes.steps.push(
+        ...standbys.map((node) => addStep(group.name, node, awaits)),
+        ...sitesSteps(group, {}, awaits),
+      );
+    }
+  }
+  for (const { key, value } of file.settings) {
+    const isSet = ({ settings }: RunningGroup) =>
+      settings.some((row) => row.key === key && row.value === value && row.isRecorded);
+    const words = ['cluster', 'settings', 'set', key, value];
+    if (!serving.every(isSet)) changes.steps.push({ words, awaits: awaitsGroups, kind: 'setting' });
+  }
+  const known = [...survey.groups.map(({ name }) => name), ...survey.silent.keys()];
+  for (const name of known.filter((each) => file.groups.every((group) => group.name !== each))) {
+    const awaits =
+      awaitsGroups ??
+      (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
+    if (prunes)
+      changes.steps.push({ words: ['cluster', 'retire', name], awaits, kind: 'retirement' });
+    else changes.kept.push(`broker group ${name}`);
+  }
+  return { ...changes, ...servers, absent };
+}
+
+function compareNameServers(
+  file: ClusterFile,
+  { groups, nameServers: asked }: Survey,
+  { prunes, awaitsGroups }: { readonly prunes: boolean; readonly awaitsGroups: string | null },
+  changes: Changes,
+): Pick<Drift, 'nameServers' | 'newNameServers'> {
+  const lists = groups.flatMap(({ nameServers }) => nameServers);
+  const has = (list: readonly NameServerPlace[], address: string) =>
+    list.some((at) => at.address === address);
+  const extras = new Map(
+    lists
+      .flat()
+      .flatMap(({ address, region }) =>
+        has(file.nameServers, address) ? [] : [[address, { address, region }]],
+      ),
+  );
+  if (!prunes) changes.kept.push(...[...extras.keys()].map((address) => `name server ${address}`));
+  const places = [...file.nameServers, ...(prunes ? [] : extras.values())];
+  const members = groups.map(({ report }) => report.members);
+  const isKnownIn = (list: readonly NameServerPlace[], { address, region }: NameServerPlace) =>
+    list.some(
+      (at) =>
+        at.address === address &&
+        // A broker group knows the machines of its own members only.
+        (region === '' || members.every((all) => regionsOfNameServer(at, all).includes(region))),
+    );
+  const isSame = (list: readonly NameServerPlace[]) =>
+    list.length === places.length && places.every((place) => isKnownIn(list, place));
+  const answers = (address: string) =>
+    asked.some((each) => each.address === address && each.isReachable);
+  const isUsed = (address: string) =>
+    groups.length > 0 && lists.every((list) => has(list, address));
+  const newNameServers = file.nameServers
+    .map(({ address }) => address)
+    .filter((at) => !answers(at) && !isUsed(at));
+  if (!lists.every(isSame)) {
+    const words = [
+      'cluster',
+      'settings',
+      'set',
+      'name-servers',
+      nameServerListText({ cluster: file.cluster, places }),
+    ];
+    // Brokers that were sent to name servers of which none runs could be found by nobody.
+    const silent = file.nameServers.some(({ address }) => answers(address))
+      ? newNameServers
+      : file.nameServers.map(({ address }) => address);
+    const awaits = silent.length > 0 ? `name server ${silent.join(', ')}` : awaitsGroups;
+    changes.steps.push({ words, awaits, kind: 'setting' });
+  }
+  return { nameServers: places, newNameServers };
+}

@@ -1,0 +1,118 @@
+/** `mq-raft cluster export`: the file of a running cluster. */
+import type { Command } from 'commander';
+import { clusterNameOf } from '../../../base/cluster-name.ts';
+import { declarationOf } from '../../../protocol/cluster-settings.ts';
+import { locationOf } from '../../../protocol/requests/sites.ts';
+import { CliError, usageError } from '../../invocation/cli-error.ts';
+import { CLI_EXIT, type CliExit } from '../../invocation/exit-codes.ts';
+import type { Invocation } from '../../invocation/invocation.ts';
+import type { Verb } from '../../invocation/verb.ts';
+import { jsonLine } from '../../output/json.ts';
+import type { ClusterFile, FileGroup } from './cluster-file.ts';
+import { clusterFileText } from './file-text.ts';
+import { FILE_SETTING_KEYS } from './parse.ts';
+import { type RunningGroup, survey } from './survey.ts';
+
+const FILE_MODE = 0o644;
+
+export const exportVerb: Verb = {
+  name: 'export',
+  short: null,
+  description: 'write the file for `cluster apply` from a running cluster',
+  help: `Examples:
+  mq-raft cluster export
+  mq-raft cluster export cluster.yaml --overwrite`,
+  build: (command, run) =>
+    void command
+      .argument('[file]', 'default: standard output')
+      .option('--overwrite', 'replace a file that says something else')
+      .action((path: string | undefined, options: { readonly overwrite?: true }, self: Command) =>
+        run(self, (invocation) => exportCluster(invocation, path, options.overwrite === true)),
+      ),
+};
+
+async function exportCluster(
+  invocation: Invocation,
+  path: string | undefined,
+  mayOverwrite: boolean,
+): Promise<CliExit> {
+  const { environment, nameServers, note, output, print } = invocation;
+  if (nameServers.length === 0)
+    throw usageError(
+      'Addresses of nodes reach only one broker group',
+      'give --namesrv or a context',
+    );
+  const { groups, silent, absence } = await survey(invocation);
+  // A file without one of the groups would tell --prune to retire it.
+  for (const error of [absence, ...silent.values()]) if (error !== null) throw error;
+  const before = path === undefined ? null : environment.files.read(path);
+  // Brokers do not tell where new machines keep their data.
+  const dataDir = /^data-dir:.*\n/m.exec(before ?? '')?.[0] ?? '';
+  const text = clusterFileText(describe(groups, nameServers), dataDir);
+  for (const { name, report } of groups) {
+    const learners = report.members.filter(
+      ({ role, isStandby }) => role === 'learner' && !isStandby,
+    );
+    for (const { nodeId } of learners)
+      note(`${nodeId} of ${name} is a learner, and left out: list it as a voter to promote it`);
+  }
+  if (before !== null && before !== text && !mayOverwrite) {
+    const what = 'cluster export: refused, nothing was written';
+    throw new CliError({
+      exit: CLI_EXIT.refused,
+      what,
+      why: `${path} says something else`,
+      todo: 'give --overwrite',
+    });
+  }
+  if (path !== undefined) environment.files.write(path, text, FILE_MODE);
+  if (output === 'json') print(jsonLine({ kind: 'clusterFile', path: path ?? null, text }));
+  else print(path === undefined ? text : `${path}\n`);
+  return CLI_EXIT.ok;
+}
+
+/** @param asked the name servers that count if the brokers are too old to tell theirs */
+export function describe(
+  groups: readonly RunningGroup[],
+  asked: readonly string[],
+): Omit<ClusterFile, 'dataDir'> {
+  const told = groups.flatMap(({ nameServers }) => nameServers.flat());
+  const places = told.length > 0 ? told : asked.map((address) => ({ address, region: '' }));
+  const settings = FILE_SETTING_KEYS.flatMap((key) => {
+    const values = groups.map(
+      (group) => group.settings.find((row) => row.key === key && row.isRecorded)?.value,
+    );
+    const [value] = values;
+    const isChosen = value !== undefined && value !== String(declarationOf(key).standard);
+    return isChosen && values.every((each) => each === value) ? { key, value } : [];
+  });
+  return {
+    cluster: clusterNameOf(groups[0]?.report.clusterId ?? ''),
+    nameServers: [
+      ...new Map(places.map(({ address, region }) => [address, { address, region }])).values(),
+    ],
+    groups: groups.map(describeGroup),
+    settings,
+  };
+}
+
+function describeGroup({ name, policy, report }: RunningGroup): FileGroup {
+  const { survives, leaderZones: zones = [], standbyLagMaxMessages } = policy;
+  const members = report.members.filter(
+    ({ nodeId, isStandby }) => isStandby || report.voters.includes(nodeId),
+  );
+  return {
+    name,
+    line: 0,
+    nodes: members.map((member) => {
+      const { nodeId, raftAddress, isStandby = false } = member;
+      return { nodeId, raftAddress, ...locationOf(member), isStandby, line: 0 };
+    }),
+    sites: {
+      survives,
+      commitsInTwo: policy.lifted?.rule ?? policy.commitsInTwo,
+      leaders: zones.length === 0 ? undefined : { zones },
+      standbyLagMaxMessages,
+    },
+  };
+}

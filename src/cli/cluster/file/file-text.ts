@@ -1,0 +1,96 @@
+/** The text of a cluster file, as `cluster export` writes it. */
+import { loadYaml } from '../../../config/yaml-file.ts';
+import {
+  isLocated,
+  type Location,
+  locationOf,
+  type PolicyChange,
+} from '../../../protocol/requests/sites.ts';
+import { STATE_DIRECTORY } from '../../production/units.ts';
+import {
+  type ClusterFile,
+  type FileGroup,
+  hostPartOf,
+  NAME_SERVER_PORT,
+  RAFT_PORT,
+} from './cluster-file.ts';
+
+const HEAD = `# Edit this file, then run: mq-raft cluster apply FILE (docs/operations/cluster-file.md)\n`;
+const NO_DATA_DIR = `# data-dir: ${STATE_DIRECTORY}\n`;
+
+/** @param dataDirLine empty if it is not known */
+export function clusterFileText(file: Omit<ClusterFile, 'dataDir'>, dataDirLine = ''): string {
+  const { Document, isCollection, visit } = loadYaml();
+  const machines = machinesOf(file);
+  const document = new Document(
+    {
+      cluster: file.cluster,
+      ...([...machines.values()].some(isLocated) && { machines }),
+      'name-servers': file.nameServers.map(({ address }) =>
+        shortAddress(address, NAME_SERVER_PORT),
+      ),
+      'broker-groups': new Map(file.groups.map((group) => [group.name, groupValue(group)])),
+      ...(file.settings.length > 0 && {
+        settings: new Map(file.settings.map(({ key, value }) => [key, value])),
+      }),
+    },
+    { schema: 'failsafe', aliasDuplicateObjects: false },
+  );
+  visit(document, {
+    Pair: (_, { value }, path) => {
+      const isLocation = isCollection(value) && path.at(-1) === document.get('machines', true);
+      if (isLocation) value.flow = true;
+    },
+  });
+  return HEAD + (dataDirLine || NO_DATA_DIR) + document.toString({ lineWidth: 0 });
+}
+
+function shortAddress(address: string, port: number): string {
+  return address.endsWith(`:${port}`) ? hostPartOf(address) : address;
+}
+
+/** By host. Servers that share a host and not their location are listed with their ports. */
+function machinesOf({ groups, nameServers }: Pick<ClusterFile, 'groups' | 'nameServers'>) {
+  const machines = new Map<string, Location>();
+  const put = (address: string, at: Location, fits: (known: Location) => boolean): void => {
+    const known = machines.get(hostPartOf(address));
+    if (known === undefined) machines.set(hostPartOf(address), at);
+    else if (!fits(known)) machines.set(address, at);
+  };
+  for (const node of groups.flatMap(({ nodes }) => nodes)) {
+    const { raftAddress, region, zone } = node;
+    put(raftAddress, locationOf(node), (known) => known.region === region && known.zone === zone);
+  }
+  for (const { address, region } of nameServers)
+    put(address, locationOf({ region }), (known) => region === '' || known.region === region);
+  return machines;
+}
+
+function groupValue({ nodes, sites }: FileGroup): object {
+  const nodesOf = (isStandby: boolean) =>
+    new Map(
+      nodes
+        .filter((node) => node.isStandby === isStandby)
+        .map(({ nodeId, raftAddress }) => [nodeId, shortAddress(raftAddress, RAFT_PORT)]),
+    );
+  const [standbys, rules] = [nodesOf(true), sitesValue(sites)];
+  return {
+    voters: nodesOf(false),
+    ...(standbys.size > 0 && { standbys }),
+    ...(Object.keys(rules).length > 0 && { sites: rules }),
+  };
+}
+
+function sitesValue({
+  survives,
+  leaders,
+  commitsInTwo,
+  standbyLagMaxMessages: lagMax,
+}: PolicyChange) {
+  return {
+    ...(survives && { survives }),
+    ...(leaders && { 'leader-zones': leaders.zones }),
+    ...(commitsInTwo && { 'commit-in-two': commitsInTwo }),
+    ...(lagMax !== undefined && { 'standby-lag-max': String(lagMax) }),
+  };
+}

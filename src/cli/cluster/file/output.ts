@@ -1,0 +1,83 @@
+/** What `cluster apply` prints. */
+import type { LineProblem } from '../../../config/yaml-file.ts';
+import { CliError } from '../../invocation/cli-error.ts';
+import { shellWord } from '../../invocation/command-words.ts';
+import type { CliExit } from '../../invocation/exit-codes.ts';
+import type { Invocation } from '../../invocation/invocation.ts';
+import { jsonLine } from '../../output/json.ts';
+import { plural, printable } from '../../output/text.ts';
+import { installText, type WrittenMachine } from '../../production/production-directory.ts';
+import type { Step } from './member-steps.ts';
+
+const PROBLEMS_SHOWN_MAX = 50;
+
+export function problemsError(
+  path: string,
+  exit: CliExit,
+  problems: readonly LineProblem[],
+): CliError {
+  const lines = problems
+    .toSorted((a, b) => a.line - b.line)
+    .slice(0, PROBLEMS_SHOWN_MAX)
+    .map(({ line, what }) => printable(`line ${line}: ${what}`));
+  const what = `${path} has ${plural(problems.length, 'problem')}; nothing was changed`;
+  return new CliError({ exit, what, why: lines.join('\n'), todo: null });
+}
+
+export function commandOf({ words }: Pick<Step, 'words'>): string {
+  return `mq-raft ${words.map(shellWord).join(' ')}`;
+}
+
+export interface PlanView {
+  readonly cluster: string;
+  readonly steps: readonly string[];
+  readonly kept: readonly string[];
+  readonly isDryRun: boolean;
+}
+
+export function printPlan({ output, paint, print }: Invocation, plan: PlanView): void {
+  const { cluster, steps, kept } = plan;
+  if (output === 'json') {
+    print(jsonLine({ kind: 'clusterPlan', ...plan, hasDrift: steps.length + kept.length > 0 }));
+    return;
+  }
+  const width = String(steps.length).length;
+  const lines = [
+    steps.length === 0
+      ? `${paint('nothing to do', 'good')}: cluster ${cluster} has all that the file says`
+      : paint(`Plan for cluster ${cluster}:`, 'bold'),
+    ...steps.map((step, at) => `  ${String(at + 1).padStart(width)}. ${step}`),
+    ...(kept.length === 0 ? [] : [`Not in the file, and kept without --prune: ${kept.join(', ')}`]),
+  ];
+  print(`${lines.join('\n')}\n`);
+}
+
+export function printInstall(
+  { output, paint, print }: Invocation,
+  machines: readonly WrittenMachine[],
+): void {
+  if (machines.length === 0) return;
+  const head = paint('Install each folder on its machine, which starts its servers:', 'bold');
+  print(
+    output === 'json'
+      ? jsonLine({ kind: 'install', machines })
+      : `\n${head}\n${installText(machines)}\n`,
+  );
+}
+
+export function printEnd(
+  { output, paint, print }: Invocation,
+  cluster: string,
+  waits: readonly string[],
+): void {
+  if (output === 'json') {
+    print(
+      jsonLine({ kind: 'applied', cluster, state: waits.length === 0 ? 'done' : 'pending', waits }),
+    );
+  } else if (waits.length === 0)
+    print(`${paint('done', 'good')}: cluster ${cluster} has all that the file says\n`);
+  else
+    print(
+      `${paint('under way', 'accent')}: waits for ${waits.join('; ')}\nRepeat the command to go on.\n`,
+    );
+}

@@ -1,0 +1,228 @@
+/** From the text of a cluster file to its description, or to all of its mistakes. */
+
+import { parseNumber } from '../../../base/quantities.ts';
+import { settingValueOf } from '../../../config/cluster-settings.ts';
+import { type LineProblem, parseYaml } from '../../../config/yaml-file.ts';
+import { declarationOf, SETTING_KEYS, valueProblem } from '../../../protocol/cluster-settings.ts';
+import { NAME_SERVER_COUNT_MAX } from '../../../protocol/name-server-list.ts';
+import {
+  FAILURE_DOMAINS,
+  type Location,
+  locationOf,
+  type PolicyChange,
+  SITE_KINDS,
+} from '../../../protocol/requests/sites.ts';
+import { ipOf } from '../../../protocol/security/address-range.ts';
+import { isDataDir } from '../../production/bootstrap.ts';
+import { STATE_DIRECTORY } from '../../production/units.ts';
+import {
+  type ClusterFile,
+  type FileGroup,
+  type FileNode,
+  hostPartOf,
+  NAME_SERVER_PORT,
+  RAFT_PORT,
+} from './cluster-file.ts';
+import { Part } from './file-reader.ts';
+
+/** Far above the file of the largest cluster. */
+const SIZE_CHARACTERS_MAX = 256 * 1024;
+const VOTER_COUNT_MAX = 9;
+const PORT_MAX = 65_535;
+const WORD_RULE = '1 to 64 of A-Z a-z 0-9 _ -';
+const KEYS = [
+  'cluster',
+  'data-dir',
+  'machines',
+  'name-servers',
+  'broker-groups',
+  'sites',
+  'settings',
+] as const;
+
+/** By host, or by host and port. */
+type Machines = ReadonlyMap<string, Location>;
+
+export type Parsed = { readonly file: ClusterFile } | { readonly problems: readonly LineProblem[] };
+
+export function parseClusterFile(text: string): Parsed {
+  if (text.length > SIZE_CHARACTERS_MAX)
+    return { problems: [{ line: 1, what: `it has more than ${SIZE_CHARACTERS_MAX} characters` }] };
+  const yaml = parseYaml(text, 'failsafe');
+  const problems = [...yaml.errors];
+  const top = { name: 'the file', line: 1, value: yaml.value, node: yaml.document.contents };
+  const file = problems.length > 0 ? null : fileOf(new Part(yaml, problems, top));
+  if (file !== null && problems.length === 0) return { file };
+  return { problems: [...problems, ...yaml.suspects].sort((a, b) => a.line - b.line) };
+}
+
+function fileOf(top: Part): ClusterFile {
+  const parts = top.fields(KEYS);
+  const machines = machinesOf(parts.machines);
+  const sites = sitesOf(parts.sites);
+  const taken = new Map<string, number>();
+  const groups = parts['broker-groups']
+    .entries('broker-a: { voters: ... }')
+    .map((part) => groupOf(part, machines, sites, taken));
+  if (groups.length === 0) parts['broker-groups'].fail('broker-groups must name at least one');
+  const dataDir = optional(parts['data-dir'], DATA_DIR_RULE, (at) =>
+    isDataDir(at) ? at : undefined,
+  );
+  return {
+    cluster: parts.cluster.as(`a name of ${WORD_RULE}`, wordOf) ?? '',
+    dataDir: dataDir ?? STATE_DIRECTORY,
+    nameServers: nameServersOf(parts['name-servers'], machines, taken),
+    groups,
+    settings: settingsOf(parts.settings),
+  };
+}
+
+const DATA_DIR_RULE =
+  'an absolute path of A-Z a-z 0-9 _ . - outside of home and temporary directories';
+
+function optional<T>(part: Part, wanted: string, parse: (text: string) => T | undefined) {
+  return part.isGiven ? part.as(wanted, parse) : undefined;
+}
+
+function wordOf(text: string): string | undefined {
+  return /^[\w-]{1,64}$/.test(text) ? text : undefined;
+}
+
+function oneOf<const Word extends string>(part: Part, words: readonly Word[]): Word | undefined {
+  return optional(part, words.join(' or '), (text) => words.find((word) => word === text));
+}
+
+/** @returns host and port, where the port may be empty */
+function splitAddress(text: string): readonly [string, string] | undefined {
+  const [, host = '', port = ''] =
+    /^(\[.*\]|[^:]*)(?::(\d{1,5}))?$/.exec(isIPv6(text) ? `[${text}]` : text) ?? [];
+  const isHost = host.startsWith('[') ? isIPv6(host.slice(1, -1)) : /^\w[\w.-]{0,252}$/.test(host);
+  const isPort = port === '' || (Number(port) >= 1 && Number(port) <= PORT_MAX);
+  return isHost && isPort ? [host, port] : undefined;
+}
+
+function machinesOf(part: Part): Machines {
+  const regionsOfZones = new Map<string, string>();
+  const all = part.entries('10.0.0.1: { region: east, zone: east-1 }').map((machine) => {
+    const { region, zone } = machine.fields(['region', 'zone']);
+    const at = locationOf({
+      region: optional(region, WORD_RULE, wordOf),
+      zone: optional(zone, WORD_RULE, wordOf),
+    });
+    if (at.zone !== undefined && at.region !== undefined) {
+      const first = regionsOfZones.get(at.zone) ?? at.region;
+      regionsOfZones.set(at.zone, first);
+      if (first !== at.region)
+        zone.fail(
+          `zone ${at.zone} is in ${first} too; zones in different regions need different names`,
+        );
+    }
+    const address =
+      splitAddress(machine.name) ?? machine.fail(`${machine.name} is no host name or address`);
+    return [address?.filter((each) => each !== '').join(':') ?? '', at] as const;
+  });
+  return new Map(all);
+}
+
+/** @param taken the lines of the addresses that are used already */
+function placeOf(part: Part, port: number, machines: Machines, taken: Map<string, number>) {
+  const split = part.as('a machine, as host or host:port', splitAddress);
+  if (split === undefined) return undefined;
+  const address = `${split[0]}:${split[1] || port}`;
+  const location = machines.get(address) ?? machines.get(split[0]);
+  // Once machines are listed, one that is not is more likely a typing error.
+  if (location === undefined && machines.size > 0)
+    part.fail(`${hostPartOf(address)} is not listed under machines`);
+  if (taken.has(address)) part.fail(`${address} is used in line ${taken.get(address)} too`);
+  taken.set(address, part.line);
+  return { address, location };
+}
+
+function nameServersOf(part: Part, machines: Machines, taken: Map<string, number>) {
+  const items = part.items();
+  if (items.length === 0 || items.length > NAME_SERVER_COUNT_MAX)
+    part.fail(
+      `name-servers must list 1 to ${NAME_SERVER_COUNT_MAX} machines, usually two or three`,
+    );
+  return items
+    .flatMap((item) => placeOf(item, NAME_SERVER_PORT, machines, taken) ?? [])
+    .map(({ address, location }) => ({ address, region: location?.region ?? '' }));
+}
+
+function groupOf(
+  part: Part,
+  machines: Machines,
+  sites: PolicyChange,
+  taken: Map<string, number>,
+): FileGroup {
+  const { name, line } = part;
+  if (wordOf(name) === undefined) part.fail(`the name of a broker group must be ${WORD_RULE}`);
+  const fields = part.fields(['voters', 'standbys', 'sites']);
+  const voters = fields.voters.entries('n1: 10.0.0.1');
+  const nodesOf = (parts: readonly Part[], isStandby: boolean) =>
+    parts.flatMap((node): FileNode | [] => {
+      if (wordOf(node.name) === undefined) node.fail(`a node id must be ${WORD_RULE}`);
+      const place = placeOf(node, RAFT_PORT, machines, taken);
+      if (place === undefined) return [];
+      if (isStandby && voters.some((voter) => voter.name === node.name))
+        node.fail(`${node.name} is a voter of ${name} too`);
+      const isUnlisted = place.location === undefined && machines.size > 0;
+      if (isStandby && place.location?.region === undefined && !isUnlisted)
+        node.fail(`standby ${node.name} needs a region: give its machine one under machines`);
+      return {
+        nodeId: node.name,
+        raftAddress: place.address,
+        ...place.location,
+        isStandby,
+        line: node.line,
+      };
+    });
+  if (voters.length === 0 || voters.length > VOTER_COUNT_MAX)
+    part.fail(
+      `${name} has ${voters.length} voters; 1 to ${VOTER_COUNT_MAX} make a group, usually 3 or 5`,
+    );
+  const nodes = [
+    ...nodesOf(voters, false),
+    ...nodesOf(fields.standbys.entries('s1: 10.1.0.1'), true),
+  ];
+  return { name, line, nodes, sites: { ...sites, ...sitesOf(fields.sites) } };
+}
+
+function sitesOf(part: Part): PolicyChange {
+  const fields = part.fields(['survives', 'leader-zones', 'commit-in-two', 'standby-lag-max']);
+  const survives = oneOf(fields.survives, [...FAILURE_DOMAINS, 'off']);
+  const commitsInTwo = oneOf(fields['commit-in-two'], [...SITE_KINDS, 'off']);
+  const zones = fields['leader-zones'].items().flatMap((zone) => zone.as(WORD_RULE, wordOf) ?? []);
+  const lagMax = optional(fields['standby-lag-max'], 'a number of messages, or off', (text) =>
+    text === 'off' ? 0 : parseNumber(text) || undefined,
+  );
+  return {
+    ...(survives && { survives }),
+    ...(commitsInTwo && { commitsInTwo }),
+    ...(fields['leader-zones'].isGiven && {
+      leaders: { zones: zones.join() === 'off' ? [] : zones },
+    }),
+    ...(lagMax !== undefined && { standbyLagMaxMessages: lagMax }),
+  };
+}
+
+/** The file has keys of its own for the others. */
+export const FILE_SETTING_KEYS = SETTING_KEYS.filter((key) => key !== 'name-servers');
+
+function settingsOf(part: Part): ClusterFile['settings'] {
+  return part.entries('retention-hours: 168').flatMap((setting) => {
+    const key = setting.requireAmong(FILE_SETTING_KEYS, 'a setting of the cluster');
+    if (key === undefined) return [];
+    const example = `for example ${declarationOf(key).example}`;
+    const text = setting.as(`one value, ${example}`, (given) => given);
+    if (text === undefined) return [];
+    const value = settingValueOf(key, text);
+    const problem = valueProblem(key, value);
+    if (problem === null) return { key, value: String(value) };
+    return setting.fail(`${key} ${problem}, ${example}`) ?? [];
+  });
+}
+
+function isIPv6(text: string): boolean {
+  return text.includes(':') && !text.startsWith('[') && ipOf(text) !== null;
+}

@@ -1,0 +1,115 @@
+/** What runs, as far as a cluster file describes it. */
+import { mapBounded } from '../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
+import { type NameServerReport, NoNodesKnown } from '../../../client/node-directory.ts';
+import { AdminError, type AdminQuestion, isAdminAnswerTo } from '../../../protocol/admin/admin.ts';
+import type { MembersReport } from '../../../protocol/admin/admin-report.ts';
+import { BrokerError } from '../../../protocol/broker-api.ts';
+import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
+import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
+import type { SettingDescription } from '../../../protocol/requests/settings.ts';
+import type { SitesReport } from '../../../protocol/requests/sites.ts';
+import type { Invocation } from '../../invocation/invocation.ts';
+
+export interface RunningGroup {
+  readonly name: string;
+  readonly report: MembersReport;
+  readonly policy: Partial<SitesReport['policy']>;
+  /** The learners and standbys that have the log. */
+  readonly caughtUp: readonly string[];
+  /** One list for each member that has told it. */
+  readonly nameServers: readonly (readonly NameServerPlace[])[];
+  /** Empty below the feature level of settings. */
+  readonly settings: readonly SettingDescription[];
+  /** It has the catalogue, or follows it, or is the only broker group. */
+  readonly hasJoined: boolean;
+}
+
+export interface Survey {
+  readonly groups: readonly RunningGroup[];
+  /** The broker groups that the name servers know, and that gave no answer. */
+  readonly silent: ReadonlyMap<string, Error>;
+  readonly nameServers: readonly NameServerReport[];
+  /** Set if no broker was found. */
+  readonly absence: NoNodesKnown | null;
+}
+
+export async function survey(invocation: Invocation): Promise<Survey> {
+  const { directory } = invocation.admin();
+  const silent = new Map<string, Error>();
+  let names: readonly string[];
+  try {
+    names = await directory.names();
+  } catch (error) {
+    if (!(error instanceof NoNodesKnown)) throw error;
+    return { groups: [], silent, nameServers: directory.nameServerReports, absence: error };
+  }
+  const nameServers = directory.nameServerReports;
+  const groups = await mapBounded(names, GROUPS_AT_ONCE_MAX, async (name) => {
+    try {
+      return [await surveyGroup(invocation, name, names.length)];
+    } catch (error) {
+      const isExpected =
+        error instanceof AdminError ||
+        error instanceof BrokerError ||
+        error instanceof NoNodesKnown;
+      if (!isExpected) throw error;
+      silent.set(name, error);
+      return [];
+    }
+  });
+  return { groups: groups.flat(), silent, nameServers, absence: null };
+}
+
+async function surveyGroup(
+  invocation: Invocation,
+  name: string,
+  groupCount: number,
+): Promise<RunningGroup> {
+  const { signal, timeoutMs } = invocation;
+  const [admin, client] = [invocation.admin().of(name), invocation.client()];
+  const ask = async <Q extends AdminQuestion>(question: Q) => {
+    const answer = await admin.question(question, { signal, timeoutMs });
+    if (isAdminAnswerTo(question, answer)) return answer;
+    throw new AdminError('internal', `${name} answered ${answer.kind} to ${question.kind}`);
+  };
+  const { report } = await ask({ kind: 'members' });
+  const joined = report.members.filter(({ isJoining }) => !isJoining);
+  const nodeOf = ({ nodeId, raftAddress: raft }: (typeof joined)[number]) => ({
+    nodeId,
+    raft,
+    grpc: null,
+    http: null,
+  });
+  const healths = await Promise.all(
+    joined.filter(({ isLive }) => isLive).map((member) => admin.nodeHealth(nodeOf(member), signal)),
+  );
+  const learners = joined.filter(({ role }) => role === 'learner');
+  const catchups = await Promise.all(
+    learners.map(({ nodeId }) => ask({ kind: 'catchup', nodeId })),
+  );
+  const leader = joined.find(({ nodeId }) => nodeId === report.answeredBy);
+  const status = leader && (await client.askNode(nodeOf(leader), { kind: 'status' }, signal));
+  if (status instanceof BrokerError) throw status;
+  const hasSettings = report.featureLevel >= SETTINGS_LEVEL;
+  const listed = hasSettings
+    ? await client.askGroup(name, { kind: 'settingList' }, { signal })
+    : null;
+  const isAsked = hasSettings && groupCount > 1;
+  const catalogue = isAsked
+    ? await client.askGroup(name, { kind: 'catalogueState' }, { signal })
+    : null;
+  return {
+    name,
+    report,
+    policy: status?.status.sites?.policy ?? {},
+    caughtUp: catchups.flatMap((each) =>
+      each.report.state === 'caughtUp' ? each.report.nodeId : [],
+    ),
+    nameServers: healths.flatMap((each) =>
+      each instanceof AdminError || !each.nameServers ? [] : [each.nameServers.all],
+    ),
+    settings: listed?.settings.filter(({ topic }) => topic === '') ?? [],
+    hasJoined: catalogue === null || catalogue.phase === 'home' || catalogue.phase === 'following',
+  };
+}

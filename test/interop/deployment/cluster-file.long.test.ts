@@ -1,0 +1,201 @@
+/** From one broker group to two in two regions, by the manual: only cluster.yaml is edited, under load and with security on. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { commandBlocksOf } from '../../docs/pages.ts';
+import { blocksRunBy, runBlock, type Shell } from '../../docs/run-blocks.ts';
+import { whyNoContainers } from '../helpers/containers.ts';
+import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../helpers/owner.ts';
+import { Site } from '../helpers/site.ts';
+import { makeServers, printedLines } from '../helpers/site-servers.ts';
+
+const PAGE = 'docs/operations/cluster-file.md';
+const PRODUCTION = 'docs/operations/production.md';
+const CLIENTS = `node ${fileURLToPath(new URL('../helpers/production-clients.js', import.meta.url))}`;
+const OPERATOR = 8;
+const MACHINES = [1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 13, 14, 15, 16];
+const EAST = { a1: 1, a2: 2, a4: 7, b1: 4, b2: 5, b3: 6 };
+
+const hostOf = (machine: number): string => `10.0.0.${machine}`;
+
+/** Parts of a diff are separated by ` ...`. */
+function edited(text: string, diff: string): string {
+  return diff.split(' ...\n').reduce((result, part) => {
+    const without = (sign: string) =>
+      part.replace(new RegExp(`^\\${sign}.*\n`, 'gm'), '').replace(/^./gm, '');
+    ok(result.includes(without('+')), `the file lacks:\n${without('+')}`);
+    return result.replace(without('+'), without('-'));
+  }, text);
+}
+
+class Operator {
+  readonly site: Site;
+  readonly run: Shell;
+  readonly blocks = [...blocksRunBy(import.meta.url, PAGE)];
+  readonly #edits = [...readFileSync(PAGE, 'utf8').matchAll(/^```(yaml|diff)\n([^`]*)```/gm)];
+  readonly #path: string;
+
+  constructor(site: Site) {
+    this.site = site;
+    this.run = (line, exit) => site.run(OPERATOR, line, exit);
+    this.#path = join(site.cwd, 'cluster.yaml');
+    site.variables['MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES'] = String(8 * 2 ** 20);
+    makeServers(site, MACHINES.map(hostOf));
+  }
+
+  edit(): void {
+    const [, kind, text = ''] = this.#edits.shift()!;
+    writeFileSync(
+      this.#path,
+      kind === 'yaml' ? text : edited(readFileSync(this.#path, 'utf8'), text),
+    );
+  }
+
+  next(shell: Shell = this.run): Promise<string> {
+    return runBlock(shell, PAGE, this.blocks.shift()!);
+  }
+
+  /** Runs the page's next block, and the install lines while `apply` waits. */
+  async applyNext(lineCount: number): Promise<void> {
+    await this.next(async (line) => {
+      if (!line.includes(' apply ')) return this.run(line);
+      // The speed of this machine's disk is not the subject.
+      const apply = this.site.start(OPERATOR, `${line} --allow slowDisk`);
+      const lines = printedLines(await apply.written('stdout', /install\.sh.*\n\n/));
+      equal(lines.length, lineCount);
+      for (const install of lines) await this.run(install);
+      const { code, stdout } = await apply.end(LONG_BODY_TIMEOUT_MS);
+      equal(code, 0, stdout);
+      return stdout;
+    });
+    match(await this.run('mq-raft cluster apply cluster.yaml'), /^nothing to do[^\n]*\n$/);
+  }
+
+  /** By broker group. Other checks depend on this machine's speed. */
+  async verdicts(id: string, flags = ''): Promise<readonly string[]> {
+    const output = await this.run(`mq-raft check -o json ${flags} || [ $? = 8 ]`);
+    return (output.match(/^\{.*/gm) ?? []).flatMap((line) =>
+      JSON.parse(line).checks.flatMap((each: { id: string; verdict: string }) =>
+        each.id === id ? each.verdict : [],
+      ),
+    );
+  }
+}
+
+/** The name server of the second region is left out of the file, of the brokers and of a context in turn. */
+async function assertChecksNameServers(operator: Operator): Promise<void> {
+  const { run, site } = operator;
+  const until = (verdict: string) =>
+    site.until(
+      OPERATOR,
+      `[ "$(mq-raft check -o json | grep -c '"standbyNameServer","verdict":"${verdict}"')" = 2 ]`,
+    );
+  await until('ok');
+  deepEqual(await operator.verdicts('contextNameServer'), ['ok', 'ok']);
+  const identity = '--ca payments/ca/ca.crt --credentials payments/ca/issued/admin.pem';
+  await run(`mq-raft context add east --namesrv 10.0.0.1:9876 ${identity}`);
+  deepEqual(await operator.verdicts('contextNameServer', '--context east'), ['failed', 'failed']);
+  await run('mq-raft check --context east', 8);
+
+  await run("sed 's/, 10.0.0.11]/]/' cluster.yaml > less.yaml");
+  match(
+    await run('mq-raft cluster apply less.yaml'),
+    /kept without --prune: name server 10.0.0.11:9876/,
+  );
+  await run('mq-raft cluster apply less.yaml --prune');
+  await until('failed');
+  await run('mq-raft cluster apply cluster.yaml');
+  await until('ok');
+}
+
+async function scenario(owner: Owner): Promise<void> {
+  const operator = new Operator(await Site.open(owner, MACHINES));
+  const { run, site } = operator;
+  operator.edit();
+  // It is interrupted before any machine is up, and resumed.
+  equal(printedLines(await run('mq-raft cluster apply cluster.yaml --no-wait')).length, 3);
+  await operator.applyNext(3);
+  const firstMessages = commandBlocksOf(readFileSync(PRODUCTION, 'utf8'))[1]!;
+  await runBlock(run, PRODUCTION, firstMessages);
+  match(await run('mq-raft cluster settings get retention-hours'), /168 +cluster/);
+  const endpoints = [1, 2, 11, 12].map((machine) => `${hostOf(machine)}:8081`).join(';');
+  const sender = site.start(
+    OPERATOR,
+    `${CLIENTS} send payments/ca/ca.crt "$(cat shop.secret)" load '${endpoints}'`,
+  );
+  await sender.written('stdout', /-1\n/);
+
+  operator.edit();
+  await operator.applyNext(3);
+  equal((await run('mq-raft status')).match(/survives 1 /g)?.length, 2);
+
+  await run('ssh 10.0.0.3 systemctl kill mq-raft-broker');
+  operator.edit();
+  match(
+    await run('mq-raft cluster apply cluster.yaml', 4),
+    /line 12: a4 would replace a3 in broker-a, which needs --prune/,
+  );
+  await operator.applyNext(1);
+
+  operator.edit();
+  await operator.applyNext(6);
+  await assertChecksNameServers(operator);
+  await operator.next(async (line) => {
+    const output = await run(`${line} --allow slowDisk`);
+    if (line.includes('west'))
+      match(
+        await run('mq-raft cluster apply cluster.yaml', 4),
+        /a1 is a standby of broker-a.*--to east/,
+      );
+    return output;
+  });
+
+  // The link fails first, so that the standbys lack acknowledged messages.
+  for (const machine of [11, 12, 13, 14, 15, 16])
+    await run(`ssh ${hostOf(machine)} ip link set eth0 down`);
+  await run(
+    'mq-raft send orders last --count 6 --namesrv 10.0.0.1:9876 --ca payments/ca/ca.crt --credentials payments/access.key',
+  );
+  await run('mkdir old');
+  for (const [nodeId, machine] of Object.entries(EAST)) {
+    await run(
+      `ssh ${hostOf(machine)} systemctl kill mq-raft-broker ${machine <= 2 ? 'mq-raft-namesrv' : ''}`,
+    );
+    await run(`mv servers/${hostOf(machine)}/var-lib/mq-raft/${nodeId} old`);
+  }
+  for (const machine of [11, 12, 13, 14, 15, 16])
+    await run(`ssh ${hostOf(machine)} ip link set eth0 up`);
+  await site.until(OPERATOR, 'mq-raft site fail-over --to west --dry-run');
+  const said = await operator.next();
+  equal(said.match(/^== broker-.\n(.*\n)+?messages: .*sent again/gm)?.length, 2, said);
+  equal(said.match(/The list is complete/g)?.length, 2);
+  match(await operator.next(), /nothing to do/);
+  match(readFileSync(join(site.cwd, 'cluster.yaml'), 'utf8'), /voters:\n +a5: 10.0.0.11/);
+  equal(operator.blocks.length, 0);
+
+  await run('mq-raft send orders after');
+  writeFileSync(join(site.cwd, 'load.stop'), '');
+  const { code, stdout } = await sender.end(LONG_BODY_TIMEOUT_MS);
+  equal(code, 0, stdout);
+  const output = await run('mq-raft consume orders --group all --until-empty -o json');
+  const bodies: string[] = (output.match(/^\{.*/gm) ?? []).flatMap(
+    (line) => JSON.parse(line).body ?? [],
+  );
+  const consumed = new Set(bodies);
+  deepEqual(
+    stdout
+      .trim()
+      .split('\n')
+      .filter((body) => !consumed.has(body)),
+    [],
+  );
+  equal(bodies.filter((body) => body.startsWith('last')).length, 6);
+}
+
+test(
+  'one file takes a cluster through growth, a replacement, a drill and a failover, and no message is lost',
+  { skip: whyNoContainers() ?? false },
+  () => owning(scenario, 3 * LONG_BODY_TIMEOUT_MS),
+);
