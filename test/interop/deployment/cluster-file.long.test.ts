@@ -163,6 +163,8 @@ async function scenario(owner: Owner): Promise<void> {
     await run(
       `ssh ${hostOf(machine)} systemctl kill mq-raft-broker ${machine <= 2 ? 'mq-raft-namesrv' : ''}`,
     );
+    // The kernel would go on sending what the killed broker had written.
+    await run(`ssh ${hostOf(machine)} ip link set eth0 down`);
     await run(`mv servers/${hostOf(machine)}/var-lib/mq-raft/${nodeId} old`);
   }
   for (const machine of [11, 12, 13, 14, 15, 16])
