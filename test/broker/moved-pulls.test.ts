@@ -257,6 +257,21 @@ test('a member that has read a span that began after a reset is not sent back in
   deepEqual([await pull(1), await pull(2)], ['found B1@1 2', 'found A2@2 3']);
 });
 
+test('a second member of a queue is sent back too, after the first has taken up a reset', async (t) => {
+  const { a, get, pull, put, reset, store } = await openQueue(t);
+  await store(a, 'A0', 'A1', 'A2');
+  await pull(0, { member: 'old' });
+  await put(2);
+  await reset({ kind: 'earliest' });
+  equal(await pull(0, { member: 'new' }), 'found A0@0 A1@1 A2@2 3');
+  const save = (member: string) =>
+    a.call({ kind: 'offsetPut', ...QUEUE, member, queueOffset: QueueOffset(2) });
+  await save('old');
+  deepEqual([await get(), await pull(2, { member: 'old' })], [0, 'moved 0']);
+  await save('new');
+  deepEqual([await get(), await pull(2, { member: 'old' })], [2, 'found A2@2 3']);
+});
+
 test('a pull that waits while its topic becomes fixed gets nothing at its old offsets', async (t) => {
   const { a, b, groups } = await openGroups(t);
   await groups.createSpread(1);

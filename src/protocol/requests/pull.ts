@@ -62,6 +62,10 @@ export const pull = defineRequest('pull', 60, {
     zone: field(12, optional(text)),
     /** With `broadcaster`: the member begins the queue with this pull, and skips nothing that it is owed. */
     isFirst: field(17, optional(flag)),
+    /** Client id of a member that does not broadcast, if it is known. Older versions ignore it. */
+    member: field(18, optional(text)),
+    /** The address of a classic client, which may pull before a heartbeat has told its id. */
+    connection: field(19, optional(text)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
@@ -134,7 +138,14 @@ export const offsetPut = defineRequest('offsetPut', 62, {
   stream: 'writes',
   needs: consumes,
   since: 2,
-  fields: { ...queue, ...named, queueOffset: field(5, queueOffset) },
+  fields: {
+    ...queue,
+    ...named,
+    queueOffset: field(5, queueOffset),
+    /** As in a pull. Absent for a tool. */
+    member: field(18, optional(text)),
+    connection: field(19, optional(text)),
+  },
   answer: answer('offsetKept', 62, {
     /** For a fixed queue: a pending reset leads elsewhere, so nothing was saved. */
     isOverruled: field(1, optional(flag)),

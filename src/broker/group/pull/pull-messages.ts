@@ -162,7 +162,8 @@ export class PullMessages {
     this.#turns.note(request);
     // Also for a redirected member: otherwise pop consumers would advance that offset, and a new consumer group would
     // again find no offset, start at 0 and be redirected.
-    const start = sentTo ?? (from < min ? min : from);
+    const start =
+      sentTo ?? this.#turns.offsetBefore(request, from, true) ?? (from < min ? min : from);
     const back = request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start);
     const to = back ?? start;
     if (reset !== null && sentTo === from) await this.#turns.arrived(request, reset);

@@ -31,11 +31,26 @@ export function mayHaveUnseenMember(state: DerivedState, group: string, topic: s
   return state.forks.incarnation > 0 || hasTrait(state, group, topic, TRAIT.formerPull);
 }
 
+type MemberQueue = GroupQueue & {
+  readonly member?: string | undefined;
+  readonly connection?: string | undefined;
+};
+
+interface Arrival {
+  readonly atMs: number;
+  readonly members: Set<string | undefined>;
+}
+
+/** Members of one queue that are told apart. Further ones are checked each time. */
+const ARRIVED_MEMBERS_MAX = 16;
+
 export class PullTurns {
   readonly #context: GroupContext;
   readonly #wake: (group: string, topic: string) => void;
   /** By consumer group and topic: the time of the last pull. */
   #pulledAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
+  /** By queue: the members that are known to have left their positions from before its last reset. */
+  readonly #arrivals = new LruCache<string, Arrival>(LIMITS.rememberedMax);
   readonly #givingBack = new Set<string>();
   #leadingSinceMs: number;
 
@@ -96,11 +111,39 @@ export class PullTurns {
   }
 
   /** Records that a member has reached the offset of an operator's reset. */
-  async arrived({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset): Promise<void> {
-    const { proposer } = this.#context;
+  async arrived(
+    { group, topic, queueId, member, connection }: MemberQueue,
+    queueOffset: QueueOffset,
+  ): Promise<void> {
+    const { clock, proposer } = this.#context;
+    const arrival = { atMs: clock.monotonicMs(), members: new Set([member ?? connection]) };
+    this.#arrivals.set(`${keyOf(group, topic)} ${queueId}`, arrival);
     const queues = [{ queueId, queueOffset }];
     const command = { kind: 'queueReset', group, topic, queues, isDone: true } as const;
     await proposer.proposeCommand(proposer.requireTerm(), command);
+  }
+
+  /**
+   * While a group rebalances, two members can have one queue. A reset ends when the first has arrived, and the other may
+   * still be at its old position: it would pull there, and save an offset past messages that nobody has consumed.
+   *
+   * @returns the group's offset, if this member is beyond it and has not been at or before it since the reset
+   */
+  offsetBefore(queue: MemberQueue, position: QueueOffset, isPull: boolean): QueueOffset | null {
+    const { clock, state } = this.#context;
+    const { group, member, queueId, topic } = queue;
+    if (member === undefined) return null;
+    const arrival = this.#arrivals.get(`${keyOf(group, topic)} ${queueId}`);
+    if (arrival === undefined || arrival.members.has(member)) return null;
+    if (queue.connection !== undefined && arrival.members.has(queue.connection)) return null;
+    if (clock.monotonicMs() - arrival.atMs > LIMITS.silenceMsMax) return null;
+    const saved = Math.max(
+      state.progress(group, topic, queueId).consumerOffset,
+      state.queueRange(topic, queueId).min,
+    );
+    if (position > saved) return QueueOffset(saved);
+    if (isPull && arrival.members.size < ARRIVED_MEMBERS_MAX) arrival.members.add(member);
+    return null;
   }
 
   /** Whether members pull the topic, and have not fallen silent. */

@@ -123,7 +123,8 @@ export class Pulling {
         await this.places.formerOwners.check(request, queueOffset);
         // A member with slow listeners stops pulling its retries, but goes on saving their offset.
         if (groupOfRetryTopic(request.topic) === request.group) this.turns.note(request);
-        await offsets.put({ ...request, queueOffset });
+        if (this.turns.offsetBefore(request, queueOffset, false) === null)
+          await offsets.put({ ...request, queueOffset });
         await subscribers.savesOffset(request);
         return { kind: 'offsetKept' };
       }),

@@ -43,6 +43,9 @@ export async function putAtSpans(
   await places.formerOwners.check(request, queueOffset, before?.epoch);
   if ((resetOf(state, request) ?? queueOffset) !== queueOffset)
     return { ...kept, isOverruled: true };
+  const isPending = resetOf(state, request) !== null;
+  if (!isPending && turns.offsetBefore(request, queueOffset, false) !== null)
+    return { ...kept, isOverruled: true };
   await metadata.groupForReceive(group);
   if (own.some(({ first }) => at < first)) {
     // An inquiry that is under way may have heard that the earlier span is finished.

@@ -90,8 +90,19 @@ export async function putOffset(
   environment: Environment,
 ): Promise<void> {
   const queueOffset = QueueOffset(Math.max(0, offset));
-  const request = { kind: 'offsetPut', ...queue, queueOffset } as const;
+  const request = {
+    kind: 'offsetPut',
+    ...queue,
+    queueOffset,
+    ...memberField(queue.group, peer, environment),
+  } as const;
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
+}
+
+export function memberField(group: string, peer: Peer, { members }: Environment) {
+  const member = peer.heartbeat?.clientId;
+  const isMember = member !== undefined && members.groupOf(peer, group)?.isClustering === true;
+  return { connection: peer.address, ...(isMember && { member }) };
 }
 
 export const maxOffset: Handler = async ({ fields }, peer, environment) => {

@@ -22,7 +22,7 @@ import { filterOf } from '../clients/heartbeat-body.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { pulledRecords } from '../readable-records.ts';
-import { putOffset } from './offsets.ts';
+import { memberField, putOffset } from './offsets.ts';
 
 type PullHeader = ExtValues<typeof PULL>;
 
@@ -59,6 +59,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     allowsFollower: true,
     ...(SITE_NAME.test(header.zone) && { zone: header.zone }),
     ...broadcastFields(header, peer, environment),
+    ...memberField(group, peer, environment),
   };
   try {
     const context = {

@@ -108,6 +108,7 @@ function pull(
   const { waitMs, totalMs } = pollBudget(wantedMs, leftMs, REQUEST_TIMEOUT_MS_DEFAULT);
   const pulling: PullRequest = {
     kind: 'pull',
+    member: caller.clientId,
     ...queueOf(request, caller),
     queueOffset: offsetOf(request.offset),
     filter: messageFilterOf(request.filterExpression),
@@ -136,7 +137,11 @@ export async function updateOffset(
   context: CallContext,
 ): Promise<UnaryResponse> {
   const queueOffset = offsetOf(request.offset);
-  await ask(gateway, { kind: 'offsetPut', ...queueOf(request, caller), queueOffset }, context);
+  await ask(
+    gateway,
+    { kind: 'offsetPut', ...queueOf(request, caller), queueOffset, member: caller.clientId },
+    context,
+  );
   return { status: OK };
 }
 
