@@ -126,6 +126,7 @@ export class LostAnswers {
       const inFlight = deliveryOf(replica.state, name);
       const unit = replica.state.queueUnit(topic, queueId, queueOffset);
       if (typeof inFlight === 'string' || unit === null) return null;
+      const topicNumber = replica.state.topicNumber(topic);
       const stored = await readMessage(replica.log, unit);
       if (stored === null) return null;
       const reader = readerOf(request);
@@ -138,6 +139,8 @@ export class LostAnswers {
       const fullMs = request.autoRenew ? AUTO_RENEW.invisibleMs : request.invisibleMs;
       const isNearlyOver = leftMs < fullMs / 2;
       if (isNearlyOver) await this.#change(name, fullMs);
+      // The offsets that clients see are deleted with the topic.
+      if (replica.state.topicNumber(topic) !== topicNumber) return null;
       const delivery = {
         attempt: inFlight.attempt,
         handle: handleOf(replica.state, name),

@@ -264,6 +264,7 @@ export class PopDispatcher {
   async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
     const { clock, locks, proposer, replica, time } = this.#context;
     const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
+    const topicNumber = replica.state.topicNumber(this.#options.topic);
     const planned: PlannedPoll[] = [];
     for (const each of all) {
       each.messages = await this.#read(term, each);
@@ -290,6 +291,8 @@ export class PopDispatcher {
       term,
       changing.map((each) => this.#record(each, atMs)),
     );
+    // The offsets that clients see are deleted with the topic.
+    if (replica.state.topicNumber(this.#options.topic) !== topicNumber) return;
     for (const [at, each] of changing.entries()) {
       const result = results[at];
       assert(result?.kind === 'delivered', 'a delivery has its own result');
@@ -377,17 +380,11 @@ export class PopDispatcher {
       this.#takeBack(term, given);
       return;
     }
-    const { counters } = this.#context;
+    const { clock, counters } = this.#context;
     const { group, topic } = this.#options;
     counters.received += given.length;
     const sizeBytes = given.reduce((sum, { pick }) => sum + pick.unit.sizeBytes, 0);
-    counters.traffic.deliver(
-      group,
-      topic,
-      given.length,
-      sizeBytes,
-      this.#context.clock.monotonicMs(),
-    );
+    counters.traffic.deliver(group, topic, given.length, sizeBytes, clock.monotonicMs());
     counters.redelivered += given.filter(({ pick }) => pick.isAgain).length;
     latest.deliver(given.map((each) => this.#delivered(poll, each)));
   }

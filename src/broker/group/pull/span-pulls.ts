@@ -119,9 +119,11 @@ function shownAnswer(
   span: typeof WHOLE_QUEUE,
   pulled: Pulled,
 ): Pulled {
+  const { nextOffset, records } = pulled;
+  // The topic may have been deleted during the read, and the offsets that clients see with it.
+  if (records.length > 0) queueOf(state, { topic, queueId });
   const queue = state.shownQueue(topic, queueId);
   const within = (local: number): QueueOffset => queue.shownIn(span, local);
-  const { nextOffset, records } = pulled;
   const { incarnation, log } = state.forks;
   const isAsStored = incarnation === 0 && span.first === span.localFirst;
   return {
