@@ -88,7 +88,7 @@ function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Span): Fate {
   const { consumedMs, letters } = ledger.accountOf(reader, send);
   if (consumedMs.some((atMs) => atMs >= owed.fromMs)) return 'consumed';
   if (letters.some(({ diedMs }) => diedMs >= owed.fromMs)) return 'dead';
-  const copies = withoutRemoved(owedCopiesOf(send), owed.fromMs);
+  const copies = withoutDead(withoutRemoved(owedCopiesOf(send), owed.fromMs), reader, send);
   const isRecalled = send.recall !== null && send.copies.some((copy) => hasEvent(copy, 'recall'));
   if (isRecalled && keptCopiesOf(send).length === 0) return 'recall';
   const missedMs = missedFromMs(ledger, reader, send, owed);
@@ -124,6 +124,19 @@ function owedCopiesOf(send: Send): readonly Copy[] {
 function withoutRemoved(copies: readonly Copy[], untilMs: number): readonly Copy[] {
   const left = copies.filter((copy) => removalOf(copy, untilMs) === undefined);
   return left.length > 0 ? left : copies;
+}
+
+/** Of several copies, a replay brings back one. The others stay dead letters, unless a reset brings them back. */
+function withoutDead(copies: readonly Copy[], reader: Reader, send: Send): readonly Copy[] {
+  const isDead = (copy: Copy): boolean => {
+    const diedMs = lettersOf(send, reader).findLast(({ source }) => isAt(source, copy))?.storedMs;
+    const isLater = ({ atMs }: { readonly atMs: number }) => atMs > (diedMs ?? 0);
+    const isBack =
+      copy.handOuts.some((each) => each.group === reader.group && isLater(each)) ||
+      movesOf(copy, reader).some((each) => each.kind === 'rewind' && isLater(each));
+    return diedMs !== undefined && !isBack;
+  };
+  return copies.every(isDead) ? copies : copies.filter((copy) => !isDead(copy));
 }
 
 /** Retention is in force for long, and what it may take is judged at the moment at which it took this copy. */

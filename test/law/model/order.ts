@@ -14,7 +14,7 @@ export function judgeOrder(ledger: Ledger): void {
     return queuedCopiesOf(send).length > 0 && ledger.judges(STORED, DELETED_MEANWHILE);
   });
   for (const later of keyed) {
-    const earlier = keyed.filter((each) => precedes(each, later));
+    const earlier = keyed.filter((each) => precedes(ledger, each, later));
     if (earlier.length === 0 || queuedCopiesOf(later).length === 0) continue;
     // The number of queues that its key was hashed to may have been lost too.
     const moved = earlier.filter(
@@ -24,7 +24,7 @@ export function judgeOrder(ledger: Ledger): void {
     for (const each of earlier) if (!moved.includes(each)) judgePlaces(ledger, each, later);
   }
   for (const earlier of keyed) {
-    const later = keyed.filter((each) => precedes(earlier, each));
+    const later = keyed.filter((each) => precedes(ledger, earlier, each));
     for (const reader of ledger.readers) judgeConsumption(ledger, reader, earlier, later);
   }
 }
@@ -50,14 +50,18 @@ function judgePipelined(ledger: Ledger, later: Send): void {
 const LATE = 'it was lost with a site, and sent again';
 
 /** Messages in two topics of one name have no order. */
-function precedes(earlier: Send, later: Send): boolean {
+function precedes(ledger: Ledger, earlier: Send, later: Send): boolean {
   if (earlier === later || earlier.topic !== later.topic || earlier.key?.name !== later.key?.name)
     return false;
   const lastMs = Math.max(...queuedCopiesOf(later).map(({ storedMs }) => storedMs));
   const isDeleted = queuedCopiesOf(earlier).some(({ events }) =>
     events.some(({ atMs, kind }) => kind === 'topicDeletion' && atMs <= lastMs),
   );
-  return (earlier.okMs ?? Infinity) <= later.firstTryMs && !isDeleted;
+  if (earlier.okMs === null || earlier.okMs > later.firstTryMs || isDeleted) return false;
+  // A broker group that has retired applies no deletion to its copies.
+  const groups = new Set(queuedCopiesOf(later).map(({ brokerGroup }) => brokerGroup));
+  const isElsewhere = queuedCopiesOf(earlier).every(({ brokerGroup }) => !groups.has(brokerGroup));
+  return !(isElsewhere && ledger.isDeleted(earlier.topic, earlier.okMs, lastMs));
 }
 
 function queueIdsOf(...sends: readonly Send[]): ReadonlySet<number> {
