@@ -98,7 +98,7 @@ async function offered(shell: Shell, words: readonly string[]): Promise<readonly
 
 const CASES: readonly (readonly [string, readonly string[], string])[] = [
   ['nouns', ['mem'], 'member members'],
-  ['verbs of a noun', ['cluster', 'e'], 'events'],
+  ['verbs of a noun', ['cluster', 'e'], 'events export'],
   ['flags of a verb', ['member', 'replace', '--a'], '--addr --allow --allow-slow-disk'],
   ['flags of every command', ['node', 'drain', '--tim'], '--timeout'],
   ['choices of a flag', ['-o', 'j'], 'json'],

@@ -136,16 +136,20 @@ async function reconcile(
   return some(({ unreadableCount }) => unreadableCount > 0) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
 }
 
-/** With --group, all count as that group's, and one of another is refused when it is read. */
+/** A directory of a group that cannot be asked counts as the first one's, and is refused when it is read. */
 async function byBrokerGroup(invocation: Invocation, directories: readonly string[]) {
   const groups = new Map<string, readonly string[]>();
+  const known = (await severalGroups(invocation, { usesClient: true })) ?? [];
   for (const directory of directories) {
     const { names } = await viewStore(invocation.environment.stores.disk, directory).catch(
       (error: unknown) => Promise.reject(readingTrouble(error, directory)),
     );
     // A directory with a damaged superblock is refused by the reader, which names the cause.
     const brokerGroup =
-      invocation.brokerGroup.brokerGroup ?? names?.groupId ?? [...groups.keys()].at(-1);
+      invocation.brokerGroup.brokerGroup ??
+      known.find(({ group }) => group === names?.groupId)?.group ??
+      [...groups.keys()][0] ??
+      names?.groupId;
     if (brokerGroup === undefined) throw refusal(`${directory} has no valid superblock`);
     groups.set(brokerGroup, [...(groups.get(brokerGroup) ?? []), directory]);
   }
