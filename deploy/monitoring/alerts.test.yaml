@@ -259,3 +259,20 @@ tests:
             exp_annotations:
               summary: No broker answers Prometheus
               description: "If `mq-raft status` shows them running, look at the targets of Prometheus: its credentials may be refused."
+
+  - name: an archiver falls silent in an idle group
+    interval: 15s
+    input_series:
+      - series: mqraft_archive_lag_seconds{instance="n1"}
+        values: "0x20"
+      - series: mqraft_archive_silence_seconds{instance="n1"}
+        values: "0+15x20"
+    alert_rule_test:
+      - { eval_time: 1m, alertname: MqRaftArchiveBehind }
+      - eval_time: 4m
+        alertname: MqRaftArchiveBehind
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations:
+              summary: The archive of the group of n1 is behind
+              description: Nothing expires until it has caught up, so the disks fill. Read the log of `mq-raft archive run`.

@@ -25,6 +25,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus"
+      - alert: MqRaftArchiveBehind
+        expr: mqraft_archive_lag_seconds > 60 or mqraft_archive_silence_seconds > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The archive of the group of {{ $labels.instance }} is behind
+          description: Nothing expires until it has caught up, so the disks fill. Read the log of `mq-raft archive run`.
       - alert: MqRaftNoLeader
         expr: |
           sum by (cluster, group) (

@@ -10,13 +10,17 @@ const FORMS = 'write 2026-11-20, 20 Nov 2026, today or yesterday';
 /** The start of the day in UTC, or why the text names none. */
 export type ParsedDay = { readonly startMs: number } | { readonly why: string };
 
+/** Whether the text names a day only together with the present one. */
+export function isRelativeDay(text: string): boolean {
+  return /^(today|yesterday|今天|昨天)$/.test(text.normalize('NFKC').trim().toLowerCase());
+}
+
 export function parseDay(text: string, nowMs: number): ParsedDay {
   const words = text.normalize('NFKC').trim().toLowerCase();
   const todayMs = Math.floor(nowMs / DAY_MS) * DAY_MS;
   if (words === 'today' || words === '今天') return { startMs: todayMs };
   if (words === 'yesterday' || words === '昨天') return { startMs: todayMs - DAY_MS };
-  if (/\d:\d\d/.test(words))
-    return { why: 'it has a time; a day runs from midnight to midnight UTC' };
+  if (/\d:\d\d/.test(words)) return { why: 'it has a time; a day runs from midnight to midnight' };
   const parts = words
     .replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3')
     .replace(/(?<=\d)(st|nd|rd|th)\b/, '')

@@ -15,6 +15,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
     site: async () => (await import('./site/site.ts')).addSiteCommand,
     catalogue: async () => (await import('./catalogue/catalogue.ts')).addCatalogueCommand,
     backup: async () => (await import('./backup/backup.ts')).addBackupCommand,
+    archive: async () => (await import('./archive/archive.ts')).addArchiveCommand,
     verify: async () => (await import('./cluster/verify.ts')).addVerifyCommand,
     quota: async () => (await import('./quota/quota.ts')).addQuotaCommand,
     top: async () => (await import('./top/top.ts')).addTopCommand,

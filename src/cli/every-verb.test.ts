@@ -470,6 +470,11 @@ const ROWS: Readonly<Record<string, Row>> = {
 const ELSEWHERE: Readonly<Record<string, string>> = {
   account: 'account/account',
   export: 'export/export',
+  'archive export': 'archive/archive',
+  'archive find': 'archive/archive',
+  'archive prune': 'archive/archive',
+  'archive rotate-key': 'archive/archive',
+  'archive verify': 'archive/archive',
   'backup verify': 'backup/backup',
   restore: 'backup/backup',
   'audit list': 'audit/audit',
@@ -497,6 +502,8 @@ const WITH_GROUPS: Readonly<Record<string, string>> = {
   'catalogue rejoin': 'interop/broker-groups/moving-commands',
   'catalogue settle': 'upgrade/two-groups-catalogue',
   'catalogue show': 'upgrade/two-groups-catalogue',
+  'archive replay': 'interop/recovery/archive',
+  'archive run': 'interop/recovery/archive',
   'cluster apply': 'interop/deployment/cluster-file',
   'cluster export': 'interop/deployment/cluster-file',
   'cluster rebalance': 'interop/broker-groups/moving-commands',
@@ -510,9 +517,9 @@ test('every command that is typed has its row', async () => {
   const long = nodes.filter(({ children }) => children.length === 0).map(({ path }) => path);
   const nouns = ['member', 'node', 'cluster'];
   const verbs = new Set(long.flatMap(([noun = '', verb]) => (nouns.includes(noun) ? [verb] : [])));
-  // A short form does what its long form does (completion.test.ts).
+  // A short form does what its long form does (completion.test.ts). `export` is a command of its own.
   const isShort = ([word, ...more]: readonly string[]) =>
-    more.length === 0 && (verbs.has(word) || word === 'members');
+    more.length === 0 && word !== 'export' && (verbs.has(word) || word === 'members');
   const typed = long.filter((path) => !isShort(path)).map((path) => path.join(' '));
   const known = [
     ...Object.keys(ROWS),

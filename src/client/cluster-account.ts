@@ -61,6 +61,7 @@ export async function readAccountPage(
     opening: openings.length === 0 ? null : openings.reduce(sumOfCounts),
     notes: [...new Set(parts.flatMap(({ notes }) => notes))],
     groups,
+    timeZone: parts.find(({ timeZone }) => timeZone !== undefined)?.timeZone,
     hasMore: parts.some(({ hasMore }) => hasMore),
     positions: parts.map(({ atMs, brokerGroup, logIndex }) => ({ brokerGroup, logIndex, atMs })),
     retired: [...new Set(parts.flatMap(({ retired }) => retired))]

@@ -28,6 +28,7 @@ import type {
   TopicDescription,
 } from '../protocol/broker-api.ts';
 import type { FailureReason } from '../protocol/failure-reason.ts';
+import type { Worded } from '../protocol/failures/reasons.ts';
 import type { Outlook } from '../protocol/requests/outlook.ts';
 import type { FailureDomain, Lift, SitesReport } from '../protocol/requests/sites.ts';
 import type { StandbyReport } from '../protocol/requests/standby.ts';
@@ -159,6 +160,7 @@ export interface BrokerGroupView {
   /** What waits for `mq-raft resume`, in words. */
   readonly paused: string | null;
   readonly pausedReason?: FailureReason | undefined;
+  readonly archive?: (Worded & { readonly isBehind: boolean }) | undefined;
   readonly nameConflict: string | null;
   readonly nodes: readonly NodeRow[];
 }

@@ -2,7 +2,10 @@
  * The settings that hold for the whole cluster: those that decide the fate of messages, or what clients may do. A line
  * here is the whole declaration. The flag, the manual, `cluster settings` and the replication follow from it (ADR-29).
  */
+
 import { KIB, MIB } from '../base/sizes.ts';
+import { isTimeZone } from '../base/time-zone.ts';
+import { isArchiveUrl, NO_ARCHIVE } from './archive-url.ts';
 import { CAPACITY_MAX, DEFAULT_CAPACITIES } from './capacity.ts';
 import { parseNameServerList } from './name-server-list.ts';
 
@@ -212,6 +215,24 @@ export const CLUSTER_SETTINGS = {
     more: '`mq-raft cluster apply` sets it.',
     example: 'payments=10.0.0.1:9876/east,10.1.0.1:9876/west',
   }),
+  archive: words({
+    standard: NO_ARCHIVE,
+    isRecordedOnly: true,
+    syntax: 's3://BUCKET/PREFIX or an absolute path, without a slash at the end, or off',
+    isValid: (text) => text === NO_ARCHIVE || isArchiveUrl(text),
+    help: 'the archive that must have an entry before it may expire',
+    more: '`mq-raft archive run` writes it.',
+    example: 's3://records/payments',
+  }),
+  'time-zone': words({
+    standard: 'UTC',
+    isRecordedOnly: true,
+    syntax: 'UTC or a zone such as Europe/Berlin or Asia/Shanghai',
+    isValid: isTimeZone,
+    help: 'where the business day of the account runs from midnight to midnight',
+    more: 'The present day ends at midnight in the new zone.',
+    example: 'Asia/Shanghai',
+  }),
 } as const satisfies Record<string, SettingDeclaration>;
 
 export type SettingKey = keyof typeof CLUSTER_SETTINGS;
@@ -225,7 +246,7 @@ export type OwnSettings = { readonly [Key in SettingKey]?: SettingValues[Key] | 
 export const SETTING_KEYS = Object.keys(CLUSTER_SETTINGS) as readonly SettingKey[];
 
 /** The keys that a broker's flags, variables and file have too. */
-export type OwnSettingKey = Exclude<SettingKey, 'name-servers'>;
+export type OwnSettingKey = Exclude<SettingKey, 'name-servers' | 'archive' | 'time-zone'>;
 export const OWN_SETTING_KEYS = SETTING_KEYS.filter(
   (key): key is OwnSettingKey => declarationOf(key).isRecordedOnly !== true,
 );

@@ -346,7 +346,7 @@ export class MemoryReplica implements Replica {
   #memoryLog(): CommitLog {
     const log: Pick<
       CommitLog,
-      'readEntryAt' | 'readEntries' | 'readRecord' | 'diskStats' | 'base'
+      'readEntryAt' | 'readEntries' | 'readHeaderCrc' | 'readRecord' | 'diskStats' | 'base'
     > & { readonly recovered: Partial<CommitLog['recovered']> } = {
       recovered: { bootCount: 1, hardState: { term: Term(1), votedFor: null } },
       base: ORIGIN,
@@ -360,6 +360,10 @@ export class MemoryReplica implements Replica {
         const found = this.storedEntries().find(({ desc }) => desc.index === from);
         assert(found !== undefined, 'the entry is in the log');
         return [found];
+      },
+      readHeaderCrc: async (index) => {
+        const found = this.storedEntries().find(({ desc }) => desc.index === index);
+        return found === undefined ? null : headerCrcOf(found.bytes);
       },
       readRecord: async (at, sizeBytes) => {
         await this.beforeRead?.();

@@ -3,13 +3,13 @@ import { deepEqual, equal, match, notEqual, ok, rejects, throws } from 'node:ass
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
-import { deadLetterOf, storedMessageOf } from '../../src/broker/common/message-contents.ts';
 import { commandRecord } from '../../src/broker/group/leader/proposer.ts';
 import {
   decodeMessageRecord,
   encodeMessageRecord,
   keysOf,
 } from '../../src/protocol/message/message-record.ts';
+import { deadLetterOf, storedMessageOf } from '../../src/protocol/message-contents.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

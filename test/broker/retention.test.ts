@@ -10,6 +10,7 @@ import {
   type RetentionLimits,
   type SegmentStart,
 } from '../../src/broker/group/retention/retention-decision.ts';
+import type { ArchiveReportRequest } from '../../src/protocol/requests/archive.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
@@ -90,6 +91,10 @@ class Stage {
     const response = await this.#serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles });
     assert.ok(response.kind === 'acked');
     return response.outcomes;
+  }
+
+  report(end: ArchiveReportRequest['end'], knownManifest = '', url = '/a') {
+    return this.#serve({ kind: 'archiveReport', url, archiver: 'x', end, knownManifest });
   }
 
   async propose(command: Command): Promise<void> {
@@ -324,3 +329,37 @@ for (const [reason, limits] of [
     assert.ok(stage.queuedCount < 5);
   });
 }
+
+test('retention never passes what the archive of the cluster lacks', async () => {
+  const stage = await Stage.open({ ...NEVER, ageMsMax: HOUR_MS });
+  const { replica } = stage;
+  await replica.raiseLevel(replica.state.featureLevelMax);
+  const setArchive = (value: string) =>
+    stage.propose({ kind: 'settingPut', key: 'archive', value, topic: '' });
+  await setArchive('/a');
+  await stage.send(3);
+  const index = replica.state.appliedIndex;
+  const headerCrc = (await replica.log.readHeaderCrc(index)) ?? 0;
+  const end = {
+    index,
+    headerCrc,
+    endOffset: stage.endOffset,
+    manifest: 'm',
+    clusterId: replica.clusterId,
+  };
+  await stage.send(3);
+  // Another archive, another history, a restored group, and an archive that lacks what was recorded.
+  await stage.report(end, '', '/b');
+  await stage.report({ ...end, headerCrc: headerCrc ^ 1 });
+  await stage.report({ ...end, clusterId: 'other' });
+  await stage.report(end, 'other');
+  await stage.pass(2 * HOUR_MS);
+  assert.equal(stage.queuedCount, 6);
+  assert.ok((stage.broker.archive.lag()?.lagMs ?? 0) > 2 * HOUR_MS);
+  await stage.report(end);
+  await stage.pass(0);
+  assert.equal(stage.queuedCount, 3);
+  await setArchive('off');
+  await stage.pass(0);
+  assert.ok(stage.queuedCount < 3 && stage.broker.archive.lag() === null);
+});

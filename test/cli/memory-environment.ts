@@ -1,4 +1,5 @@
 /** A terminal, a clock and a cluster in memory: whole commands run in a test without a process. */
+import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { LogIndex } from '../../src/base/units.ts';
 import { loadCommands } from '../../src/cli/command-table.ts';
@@ -143,6 +144,7 @@ export class MemoryTerminal {
       },
       openAdmin: (target, timeoutMs, group) => this.#admin(target, timeoutMs, group),
       openBackupNode: (address, name) => this.backupNode(address, name),
+      openBucket: (url) => assert.fail(`${url} is not in memory`),
       openStream: (address) => this.openStream(address),
       keyboard: this.keyboard,
       actor: 'alice@test',

@@ -34,6 +34,7 @@ const LOCAL_PROGRAMS: readonly string[] = [
   'mq-raft',
   'cat',
   'echo',
+  'openssl',
   'grep',
   'head',
   'printf',

@@ -7,7 +7,7 @@ import { committedEntryOf } from '../../src/replica/committed-entry.ts';
 import type { Manifest } from '../../src/store/offline/backup/manifest.ts';
 import { type BackupEvent, takeBackup } from '../../src/store/offline/backup/take-backup.ts';
 import { readManifest, verifyBackup } from '../../src/store/offline/backup/verify-backup.ts';
-import { restoreBackup } from '../../src/store/offline/restore/restore.ts';
+import { backupSource, restoreBackup } from '../../src/store/offline/restore/restore.ts';
 import { planRestore, type RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -255,8 +255,20 @@ export function planOf(
 }
 
 export async function restored(disk: MemoryDisk, plan: RestorePlan): Promise<RestoredGroup> {
-  await restoreBackup({ disk, directory: BACKUP, plan, signal: NEVER, onBytes: () => {} });
+  await restoreOn(disk, plan);
   return new RestoredGroup(disk, plan);
+}
+
+export function restoreOn(disk: Disk, plan: RestorePlan): Promise<LogIndex> {
+  const { manifest } = plan;
+  const source = backupSource({
+    disk,
+    directory: BACKUP,
+    manifest,
+    signal: NEVER,
+    onBytes: () => {},
+  });
+  return restoreBackup({ disk, source, plan, signal: NEVER });
 }
 
 /** A disk that loses power at one of its steps: the call of that step never returns. */

@@ -1,4 +1,5 @@
 /** A group is backed up while it serves, and lives on as another cluster. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -8,7 +9,6 @@ import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/bac
 import { BACKUP_LEASE_MS } from '../../src/replica/backup/limits.ts';
 import { readManifest, verifyBackup } from '../../src/store/offline/backup/verify-backup.ts';
 import { inspectStore } from '../../src/store/offline/inspect/inspect-store.ts';
-import { restoreBackup } from '../../src/store/offline/restore/restore.ts';
 import { planRestore } from '../../src/store/offline/restore/restore-plan.ts';
 import { extent } from '../extent.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
@@ -21,6 +21,7 @@ import {
   NEVER,
   planOf,
   restored,
+  restoreOn,
   verified,
 } from './backup-fixture.ts';
 import type { RestoredGroup } from './restored-group.ts';
@@ -300,8 +301,7 @@ test('a restore refuses ids that exist, node ids that were used, and directories
   assert.ok(same.kind === 'refused' && same.problems.length === 2, JSON.stringify(same));
   const plan = planOf(manifest, ['m1']);
   await disk.writeFile('/new/m1/notes', new Uint8Array(1));
-  const restore = () =>
-    restoreBackup({ disk, directory: BACKUP, plan, signal: NEVER, onBytes: () => {} });
+  const restore = () => restoreOn(disk, plan);
   await assert.rejects(restore(), FatalError);
   assert.ok(disk.paths.includes('/new/m1/notes'));
   disk.vanish('/new/m1/notes');
@@ -314,18 +314,11 @@ test('a restore that loses power at any of its steps leaves no store, and can be
   const { it, disk, manifest } = await aBackup();
   const plan = planOf(manifest, ['m1', 'm2']);
   const reference = disk.imageOn({});
-  await restoreBackup({
-    disk: reference,
-    directory: BACKUP,
-    plan,
-    signal: NEVER,
-    onBytes: () => {},
-  });
+  await restoreOn(reference, plan);
   let isCut = true;
   for (let step = 0; isCut; step += 3) {
     const cut = cutAt(disk.imageOn({}), step, step);
-    const options = { directory: BACKUP, plan, signal: NEVER, onBytes: () => {} };
-    const restoring = restoreBackup({ disk: cut.disk, ...options }).then(() => null);
+    const restoring = restoreOn(cut.disk, plan).then(() => null);
     const next = await Promise.race([restoring, cut.next]);
     isCut = cut.isCut();
     if (next === null) break;
@@ -338,7 +331,7 @@ test('a restore that loses power at any of its steps leaves no store, and can be
       }
     }
     const rest = { ...plan, made: plan.made.filter((each) => !stores.includes(each)) };
-    await restoreBackup({ ...options, disk: next, plan: rest });
+    await restoreOn(next, rest);
     for (const path of reference.paths) {
       assert.deepEqual(next.contentOf(path), reference.contentOf(path), path);
     }

@@ -344,7 +344,13 @@ export function topicProposal(): RecordsProposal {
 /** Messages of topic `t` from `firstOffset` on, as one proposal. */
 export function messageProposal(
   firstOffset: number,
-  options: { count?: number; bodySizeBytes?: number; queueId?: number; prefix?: string } = {},
+  options: {
+    count?: number;
+    bodySizeBytes?: number;
+    queueId?: number;
+    prefix?: string;
+    storeTimestampMs?: number;
+  } = {},
 ): RecordsProposal {
   const { count = 1, bodySizeBytes = 10, queueId = 0, prefix = 'm' } = options;
   const messages: TestMessage[] = Array.from({ length: count }, (_, i) => ({
@@ -353,6 +359,7 @@ export function messageProposal(
     queueOffset: firstOffset + i,
     messageId: `${prefix}-${queueId}-${firstOffset + i}`,
     body: new Uint8Array(bodySizeBytes).fill(firstOffset + i),
+    ...(options.storeTimestampMs !== undefined && { storeTimestampMs: options.storeTimestampMs }),
   }));
   const records = messages.map(messageRecord);
   const messageRecordAt: number[] = [];

@@ -1,5 +1,7 @@
-/** Generators of the commands for settings, quotas and inherited accounts. */
+/** Generators of the commands for settings, quotas, the archive and inherited accounts. */
+
 import fc from 'fast-check';
+import { LogIndex } from '../../src/base/units.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../src/protocol/quota.ts';
 
 /** As decoders make them. */
@@ -8,6 +10,29 @@ const aName = fc.string({ unit: 'grapheme', maxLength: 20 });
 const aU64 = fc.oneof(fc.maxSafeNat(), fc.constant(0));
 
 export const CLUSTER_COMMANDS = [
+  fc.record(
+    {
+      kind: fc.constant('archiveAdvance' as const),
+      index: fc.maxSafeNat().map(LogIndex),
+      endOffset: fc.maxSafeNat(),
+      manifest: aName,
+      clusterId: aName,
+      url: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('dayRulesPut' as const),
+      rules: fc.array(
+        fc.record(
+          { fromDay: fc.nat(2 ** 31 - 1), startMs: fc.nat(2 ** 31 - 1), timeZone: aName },
+          PLAIN,
+        ),
+      ),
+    },
+    PLAIN,
+  ),
   fc.record(
     { kind: fc.constant('groupPausePut' as const), group: aName, isPaused: fc.boolean() },
     PLAIN,

@@ -192,6 +192,11 @@ export class Model {
       case 'standbyMarksPut':
         // test/admin/standby-lag.test.ts looks at what follows from it.
         return { kind: 'standbyMarksPut' };
+      case 'archiveAdvance':
+        // test/broker/retention.test.ts and business-day.test.ts look at what follows from these two.
+        return { kind: 'archiveAdvanced' };
+      case 'dayRulesPut':
+        return { kind: 'dayRulesPut' };
       case 'exportAdvance':
         // src/cli/export/export.test.ts looks at what follows from it.
         return { kind: 'exportAdvanced' };

@@ -61,3 +61,16 @@ namesrv:
   resources: { requests: { cpu: 50m, memory: 128Mi } }
   nodeSelector: {}
   tolerations: []
+
+# See docs/operations/archive.md. A second replica stands by.
+archive:
+  # s3://BUCKET/PREFIX. Empty: no archiver.
+  url: ""
+  replicas: 1
+  # Holds archive.key and archive-signing.key.
+  keySecret: mq-raft-archive
+  # Holds the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.
+  s3Secret: mq-raft-s3
+  resources: { requests: { cpu: 250m, memory: 384Mi } }
+  nodeSelector: {}
+  tolerations: []

@@ -16,6 +16,7 @@ import {
   type StoredMessage,
   writeMessageRecord,
 } from '../../protocol/message/message-record.ts';
+import { contentsOf, REGION_PROPERTY, storedMessageOf } from '../../protocol/message-contents.ts';
 import { ANY_QUEUE, NO_HOST, storedMessageOfDraft } from '../../protocol/message-draft.ts';
 import { isOrdered } from '../../protocol/requests/produce.ts';
 import type { QueueKeys } from '../../protocol/topic-layout.ts';
@@ -27,7 +28,6 @@ import {
   type Send,
   type SendDraftsRequest,
 } from './broker-api.ts';
-import { contentsOf, REGION_PROPERTY, storedMessageOf } from './message-contents.ts';
 import { senderOf } from './message-identity.ts';
 import { checkSend } from './send-validation.ts';
 

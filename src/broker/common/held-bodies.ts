@@ -1,9 +1,9 @@
 /** The bodies of calls in progress on this node, which must not take all of its memory. */
 
 import { brokerError } from '../../protocol/failures/errors.ts';
+import { textsLengthOf } from '../../protocol/message-contents.ts';
 import type { BrokerError, BrokerRequest, SendRequest } from './broker-api.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
-import { textsLengthOf } from './message-contents.ts';
 
 export class HeldBodies {
   #sizeBytes = 0;

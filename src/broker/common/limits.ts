@@ -2,6 +2,7 @@
 
 import { KIB, MIB } from '../../base/sizes.ts';
 import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
+import { OUTCOME_KNOWN_MS } from '../../protocol/message/hold-handle.ts';
 
 /** Limits of a message. Numbers without a comment are RocketMQ's. */
 export const MESSAGE_LIMITS = {
@@ -369,8 +370,7 @@ export const LITE_LIMITS = {
 
 /** Bounds for held messages and their outcomes. */
 export const HOLDS = {
-  /** How long an outcome is kept; far longer than a client takes to repeat a recall. */
-  outcomeKnownMs: 10 * 60 * 1_000,
+  outcomeKnownMs: OUTCOME_KNOWN_MS,
   /** Messages of one topic that one entry delivers or copies forward. */
   batchCountMax: 1_024,
   batchSizeBytesMax: MIB,

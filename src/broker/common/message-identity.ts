@@ -16,9 +16,9 @@ import {
   messageIdOf,
   type StoredMessage,
 } from '../../protocol/message/message-record.ts';
+import { propertiesOf } from '../../protocol/message-contents.ts';
 import type { OutgoingMessage } from './broker-api.ts';
 import { RECENT_SENDS } from './limits.ts';
-import { propertiesOf } from './message-contents.ts';
 
 /** 66 bits, so that clients do not collide by accident. */
 export const SENDER_LENGTH = 11;

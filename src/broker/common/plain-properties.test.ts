@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
-import { REGION, REGION_PROPERTY } from './message-contents.ts';
+import { REGION, REGION_PROPERTY } from '../../protocol/message-contents.ts';
 import { senderOf } from './message-identity.ts';
 import { plainPropertiesIn, plainPropertiesOfClient } from './plain-properties.ts';
 

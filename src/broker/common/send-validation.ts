@@ -6,16 +6,16 @@
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { knownHostAddress } from '../../protocol/message/host-address.ts';
 import { isPropertyText, joinKeys, splitKeys } from '../../protocol/message/message-properties.ts';
-import type { OutgoingMessage, Send } from './broker-api.ts';
-import { checkGrpcRules } from './grpc-rules.ts';
-import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from './limits.ts';
 import {
   CLASSIC_PROPERTIES,
   isDelayed,
   propertiesOf,
   RESERVED_PROPERTIES,
   textsLengthOf,
-} from './message-contents.ts';
+} from '../../protocol/message-contents.ts';
+import type { OutgoingMessage, Send } from './broker-api.ts';
+import { checkGrpcRules } from './grpc-rules.ts';
+import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from './limits.ts';
 import {
   checkLiteTopic,
   checkTopicName,

@@ -23,6 +23,7 @@ import { activityHandlers } from './activity/handlers.ts';
 import { TrafficHistory } from './activity/traffic-history.ts';
 import { spreadHandlers } from './admin/spread/leader-standing.ts';
 import { nodeReport } from './admin/view/node-report.ts';
+import { ArchiveKeeper } from './archive/archive-keeper.ts';
 import { type BrokerOptions, boundsOf, openContext, ownTasks } from './broker-setup.ts';
 import { Catalogue } from './catalogue/catalogue.ts';
 import { Changes } from './catalogue/changes.ts';
@@ -117,6 +118,7 @@ export class Broker {
   readonly #receive: ReceiveMessage;
   readonly #pulling: Pulling;
   readonly #followerReads: FollowerReads;
+  readonly archive: ArchiveKeeper;
   readonly #holding: Holding;
   readonly #tasks: readonly LeaderTask[];
   readonly #handlers: Handlers;
@@ -137,6 +139,7 @@ export class Broker {
     this.lags = new LagWatch(context);
     this.history = new TrafficHistory(context, this.lags);
     this.outlook = new RetentionOutlook(context, boundsOf(options), this.#pollers);
+    this.archive = new ArchiveKeeper(context);
     this.capacity = context.capacity;
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;
@@ -153,14 +156,11 @@ export class Broker {
     const renewer = new InvisibilityRenewer(context, deadLetterMover);
     const purger = new TopicPurger(context);
     const moves = new Moves(context);
+    const own = ownTasks(context, options, { renewer, purger, holding: this.#holding, lite });
     const ofCatalogue = options.joinsCatalogue
       ? [catalogue, ...moves.tasks, new SubscriptionTeller(context)]
       : [];
-    this.#tasks = [
-      ...ownTasks(context, options, { renewer, purger, holding: this.#holding, lite }),
-      retries,
-      ...ofCatalogue,
-    ];
+    this.#tasks = [...own, retries, this.archive, ...ofCatalogue];
 
     const sending = { ...context, lite, meters: this.meters };
     const send = new SendMessage(sending);
@@ -210,13 +210,16 @@ export class Broker {
   #monitoringHandlers(options: BrokerOptions) {
     const { replica, diskRoom, integrity, diagnostics = async () => [] } = options;
     const { lags } = this;
-    const report = () =>
-      nodeReport(replica, diskRoom?.() ?? null, integrity?.(), this.standbyReport());
+    const report = () => ({
+      ...nodeReport(replica, diskRoom?.() ?? null, integrity?.(), this.standbyReport()),
+      archive: this.archive.lag() ?? undefined,
+    });
     return {
       ...lags.handlers(),
       ...this.history.handlers(),
       ...accountHandlers(this.#context),
       ...exportHandlers(this.#context),
+      ...this.archive.handlers(),
       ...settingHandlers(this.#context, boundsOf(options)),
       ...this.outlook.handlers(),
       ...activityHandlers(this.#context, { lags, pollers: this.#pollers, diagnostics }),

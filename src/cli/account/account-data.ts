@@ -18,6 +18,7 @@ export function accountJson(account: ClusterAccount, missing: readonly string[])
     kind: 'account',
     topic,
     day: dateOf(day),
+    timeZone: account.timeZone,
     balanced,
     ...counts,
     ...(opening !== null && dayJson(opening, topicPeriodOf(account))),

@@ -114,7 +114,7 @@ export function accountText(
   paint: Paint,
 ): string {
   const { day, groups, positions, topic } = account;
-  const period = day === null ? '' : ` on ${dateOf(day)} (UTC)`;
+  const period = day === null ? '' : ` on ${dateOf(day)} (${account.timeZone ?? 'UTC'})`;
   const topicRows = day === null ? TOPIC_ROWS : [OPENING, ...TOPIC_ROWS];
   const ofTopic = {
     title: 'messages',

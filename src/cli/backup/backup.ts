@@ -14,6 +14,15 @@ import {
   takeBackup,
 } from '../../store/offline/backup/take-backup.ts';
 import { pastCache, verifyBackup } from '../../store/offline/backup/verify-backup.ts';
+import {
+  archiveUrlOf,
+  explained,
+  isArchive,
+  type KeyOptions,
+  SIGNING_KEY_OPTION,
+} from '../archive/access.ts';
+import { runArchiver } from '../archive/archiver.ts';
+import { verifyArchive } from '../archive/verify.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { FEW_AT_ONCE, inGroups, severalGroups } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -25,7 +34,7 @@ import { BackupNodes } from './backup-nodes.ts';
 import { CopyMeter, manifestJson, manifestText } from './backup-output.ts';
 import { beginClusterBackup, groupsOfBackup, requireOneDay } from './cluster-backup.ts';
 
-interface BackupOptions {
+interface BackupOptions extends KeyOptions {
   readonly node?: string;
   readonly rate?: number;
   readonly wait?: true;
@@ -69,6 +78,8 @@ export function addBackupCommand(program: Command, run: Run): Command {
     )
     .option('--wait', 'wait indefinitely for a leader and for nodes')
     .option('--group <id>', 'only this broker group')
+    .option('--key-file <path>', 'encrypt it with this key; it then has the form of an archive')
+    .option(...SIGNING_KEY_OPTION)
     .addHelpText('after', HELP)
     .action((directory: string, options: BackupOptions, command: Command) =>
       run(command, (invocation) => takeAll(invocation, plainDirectory(directory), options)),
@@ -79,7 +90,9 @@ export function addBackupCommand(program: Command, run: Run): Command {
     .argument('<directory>', 'backup directory')
     .addHelpText('after', VERIFY_HELP)
     .action((directory: string, _: object, command: Command) =>
-      run(command, (invocation) => verifyAll(invocation, plainDirectory(directory))),
+      run(command, (invocation) =>
+        verifyAll(invocation, plainDirectory(directory), command.optsWithGlobals()),
+      ),
     );
   return backup;
 }
@@ -98,6 +111,15 @@ async function takeAll(
   directory: string,
   options: BackupOptions,
 ): Promise<number> {
+  if (options.keyFile !== undefined) {
+    if ((options.node ?? options.rate ?? options.group ?? options.wait) !== undefined)
+      throw usageError(
+        'An encrypted backup is of the whole cluster, from any node',
+        'leave out --node, --rate, --group and --wait',
+      );
+    const url = archiveUrlOf(directory);
+    return explained(url, runArchiver(invocation, url, { ...options, once: true }));
+  }
   const disk = invocation.environment.stores.writable;
   try {
     const begun = await groupsOfBackup(disk, directory);
@@ -231,7 +253,15 @@ function takeTrouble(error: unknown, directory: string): unknown {
   return backupTrouble(error, directory);
 }
 
-async function verifyAll(invocation: Invocation, directory: string): Promise<number> {
+async function verifyAll(
+  invocation: Invocation,
+  directory: string,
+  options: KeyOptions,
+): Promise<number> {
+  if (await isArchive(invocation, directory)) {
+    const url = archiveUrlOf(directory);
+    return explained(url, verifyArchive(invocation, url, options));
+  }
   const { disk } = invocation.environment.stores;
   const names = await groupsOfBackup(disk, directory).catch((error: unknown) => {
     throw backupTrouble(error, directory);

@@ -3,10 +3,27 @@
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { clusterNameOf, hasSuffix } from '../../base/cluster-name.ts';
+import { archiveSource, type SourceOptions } from '../../store/archive/read/restore-source.ts';
 import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
-import { restoreBackup, targetProblem } from '../../store/offline/restore/restore.ts';
+import type { Manifest } from '../../store/offline/backup/manifest.ts';
+import {
+  backupSource,
+  type RestoreSource,
+  restoreBackup,
+  targetProblem,
+} from '../../store/offline/restore/restore.ts';
 import type { RestorePlan, RestoreVerdict } from '../../store/offline/restore/restore-plan.ts';
 import { planRestore, rejoins } from '../../store/offline/restore/restore-plan.ts';
+import {
+  archiveTrouble,
+  archiveUrlOf,
+  isArchive,
+  KEY_FILE_OPTION,
+  type KeyOptions,
+  openArchive,
+  PUBLIC_KEY_OPTION,
+} from '../archive/access.ts';
+import { momentOf } from '../archive/moment.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
@@ -24,7 +41,8 @@ import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts
 import { CopyMeter, restoreJson, restoreText, startLines } from './backup-output.ts';
 import { groupsOfBackup, requireWithinDay } from './cluster-backup.ts';
 
-interface RestoreOptions extends ProductionFlags {
+interface RestoreOptions extends ProductionFlags, KeyOptions {
+  readonly until?: string;
   readonly to: string;
   readonly node: string;
   readonly nodeId?: string;
@@ -63,6 +81,9 @@ of a production cluster, and a context for the new cluster.
 Restore a backup of several broker groups group by group: with --rejoin into the
 cluster that it came from, or with the same --cluster-id as a new cluster.
 
+An archive gives any moment, with --until. That cluster also holds its delayed
+messages and transaction checks until it is resumed.
+
 Examples:
   mq-raft restore /backup/2026-11-29 --to /var/lib/new --dry-run \\
       --node m1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912
@@ -73,8 +94,8 @@ Examples:
 
 export function addRestoreCommand(program: Command, run: Run): Command {
   return addProductionOptions(program.command('restore'))
-    .description('create the directories of a new cluster from a backup, offline')
-    .argument('<backup>', 'directory of a backup')
+    .description('create the directories of a new cluster from a backup or an archive, offline')
+    .argument('<backup>', 'directory of a backup, or the URL of an archive')
     .requiredOption('--to <directory>', 'each member gets a directory in here')
     .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
     .option('--node-id <id>', 'create the directory of this member only')
@@ -83,6 +104,12 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .option(...REJOIN_OPTION)
     .option(...ADMIN_FROM_OPTION)
     .option('--paused', 'also hold delayed messages and transaction checks')
+    .option(
+      '--until <time>',
+      'of an archive: the moment, or the index of the last entry (default: its end)',
+    )
+    .option(...KEY_FILE_OPTION)
+    .option(...PUBLIC_KEY_OPTION)
     .option('--accept-gap', 'even if the parts of the backup are over a day apart')
     .option('--dry-run', 'print the plan, and create nothing')
     .addHelpText('after', HELP)
@@ -100,7 +127,6 @@ async function restore(
   given: string,
   options: RestoreOptions,
 ): Promise<CliExit> {
-  const backup = await groupDirectory(invocation, given, options.group);
   const { environment, output, print, note, signal } = invocation;
   const { stores, clock, stderr, stdout } = environment;
   const adminFrom = adminSourcesOf(options.adminFrom);
@@ -111,34 +137,42 @@ async function restore(
   const disk = stores.writable;
   const meter = new CopyMeter(clock);
   const progress = new Progress(stderr, clock, () => meter.text());
+  const security = new BackupSecurity();
+  const reading = {
+    signal,
+    security,
+    onBytes: (sizeBytes: number) => meter.on({ kind: 'verified', sizeBytes }),
+  };
+  const url = (await isArchive(invocation, given)) ? archiveUrlOf(given) : null;
+  const backup = url ?? (await groupDirectory(invocation, given, options.group));
   try {
-    const plan = await planned(invocation, backup, options);
+    const origin = await (url === null ? fromBackup : fromArchive)(
+      invocation,
+      backup,
+      options,
+      reading,
+    );
+    const plan = await planned(invocation, origin, options);
     const writeFolders = restoredFolders(invocation, options, plan, nameServers);
     const context = writeFolders === null ? null : clusterNameOf(plan.clusterId);
     if (options.dryRun === true) {
       if (output === 'json') print(jsonLine({ kind: 'restorePlan', ...restoreJson(plan) }));
       else print(restoreText(plan, stdout.columns, context));
-      note('Nothing was created. Only the manifest of the backup was read.');
+      note(
+        `Nothing was created. Only the ${url === null ? 'manifest of the backup was' : 'manifests were'} read.`,
+      );
       return CLI_EXIT.ok;
     }
     if (output === 'table') print(restoreText(plan, stdout.columns, context));
     meter.expect(plan.manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
-    const security = new BackupSecurity();
-    const configIndex = await restoreBackup({
-      disk,
-      directory: backup,
-      plan,
-      signal,
-      security,
-      onBytes: (sizeBytes) => meter.on({ kind: 'verified', sizeBytes }),
-    });
+    const configIndex = await restoreBackup({ disk, source: origin.source, plan, signal });
     progress.stop();
     const machines = writeFolders?.() ?? null;
     const protection = protectionOfBackup(security);
     printStart(invocation, { plan, configIndex, machines, protection, nameServers, adminFrom });
     return CLI_EXIT.ok;
   } catch (error) {
-    throw backupTrouble(error, backup);
+    throw backupTrouble(url === null ? error : archiveTrouble(error, url), backup);
   } finally {
     progress.stop();
   }
@@ -183,9 +217,56 @@ function printStart({ output, print, note }: Invocation, restored: Restored): vo
   if (protection?.accessMode !== 'enforce') note(adminSourcesNote(adminFrom));
 }
 
+interface Origin {
+  readonly manifest: Manifest;
+  readonly source: RestoreSource;
+  readonly isOneOfSeveral: boolean;
+  readonly pausesTimers: boolean;
+}
+
+type Reading = Pick<SourceOptions, 'signal' | 'security' | 'onBytes'>;
+
+async function fromBackup(
+  { environment: { stores } }: Invocation,
+  directory: string,
+  options: RestoreOptions,
+  reading: Reading,
+): Promise<Origin> {
+  const manifest = await manifestIn(stores.disk, directory);
+  const { groupId } = manifest.identity;
+  if ((options.group ?? groupId) !== groupId)
+    throw usageError(`${directory} is a backup of ${groupId}`);
+  if ((options.until ?? options.keyFile ?? options.publicKey) !== undefined)
+    throw usageError(
+      `${directory} is a plain backup of one moment`,
+      'leave out --until and the keys',
+    );
+  const isOneOfSeveral =
+    (await groupsOfBackup(stores.disk, dirname(directory)))?.includes(groupId) === true;
+  if (options.acceptGap !== true) await requireWithinDay(stores.disk, dirname(directory), groupId);
+  const source = backupSource({ ...reading, disk: stores.writable, directory, manifest });
+  return { manifest, source, isOneOfSeveral, pausesTimers: options.paused === true };
+}
+
+async function fromArchive(
+  invocation: Invocation,
+  url: string,
+  options: RestoreOptions,
+  reading: Reading,
+): Promise<Origin> {
+  const archive = await openArchive(invocation, url, options);
+  await archive.dataKeys();
+  const { isOneOfSeveral, ...moment } = await momentOf(invocation, archive, options);
+  return {
+    ...(await archiveSource({ ...reading, ...moment, archive })),
+    isOneOfSeveral,
+    pausesTimers: true,
+  };
+}
+
 async function planned(
   { environment }: Invocation,
-  backup: string,
+  { isOneOfSeveral, manifest, pausesTimers }: Origin,
   options: RestoreOptions,
 ): Promise<RestorePlan> {
   const members = parseMembers(options.node);
@@ -195,13 +276,8 @@ async function planned(
     throw usageError('Members that are restored separately need one cluster id', todo);
   }
   const { stores, newId } = environment;
-  const manifest = await manifestIn(stores.disk, backup);
-  const { clusterId: oldId, groupId } = manifest.identity;
-  if ((options.group ?? groupId) !== groupId)
-    throw usageError(`${backup} is a backup of ${groupId}`);
+  const oldId = manifest.identity.clusterId;
   const chosen = chosenClusterId(oldId, options.clusterId, options.rejoin === true, newId);
-  const isOneOfSeveral = (await groupsOfBackup(stores.disk, dirname(backup)))?.includes(groupId);
-  if (options.acceptGap !== true) await requireWithinDay(stores.disk, dirname(backup), groupId);
   const clusterId = isOneOfSeveral
     ? idAmongGroups(chosen, oldId)
     : (chosen ?? mintedId(oldId, newId));
@@ -211,7 +287,7 @@ async function planned(
     members,
     only,
     directory,
-    pausesTimers: options.paused === true,
+    pausesTimers,
   });
   const plan = accepted(verdict);
   const problems: string[] = [];

@@ -7,6 +7,7 @@ import { failuresSurvived } from '../../client/failures-survived.ts';
 import { lagOf, leaderOf, type NodeState, shownState, stateOf } from '../../client/node-state.ts';
 import { sitesStatusOf } from '../../client/sites-status.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
+import { archivePhrase } from '../../protocol/admin/archive-phrase.ts';
 import type {
   CertificateReport,
   CheckpointReport,
@@ -15,6 +16,7 @@ import type {
   RoomReport,
   ScrubReport,
 } from '../../protocol/broker-api.ts';
+import { type ArchiveLag, isArchiveBehind } from '../../protocol/requests/archive.ts';
 import { type Requirement, securityText } from '../../protocol/requests/security.ts';
 import { configState, membersHeadline } from '../member/members-output.ts';
 import { jsonLine } from '../output/json.ts';
@@ -28,6 +30,7 @@ import {
   fittingTable,
   type Paint,
   plural,
+  printable,
 } from '../output/text.ts';
 import { standbyJson, standbyLines } from './standby-output.ts';
 
@@ -111,6 +114,7 @@ function groupLines(
     ...table,
     ...(sites === null ? [] : ['', ...sitesLines(sites, group.group, columns, paint)]),
     ...standbyLines(leader?.standby, columns, paint),
+    ...archiveLines(leader?.archive, columns, paint),
     ...scrubLines(group, columns),
     ...requiredLines(group, columns),
     ...(troubles.length > 0 ? ['', ...troubles] : []),
@@ -156,6 +160,21 @@ function scrubText({ passCount, passDoneBytes, passTotalBytes }: ScrubReport): s
 
 function parkedText(count: number): string {
   return `${plural(count, 'transaction')} without a decision: mq-raft transaction list --parked`;
+}
+
+function archiveLines(
+  lag: ArchiveLag | undefined,
+  columns: number,
+  paint: Paint,
+): readonly string[] {
+  if (lag === undefined) return [];
+  const lines = labelled(
+    '  archive',
+    printable(archivePhrase(lag).message),
+    '  archive  '.length,
+    columns,
+  );
+  return ['', ...lines.map((line) => paint(line, isArchiveBehind(lag) ? 'bad' : 'plain'))];
 }
 
 function historyLines({ nodes }: GroupStatus, columns: number): readonly string[] {
@@ -264,6 +283,7 @@ export function statusJson(
         required: requiredOf(group),
         sites: sitesJson(sitesStatusOf(group)),
         standby: standbyJson(leader?.standby),
+        archive: leader?.archive ?? null,
         nodes: group.nodes.map((node) => nodeJson(node, leader)),
       };
     }),

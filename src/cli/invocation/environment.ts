@@ -2,6 +2,7 @@
  * Everything a command uses from outside: node/terminal has the real implementation, and tests have one in memory. Data
  * goes to stdout, everything else to stderr.
  */
+
 import type { Duplex } from 'node:stream';
 import type { AdminClient } from '../../client/admin-client.ts';
 import type { BackupNodeClient } from '../../client/backup-client.ts';
@@ -9,6 +10,7 @@ import type { MqClient } from '../../client/mq-client.ts';
 import type { VerifyClient } from '../../client/verify-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
+import type { ObjectStore } from '../../io/object-store.ts';
 import type { Credentials } from '../../protocol/security/signature.ts';
 import type { ReadDisk } from '../../store/offline/inspect/read-disk.ts';
 import type { KvStore } from '../../store/state/kv/kv-store.ts';
@@ -90,6 +92,8 @@ export interface CliEnvironment {
   openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
   /** @param raftAddress of a node; the caller closes it */
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;
+  /** @param url `s3://bucket/prefix` */
+  openBucket(url: string): Promise<ObjectStore>;
   /** Connects to a RocketMQ server; errors are emitted as events. */
   openStream(address: string): Duplex;
   /** The operator's name in locks and audit trails: `alice@bastion`. */

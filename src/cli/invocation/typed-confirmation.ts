@@ -16,7 +16,7 @@ export interface Destruction {
 
 /** @throws CliError unless the user confirms */
 export async function typedConfirmation(
-  { environment, context, where }: Invocation,
+  { environment, context, where }: Pick<Invocation, 'environment' | 'context' | 'where'>,
   { what, word, isAgreed, details, risk = 'it is destructive' }: Destruction,
 ): Promise<void> {
   const isProtected = context?.isProtected === true;

@@ -5,7 +5,7 @@
  */
 import { crc32 } from '../../base/crc32.ts';
 import { chosenGroup } from '../../client/admin-client.ts';
-import type { CallOptions } from '../../client/mq-client.ts';
+import type { SendOptions } from '../../client/mq-client.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -20,7 +20,7 @@ export class ClusterSender {
   }
 
   /** @returns a receipt that names its broker group, if there are several */
-  async send(message: OutgoingMessage, options: CallOptions): Promise<SendReceipt> {
+  async send(message: OutgoingMessage, options: SendOptions): Promise<SendReceipt> {
     const via = await this.#groupFor(message);
     try {
       const through = via === null ? options : { ...options, via };

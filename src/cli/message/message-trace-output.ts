@@ -110,6 +110,20 @@ function detailsOf(each: TraceEvent, ownTopic: string, timeOf: (atMs: number) =>
   }
 }
 
+export function eventObject(each: TraceEvent) {
+  return {
+    event: each.event,
+    at: isoOf(each.atMs),
+    isApproximate: each.isApproximate === true,
+    topic: each.topic,
+    group: each.group ?? null,
+    client: each.client ?? null,
+    attempt: each.attempt ?? null,
+    until: each.untilMs === undefined ? null : isoOf(each.untilMs),
+    detail: each.detail ?? null,
+  };
+}
+
 export function traceJson(trace: TracedMessage): string {
   const { brokerGroup, isPurged, message, stoppedAtMs } = trace;
   return jsonLine({
@@ -118,17 +132,7 @@ export function traceJson(trace: TracedMessage): string {
     brokerGroup,
     messageId: message.messageId,
     keys: message.keys,
-    events: trace.events.map((each) => ({
-      event: each.event,
-      at: isoOf(each.atMs),
-      isApproximate: each.isApproximate === true,
-      topic: each.topic,
-      group: each.group ?? null,
-      client: each.client ?? null,
-      attempt: each.attempt ?? null,
-      until: each.untilMs === undefined ? null : isoOf(each.untilMs),
-      detail: each.detail ?? null,
-    })),
+    events: trace.events.map(eventObject),
     groups: trace.groups.map(({ group, state }) => ({ group, state })),
     isPurged,
     scannedBytes: String(trace.scannedBytes),

@@ -9,7 +9,7 @@ import { parseConfigFile } from '../../config/config-file.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { settle } from '../../config/settle.ts';
 import { protectionOfBackup, securityFlags } from './security-flags.ts';
-import { brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
+import { archiverUnit, brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
 
 const VOTERS = 'n1=10.0.0.1:10912,n2=mq2.example:10912,n3=[fd00::3]:10912';
 const INIT = ['init', '--production', '--cluster-id', 'pay', '--out', '/pay', '--voters', VOTERS];
@@ -54,6 +54,8 @@ function brokerIn(group: MemoryGroup, folder: string) {
 test('deploy/systemd has the units that the machine folders start from', () => {
   equal(readFileSync('deploy/systemd/mq-raft-broker.service', 'utf8'), brokerUnit(STATE_DIRECTORY));
   equal(readFileSync('deploy/systemd/mq-raft-namesrv.service', 'utf8'), nameServerUnit(false));
+  const archiver = archiverUnit('s3://records/payments', ['10.0.0.1:9876', '10.0.0.2:9876']);
+  equal(readFileSync('deploy/systemd/mq-raft-archive.service', 'utf8'), archiver);
 });
 
 test('init --production writes a secure folder for each machine, and a context', async () => {

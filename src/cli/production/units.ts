@@ -63,3 +63,38 @@ ProtectSystem=strict
 WantedBy=multi-user.target
 `;
 }
+
+export const ARCHIVE_CONFIG_DIRECTORY = '/etc/mq-raft-archive';
+
+/** @param url has no character that systemd or a shell would read */
+export function archiverUnit(url: string, nameServers: readonly string[]): string {
+  const etc = ARCHIVE_CONFIG_DIRECTORY;
+  const [mounted, writable] = url.startsWith('/')
+    ? [`RequiresMountsFor=${url}\n`, `ReadWritePaths=${url}\n`]
+    : ['', ''];
+  const keys = `--key-file ${etc}/archive.key --signing-key ${etc}/archive-signing.key`;
+  return `[Unit]
+Description=mq-raft archiver
+Wants=network-online.target
+After=network-online.target
+${mounted}# It ends if the cluster or the store does not answer at its start.
+StartLimitIntervalSec=0
+
+[Service]
+User=mq-raft
+Group=mq-raft
+# AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.
+EnvironmentFile=-${etc}/s3.env
+Environment=XDG_CONFIG_HOME=${etc}
+${writable}ExecStart=/usr/bin/env mq-raft archive run ${url} ${keys} --namesrv ${nameServers.join(',')} --ca ${etc}/ca.crt --credentials ${etc}/access.key
+Restart=on-failure
+RestartSec=5
+NoNewPrivileges=yes
+PrivateTmp=yes
+ProtectHome=yes
+ProtectSystem=strict
+
+[Install]
+WantedBy=multi-user.target
+`;
+}

@@ -60,6 +60,7 @@ export function startAdmin(
     outlook: () => broker.outlook.latest(),
     catalogueHealth: () => broker.catalogue.health(),
     standbyReport: () => broker.standbyReport(),
+    archiveLag: () => broker.archive.lag(),
     capacityUsage: () => broker.capacity.usage(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });

@@ -188,5 +188,14 @@ function metricSourcesOf({ broker, front, report }: AssembledNode) {
   const { capacity, counters, lags, outlook } = broker;
   const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
   const standbys = () => broker.standbyReport();
-  return { capacity, counters, lags, outlook, meters, standbys, integrity: report };
+  return {
+    capacity,
+    counters,
+    lags,
+    outlook,
+    meters,
+    standbys,
+    archive: broker.archive,
+    integrity: report,
+  };
 }

@@ -15,6 +15,7 @@ import type { Capacity } from '../../broker/group/metadata/capacity.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
 import type { RetentionOutlook } from '../../broker/group/retention/outlook.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
+import type { ArchiveLag } from '../../protocol/requests/archive.ts';
 import type { StandbyReport } from '../../protocol/requests/standby.ts';
 import type { Role } from '../../raft/effects.ts';
 import { isStandby } from '../../raft/membership.ts';
@@ -22,6 +23,7 @@ import type { ReplicaStatus } from '../../replica/replica.ts';
 import { servingPeersOf } from '../../replica/replica-status.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
+import { writeArchive } from './archive-metrics.ts';
 import { writeCapacity } from './capacity-metrics.ts';
 import type { NodeView } from './health.ts';
 import { writeHistory } from './history-metrics.ts';
@@ -44,6 +46,7 @@ import { writeTraffic } from './traffic-metrics.ts';
 export interface MetricsSources {
   readonly meters?: Pick<Meters, 'all'>;
   standbys?(): StandbyReport | null;
+  readonly archive?: { lag(): ArchiveLag | null };
   readonly capacity: Pick<Capacity, 'usage'>;
   readonly counters: BrokerCounters;
   /** The gRPC endpoint. */
@@ -102,6 +105,7 @@ export class NodeMetrics {
     this.#writeIntegrity(text, integrity);
     writeTasks(text, integrity.tasks ?? [], false);
     writeSites(text, status);
+    writeArchive(text, this.#sources.archive?.lag() ?? null);
     writeHistory(text, this.#replica.state.admin.paused, integrity.nameConflict);
     const { counters, messaging } = this.#sources;
     writeMessages(text, counters, this.#replica);

@@ -245,6 +245,8 @@ function environmentOf(
       ),
     openAdmin: (target, timeoutMs, group) => openAdmin(target, timeoutMs, group),
     openBackupNode: (address, name) => createBackupNode(address, name, clock),
+    openBucket: async (url) =>
+      (await import('../../io/node/s3/s3-store.ts')).s3Store(url, process.env, first.signal),
     openStream: (address) => {
       const cut = address.lastIndexOf(':');
       return connect({ host: address.slice(0, cut), port: Number(address.slice(cut + 1)) });

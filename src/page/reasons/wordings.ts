@@ -2,7 +2,9 @@
  * The Chinese of every declared failure and phrase (src/protocol/failures/, phrases/). `{name}` is a value unchanged, and `<name>` a value that
  * is translated in turn, by its own reason. Users' text is always `{name}`.
  */
+
 import type { Code } from '../../protocol/failures/reasons.ts';
+import { archiveZh } from '../phrases/archive.ts';
 import { changesZh } from '../phrases/changes.ts';
 import { healthZh } from '../phrases/health.ts';
 import { plansZh } from '../phrases/plans.ts';
@@ -28,6 +30,7 @@ export const WORDINGS: Readonly<Record<Code, string>> = {
   ...plansZh,
   ...retentionZh,
   ...silenceZh,
+  ...archiveZh,
   ...sitesZh,
   ...votersZh,
   ...wordsZh,

@@ -155,7 +155,7 @@ function Verdict({
         {{ bad: books.unbalanced, warn: books.partial, good: books.balanced }[tone]}
       </p>
       <p class="why">
-        {day === undefined ? books.ofAll : books.ofDay(day)}{' '}
+        {day === undefined ? books.ofAll : books.ofDay(`${day} (${account.timeZone ?? 'UTC'})`)}{' '}
         {notes.map((note) => books.topicNotes[note]).join(' ')}
       </p>
       {retired.length > 0 && <p class="notice warn">{books.retired(retired.join(', '))}</p>}

@@ -68,6 +68,11 @@ export function GroupSafety({
       </p>
       <p class="why">{why}</p>
       <Survival group={group} />
+      {group.archive && (
+        <p class={group.archive.isBehind ? 'notice bad' : 'why'}>
+          {safety.archive} <Said text={group.archive.message} reason={group.archive.reason} />
+        </p>
+      )}
       {paused !== null && (
         <p class="notice warn">
           {safety.paused} <Said text={paused} reason={group.pausedReason} />

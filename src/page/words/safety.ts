@@ -82,6 +82,7 @@ export const safetyEn = {
     refusing: 'Sends are refused',
     fullWhy: 'The disk of the leader is full. Make room, or let retention keep less.',
     standbyWhy: 'The standby lacks as many messages as it may. Look at it and at the link to it.',
+    archive: 'Archive:',
     paused: 'Paused since the restore, until mq-raft resume:',
     attention: 'Needs attention',
     parked: (count: number) =>
@@ -174,6 +175,7 @@ export const safetyZh: typeof safetyEn = {
     refusing: '发送被拒绝',
     fullWhy: 'Leader 的磁盘已满。请腾出空间，或缩短保留时间。',
     standbyWhy: '灾备节点缺少的消息已达上限。请检查该节点及其链路。',
+    archive: '归档：',
     paused: '自恢复以来一直暂停，直到执行 mq-raft resume：',
     attention: '需要关注',
     parked: (count) => `${number(count)} 个事务等待您裁决。`,

@@ -33,6 +33,8 @@ const HELP_ZH: Readonly<Record<SettingKey, string>> = {
   'transaction-checks': '回查多少次后交由运维人员处理',
   'follower-read-bytes': 'Remoting 消费者落后这么多字节时改从 Follower 读取；0 表示关闭',
   'leaderless-read-seconds': '没有 Leader 的节点继续提供拉取和查询的秒数；0 表示关闭',
+  archive: '日志必须先写入此归档才能过期；off 表示没有归档',
+  'time-zone': '账目的营业日所在的时区',
   'name-servers': '所有 Broker 使用的名称服务器及其地域；own 表示使用各节点自己的 namesrv',
 };
 

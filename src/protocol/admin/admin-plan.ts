@@ -159,6 +159,7 @@ export const CHECK_IDS = [
   'standbyNameServer',
   /** Made by the command line. */
   'contextNameServer',
+  'archive',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

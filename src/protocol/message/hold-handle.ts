@@ -47,3 +47,6 @@ export function parseHoldHandle(topic: string, text: string): ShownHold | null {
 function checksumOf(bytes: Uint8Array, topic: string): number {
   return crc32(bytes, crc32(Buffer.from(topic)));
 }
+
+/** How long the outcome of a hold is kept; far longer than a client takes to repeat a recall. */
+export const OUTCOME_KNOWN_MS = 10 * 60 * 1_000;

@@ -119,6 +119,10 @@ export function keysOf(message: StoredMessage): readonly string[] {
   return splitKeys(message.properties.get(MESSAGE_PROPERTY.keys) ?? '');
 }
 
+export function isHeld({ sysFlag }: StoredMessage): boolean {
+  return (sysFlag & SYS_FLAG.held) !== 0;
+}
+
 export function isBodyCompressed(message: Pick<StoredMessage, 'sysFlag'>): boolean {
   return (message.sysFlag & SYS_FLAG.bodyCompressed) !== 0;
 }

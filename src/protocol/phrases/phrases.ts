@@ -3,6 +3,7 @@
  * `name: message`, with values as in ../failures/reasons.ts, whose `worded` fills them in. A phrase and a failure never share
  * a name. src/page/phrases/ has the Chinese.
  */
+import { ARCHIVE } from './archive.ts';
 import { CHANGES } from './changes.ts';
 import { HEALTH } from './health.ts';
 import { PLANS } from './plans.ts';
@@ -13,6 +14,7 @@ import { VOTERS } from './voters.ts';
 import { WORDS } from './words.ts';
 
 export const PHRASES = {
+  ...ARCHIVE,
   ...CHANGES,
   ...HEALTH,
   ...PLANS,

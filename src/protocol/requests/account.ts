@@ -1,5 +1,5 @@
 /** The account of a topic in one broker group, and what left it unconsumed. Each answer is of one position of the log. */
-import { onGroup, onTopic } from '../security/access.ts';
+import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -17,6 +17,9 @@ import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-r
 export const ACCOUNT_LEVEL = 3;
 /** From here on a retiring broker group leaves its account to its heir. */
 export const INHERITANCE_LEVEL = 4;
+
+/** From here on a day has a time zone. */
+export const BUSINESS_DAY_LEVEL = 4;
 
 export const ACCOUNT_LIMITS = {
   /** LOG. Days that can be asked for, the present one among them. */
@@ -36,7 +39,7 @@ export function actorOfRequest(number: number) {
 
 export const DAY_MS = 24 * 60 * 60 * 1_000;
 
-/** Days since 1970, in UTC. */
+/** Days since 1970, in UTC. A business day has the number of its date. */
 export function dayOf(atMs: number): number {
   return Math.floor(atMs / DAY_MS);
 }
@@ -168,6 +171,8 @@ export const topicAccount = defineRequest('topicAccount', 1022, {
     hasMore: field(9, flag),
     /** Retired broker groups whose heir this one is. Ask for each with `of`. */
     retired: field(10, listOf(text)),
+    /** The zone of the day that was asked for; absent: UTC. */
+    timeZone: field(11, optional(text)),
   }),
   routeBy: 'namedGroup',
 });
@@ -234,6 +239,22 @@ export const topicLosses = defineRequest('topicLosses', 1023, {
     droppedUntilMs: field(5, orNull(u64)),
     /** As in the account; absent if there is none. */
     retired: field(6, optional(listOf(text))),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** The present business day, and the topics that lost messages on some day. Those may have been deleted since. */
+export const accountDay = defineRequest('accountDay', 2017, {
+  needs: ({ lossDay }) => (lossDay === null ? 'anyUser' : [onCluster('get')]),
+  since: BUSINESS_DAY_LEVEL,
+  fields: { lossDay: field(1, orNull(u32)), afterTopic: field(2, text) },
+  answer: answer('accountDay', 2017, {
+    today: field(1, u32),
+    /** For how long it has lasted. */
+    elapsedMs: field(2, u64),
+    topics: field(3, listOf(text)),
+    /** `afterTopic` of the next page; empty: this was the last. */
+    next: field(4, text),
   }),
   routeBy: 'namedGroup',
 });

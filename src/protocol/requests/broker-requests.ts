@@ -18,8 +18,9 @@ import {
   userList,
   userToken,
 } from './access.ts';
-import { accountExport, topicAccount, topicLosses } from './account.ts';
+import { accountDay, accountExport, topicAccount, topicLosses } from './account.ts';
 import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.ts';
+import { archiveReport } from './archive.ts';
 import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
 import { body, leftMs, optional, term } from './call-fields.ts';
@@ -220,6 +221,8 @@ const REQUESTS = [
   topicAccount,
   topicLosses,
   accountExport,
+  accountDay,
+  archiveReport,
   lostCopies,
   groupLags,
   retentionOutlook,

@@ -210,6 +210,8 @@ const holdings = {
   namelessPullers: field(6, optional(listOf(text))),
   /** Some that have ever done so, running or not, and that no operator has confirmed. */
   knownNamelessPullers: field(7, optional(listOf(text))),
+  /** The cluster's archive lacks a part of its log. */
+  awaitsArchive: field(8, optional(flag)),
 };
 
 const topicHoldings = defineRequest('topicHoldings', 1044, {

@@ -12,6 +12,7 @@ import {
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
+import { archiveLag } from './archive.ts';
 import { decimal, failureReason, optional, orNull, term, word } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { certificateReport, securityReport } from './security.ts';
@@ -184,6 +185,8 @@ const node = {
   standby: field(51, optional(message(standbyReport))),
   /** Absent until damage is found, and from older versions. */
   repair: field(81, optional(message(repair))),
+  /** Only from a leader whose cluster has an archive. */
+  archive: field(82, optional(message(archiveLag))),
 };
 
 /** Answered without a leader, never forwarded. */

@@ -149,7 +149,8 @@ export class BackupSource implements BackupNode {
       pins.moveTo(holder, next);
       yield bytes;
     }
-    onEvent({ kind: 'backupGiven', holder, lastIndex: pull.lastIndex });
+    // An archiver reads every few seconds, without a pin.
+    if (pins.has(holder)) onEvent({ kind: 'backupGiven', holder, lastIndex: pull.lastIndex });
   }
 
   /** Ends open transfers. Resolves when no read is in progress. */

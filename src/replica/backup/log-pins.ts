@@ -41,6 +41,10 @@ export class LogPins {
     return this.#pins.size;
   }
 
+  has(holder: string): boolean {
+    return this.#pins.has(holder);
+  }
+
   /** Entries before this one are needed by no backup; null: none is being taken. */
   floor(): LogIndex | null {
     this.#endOld();

@@ -119,6 +119,10 @@ async function installsRestricted(sh: Shell, cwd: string): Promise<void> {
     'kubectl get pod mq-raft-3 -n mq -o jsonpath={.spec.containers[0].image}',
     /^mq-raft:next$/,
   );
+  await sh(
+    'helm upgrade mq-raft deploy/helm/mq-raft -n mq --reuse-values --set archive.url=s3://records/mq',
+  );
+  await until(sh, placed, /^mq-raft-archive-\S+ +[abc]-\d$/m);
 }
 
 /** The released manifests are refused by "restricted", which shows that the check above can fail. */

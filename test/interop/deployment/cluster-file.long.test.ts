@@ -15,8 +15,11 @@ const PAGE = 'docs/operations/cluster-file.md';
 const PRODUCTION = 'docs/operations/production.md';
 const CLIENTS = `node ${fileURLToPath(new URL('../helpers/production-clients.js', import.meta.url))}`;
 const OPERATOR = 8;
-const MACHINES = [1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 13, 14, 15, 16];
+const MACHINES = [1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12, 13, 14, 15, 16];
 const EAST = { a1: 1, a2: 2, a4: 7, b1: 4, b2: 5, b3: 6 };
+
+const ARCHIVE = 'servers/10.0.0.9/var-lib/mq-raft/archive';
+const EXPORT = `mq-raft archive export ${ARCHIVE} orders --key-file payments/archive.key`;
 
 const hostOf = (machine: number): string => `10.0.0.${machine}`;
 
@@ -110,6 +113,31 @@ async function assertChecksNameServers(operator: Operator): Promise<void> {
   await until('ok');
 }
 
+/** Through a replacement, a drill and a failover. */
+async function assertArchived({ run, site }: Operator, bodies: readonly string[]): Promise<void> {
+  await site.until(OPERATOR, "[ $(mq-raft status | grep -c ' 0 s and 0 entries behind') = 2 ]");
+  await site.until(OPERATOR, `[ $(${EXPORT} | grep -c '"after') = 1 ]`);
+  match(await run('cat servers/10.0.0.9/var-lib/mq-raft-archive.log'), /it has failed over/);
+  match(
+    await run(
+      `mq-raft archive verify ${ARCHIVE} --cluster --public-key payments/archive-signing.pub`,
+    ),
+    /intact/,
+  );
+  const exported = await run(EXPORT);
+  deepEqual(
+    bodies.filter((body) => body.startsWith('last') && !exported.includes(JSON.stringify(body))),
+    [],
+  );
+  const id = /"messageId":"(\w+)".*"body":"last/.exec(exported)?.[1];
+  match(
+    await run(`mq-raft archive find ${ARCHIVE} ${id} --key-file payments/archive.key`),
+    /a failover lost it/,
+  );
+  const restore = `mq-raft restore ${ARCHIVE} --key-file payments/archive.key --group broker-a --rejoin`;
+  await run(`${restore} --to restored --node r1=10.0.0.8:10912`);
+}
+
 async function scenario(owner: Owner): Promise<void> {
   const operator = new Operator(await Site.open(owner, MACHINES));
   const { run, site } = operator;
@@ -140,7 +168,10 @@ async function scenario(owner: Owner): Promise<void> {
   await operator.applyNext(1);
 
   operator.edit();
-  await operator.applyNext(6);
+  await operator.applyNext(1);
+
+  operator.edit();
+  await operator.applyNext(7);
   await assertChecksNameServers(operator);
   await operator.next(async (line) => {
     const output = await run(`${line} --allow slowDisk`);
@@ -158,6 +189,7 @@ async function scenario(owner: Owner): Promise<void> {
   await run(
     'mq-raft send orders last --count 6 --namesrv 10.0.0.1:9876 --ca payments/ca/ca.crt --credentials payments/access.key',
   );
+  await site.until(OPERATOR, `[ $(${EXPORT} | grep -c '"last') = 6 ]`);
   await run('mkdir old');
   for (const [nodeId, machine] of Object.entries(EAST)) {
     await run(
@@ -170,6 +202,7 @@ async function scenario(owner: Owner): Promise<void> {
   for (const machine of [11, 12, 13, 14, 15, 16])
     await run(`ssh ${hostOf(machine)} ip link set eth0 up`);
   await site.until(OPERATOR, 'mq-raft site fail-over --to west --dry-run');
+  // The block has `site fail-over`, `site reconcile` and `cluster export`.
   const said = await operator.next();
   equal(said.match(/^== broker-.\n(.*\n)+?messages: .*sent again/gm)?.length, 2, said);
   equal(said.match(/The list is complete/g)?.length, 2);
@@ -194,6 +227,7 @@ async function scenario(owner: Owner): Promise<void> {
     [],
   );
   equal(bodies.filter((body) => body.startsWith('last')).length, 6);
+  await assertArchived(operator, bodies);
 }
 
 test(

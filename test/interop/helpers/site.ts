@@ -118,6 +118,11 @@ export class Site {
 
   /** Repeats the line until it succeeds. */
   async until(machine: number, line: string): Promise<void> {
-    await waitFor(line, async () => (await this.start(machine, line).end()).code === 0 || null);
+    let said = '';
+    await waitFor(line, async () => {
+      const { code, stderr, stdout } = await this.start(machine, line).end();
+      said = stdout + stderr;
+      return code === 0 || null;
+    }).catch((cause) => Promise.reject(new Error(`${line} said last:\n${said}`, { cause })));
   }
 }

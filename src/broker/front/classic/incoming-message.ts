@@ -8,14 +8,14 @@ import {
   splitKeys,
   TRANSACTION_ID_PROPERTY,
 } from '../../../protocol/message/message-properties.ts';
-import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
-import { SEND_FLAG, type SendHeader, TRANSACTION } from '../../../protocol/remoting/requests.ts';
-import type { OutgoingMessage } from '../../common/broker-api.ts';
 import {
   CLASSIC_PROPERTIES,
   compressionFlagsOf,
   RESERVED_PROPERTIES,
-} from '../../common/message-contents.ts';
+} from '../../../protocol/message-contents.ts';
+import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
+import { SEND_FLAG, type SendHeader, TRANSACTION } from '../../../protocol/remoting/requests.ts';
+import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { groupOfRetryTopic, LMQ_PREFIX, quoted } from '../../common/names.ts';
 import { Refusal } from './answer.ts';
 

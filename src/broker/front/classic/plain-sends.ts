@@ -17,6 +17,7 @@ import {
   VALUE_END_BYTE,
 } from '../../../protocol/message/message-properties.ts';
 import { bodyCrcOf } from '../../../protocol/message/message-record.ts';
+import { REGION, REGION_PROPERTY } from '../../../protocol/message-contents.ts';
 import {
   ANY_QUEUE,
   type DraftParts,
@@ -38,7 +39,6 @@ import {
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';
-import { REGION, REGION_PROPERTY } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { type PlainProperties, plainPropertiesOfClient } from '../../common/plain-properties.ts';
 import { NO_LISTENER, type SendTimes } from '../sessions/told-receipts.ts';

@@ -1,6 +1,7 @@
 /** Producers send a message, or several in one body. */
 import { crc32 } from '../../../base/crc32.ts';
 import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message/message-properties.ts';
+import { REGION } from '../../../protocol/message-contents.ts';
 import { decodeBatchBody } from '../../../protocol/remoting/batch-body.ts';
 import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
@@ -19,7 +20,6 @@ import {
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { MESSAGE_LIMITS } from '../../common/limits.ts';
-import { REGION } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { NO_LISTENER } from '../sessions/told-receipts.ts';
 import { type Answer, OK } from './answer.ts';

@@ -12,6 +12,7 @@ import {
   messageIdOf,
 } from '../../../protocol/message/message-record.ts';
 import { numberedHandle } from '../../../protocol/message/named-handle.ts';
+import { storedMessageOf } from '../../../protocol/message-contents.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { END_TRANSACTION, HALF_MESSAGE, TRANSACTION } from '../../../protocol/remoting/requests.ts';
@@ -23,7 +24,6 @@ import {
   type TransactionEndRequest,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
-import { storedMessageOf } from '../../common/message-contents.ts';
 import { quoted } from '../../common/names.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
 import type { AccessGate } from '../access/access-gate.ts';

@@ -3,7 +3,6 @@ import {
   ACCOUNT_LIMITS,
   type AccountExport,
   type AccountExportRequest,
-  dayOf,
   type GroupCounts,
   type InheritedRow,
   type TopicCounts,
@@ -77,7 +76,7 @@ function countRows(context: Context, topic: string, afterGroup: string) {
     topicAccountOf(context, { kind: 'topicAccount', topic, group: null, day, afterGroup });
   const now = read(null);
   if (Object.values(now.counts).every((count) => count === 0)) return { rows: [], hasMore: false };
-  const today = Math.max(dayOf(time.nowMs()), state.tables.calendar.present.day);
+  const today = state.tables.calendar.todayAt(time.nowMs());
   const past = changedDays(state, today).map((day) => ({ day, ...read(day) }));
   const [first] = past;
   const rowOf = <Counts>(

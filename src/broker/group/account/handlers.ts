@@ -6,17 +6,31 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { exportPage } from './final-account.ts';
 import { hasInheritedCounts, inheritedAccountOf, inheritedLossesOf } from './inherited.ts';
 import { NO_TOPIC_COUNTS, retiredOf, topicAccountOf } from './topic-account.ts';
-import { topicLossesOf } from './topic-losses.ts';
+import { topicLossesOf, topicsWithLosses } from './topic-losses.ts';
 
 export function accountHandlers(
   context: GroupContext,
-): Handlers<'topicAccount' | 'topicLosses' | 'accountExport'> {
+): Handlers<'topicAccount' | 'topicLosses' | 'accountExport' | 'accountDay'> {
   return {
     topicAccount: read((request) => accountOf(context, request)),
     topicLosses: read((request) => {
       if (request.of !== undefined) return inheritedLossesOf(context, request.of, request);
       const retired = retiredOf(context);
       return { ...topicLossesOf(context, request), ...(retired.length > 0 && { retired }) };
+    }),
+    accountDay: read(({ lossDay, afterTopic }) => {
+      const [{ calendar }, atMs] = [context.state.tables, context.time.nowMs()];
+      const today = calendar.todayAt(atMs);
+      const page =
+        lossDay === null
+          ? { topics: [], next: '' }
+          : topicsWithLosses(context.state, lossDay, afterTopic);
+      return {
+        kind: 'accountDay',
+        today,
+        elapsedMs: Math.max(0, atMs - calendar.startOf(today)),
+        ...page,
+      };
     }),
     accountExport: read((request) => ({ kind: 'accountExport', ...exportPage(context, request) })),
   };

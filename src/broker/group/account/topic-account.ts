@@ -3,7 +3,6 @@
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import {
   ACCOUNT_LIMITS,
-  dayOf,
   type GroupAccount,
   type GroupCounts,
   type GroupNote,
@@ -18,6 +17,7 @@ import { incarnationOf } from '../../../raft/incarnation.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import type { GroupBook, TopicBook } from '../../../store/state/tables/account/forms.ts';
+import { UTC_DAYS } from '../../../store/state/tables/account/forms.ts';
 import { EMPTY_BOOK } from '../../../store/state/tables/account/group-books.ts';
 import { checkGroupName, checkTopicName, liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
@@ -67,7 +67,8 @@ export function topicAccountOf(
   if (request.group !== null) checkGroupName(request.group);
   if (state.topic(topic) === null) throw topicNotFound(topic);
   const atMs = time.nowMs();
-  const today = Math.max(dayOf(atMs), state.tables.calendar.present.day);
+  const today = state.tables.calendar.todayAt(atMs);
+  const { timeZone } = state.tables.calendar.ruleOf(day ?? today);
   const periods = day === null ? null : periodsOf(state, day, today);
   const cut = {
     closing: partsOf(state, topic, periods?.closing ?? NOW),
@@ -93,6 +94,7 @@ export function topicAccountOf(
     groups: names.slice(0, pageCount).map((group) => groupAccountOf(state, cut, group)),
     hasMore: names.length > pageCount,
     retired: retiredOf({ groupId, state }),
+    ...(timeZone !== UTC_DAYS.timeZone && { timeZone }),
   };
 }
 

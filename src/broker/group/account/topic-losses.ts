@@ -10,9 +10,11 @@ import {
   type TopicLossesRequest,
 } from '../../../protocol/requests/account.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { TEXT_SIZE_BYTES_MAX } from '../../../store/state/kv/key-codec.ts';
 import { losses as lossRows } from '../../../store/state/tables/account/forms.ts';
 import { type LossRow, NO_QUEUE } from '../../../store/state/tables/account/loss-table.ts';
-import { checkGroupName, checkTopicName, liteHomeOf } from '../../common/names.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { checkGroupName, checkTopicName, liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 
 /** Rows that one answer reads, at about 3 µs each. */
@@ -47,6 +49,24 @@ export function topicLossesOf(
     next,
     droppedUntilMs: droppedUntilMs === 0 ? null : droppedUntilMs,
   };
+}
+
+/** A page of the topics that have losses on that day. It reads two rows of each topic that has any. */
+export function topicsWithLosses(state: DerivedState, day: number, afterTopic: string) {
+  if (Buffer.byteLength(afterTopic) > TEXT_SIZE_BYTES_MAX)
+    throw new BrokerError('badRequest', 'No page ends with that topic.');
+  const topics = new Set<string>();
+  let topic = afterTopic;
+  for (let count = 0; count < ACCOUNT_LIMITS.pageCountMax; count++) {
+    const [first] = state
+      .rows(lossRows)
+      .rows({}, { topic, day: 0xffff_ffff, group: '', queueId: 0, rank: 0 });
+    if (first === undefined) return { topics: [...topics], next: '' };
+    topic = first.topic;
+    const [ofDay] = state.rows(lossRows).rows({ topic, day });
+    if (ofDay !== undefined) topics.add(topicOfLiteHome(topic) ?? topic);
+  }
+  return { topics: [...topics], next: topic };
 }
 
 function* rowsOf(

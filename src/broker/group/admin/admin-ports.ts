@@ -8,6 +8,7 @@ import type { AdminCall, AdminReply } from '../../../protocol/admin/admin.ts';
 import type { Departure, KnownNameServer } from '../../../protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../../protocol/broker-api.ts';
 import type { Worded } from '../../../protocol/failures/reasons.ts';
+import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SecurityReport } from '../../../protocol/requests/security.ts';
 import type { SettingRow } from '../../../protocol/requests/settings.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
@@ -79,6 +80,7 @@ export interface AdminOptions {
   readonly outlook?: () => Promise<WholeOutlook>;
   readonly catalogueHealth?: () => CatalogueHealth;
   readonly standbyReport?: () => StandbyReport | null;
+  readonly archiveLag?: () => ArchiveLag | null;
   readonly capacityUsage: () => readonly CapacityUsage[];
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;

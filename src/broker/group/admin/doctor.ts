@@ -10,8 +10,8 @@ import type {
 } from '../../../protocol/admin/admin-report.ts';
 import { type Pause, pausedPhrase } from '../../../protocol/admin/pause.ts';
 import { joined, verbatim, type Worded, worded } from '../../../protocol/failures/reasons.ts';
+import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
-
 import { CAPACITY } from '../../common/limits.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';
@@ -26,6 +26,7 @@ import {
   SWAP_SIZE_BYTES_MAX,
   SYNC_MS_P99_MAX,
 } from './limits.ts';
+import { archiveCheck } from './plan/archive-check.ts';
 import { catalogueChecks } from './plan/catalogue-check.ts';
 import { certificateCheck } from './plan/certificate-check.ts';
 import {
@@ -55,6 +56,7 @@ export interface ClientTrouble {
   /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
   readonly standbys?: StandbyReport | null | undefined;
+  readonly archive?: ArchiveLag | null | undefined;
   readonly usages: readonly CapacityUsage[];
   /** Why the rule of two sites stops writes. */
   readonly stall?: Worded | null;
@@ -72,7 +74,7 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount, usages, catalogue, stall = null, standbys }: ClientTrouble,
+  { mixed, parkedCount, usages, catalogue, stall = null, standbys, archive }: ClientTrouble,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
@@ -84,7 +86,10 @@ export function examine(
     ...siteHealthChecks(view, stall),
     ...(standbys ? [standbyLagCheck(standbys)] : []),
   ];
-  const preparations = standbyNameServerChecks(view.membership.members, healths);
+  const preparations = [
+    ...standbyNameServerChecks(view.membership.members, healths),
+    ...(archive ? [archiveCheck(archive)] : []),
+  ];
   const ofCertificates = certificateCheck(healths);
   const settingsCheck = sameSettingsCheck(healths);
   const repeatsCheck = classicRepeatsCheck(healths);

@@ -90,6 +90,7 @@ export function questionHandlers(
           stall: stallOf(replica.status()),
           catalogue: options.catalogueHealth?.(),
           standbys: options.standbyReport?.(),
+          archive: options.archiveLag?.(),
           usages: options.capacityUsage(),
         };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };

@@ -8,6 +8,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { deadLetterOf } from '../../../protocol/message-contents.ts';
 import type { DeathReason } from '../../../protocol/requests/dead-letters.ts';
 import type {
   GroupConfig,
@@ -16,7 +17,6 @@ import type {
   TopicConfig,
 } from '../../../store/state/derived-state.ts';
 import { KEEP_LEVEL } from '../../../store/state/features/keeping/tables.ts';
-import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

@@ -11,9 +11,11 @@
 
 import { assert } from '../../../base/assert.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
+import { type DeathInGroup, parseDeath } from '../../../protocol/death.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
+import { contentsOf, isOrderedType } from '../../../protocol/message-contents.ts';
 import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -25,9 +27,7 @@ import type {
   Death,
   ReplayOutcome,
 } from '../../common/broker-api.ts';
-import { type DeathInGroup, parseDeath } from '../../common/death.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
-import { contentsOf, isOrderedType } from '../../common/message-contents.ts';
 import {
   checkGroupName,
   deadLetterTopicOf,

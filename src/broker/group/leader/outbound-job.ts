@@ -8,8 +8,8 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
+import type { QueuePlace } from '../../../protocol/message-contents.ts';
 import type { Addressee } from '../../../store/state/features/holds/outbound.ts';
-import type { QueuePlace } from '../../common/message-contents.ts';
 import { commandRecord, type EncodedRecord } from './proposer.ts';
 
 interface Records {

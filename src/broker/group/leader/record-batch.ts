@@ -10,6 +10,7 @@ import {
   type StoredMessage,
   writeMessageRecord,
 } from '../../../protocol/message/message-record.ts';
+import { type QueuePlace, textsLengthOf } from '../../../protocol/message-contents.ts';
 import {
   type DraftPlace,
   placedSizeOf,
@@ -17,7 +18,6 @@ import {
 } from '../../../protocol/message-draft.ts';
 import type { RecordsProposal } from '../../../replica/replica.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
-import { type QueuePlace, textsLengthOf } from '../../common/message-contents.ts';
 
 /** Allowance for the properties that the broker adds. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;

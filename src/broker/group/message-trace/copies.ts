@@ -4,15 +4,8 @@ import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.t
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { MessageTraceRequest, TraceEvent } from '../../common/broker-api.ts';
-import { parseDeath } from '../../common/death.ts';
-import {
-  deadLetterTopicOf,
-  groupOfRetryTopic,
-  liteHomeOf,
-  retryTopicOf,
-} from '../../common/names.ts';
-import { isHeld } from '../messages/hold-records.ts';
+import type { MessageTraceRequest } from '../../common/broker-api.ts';
+import { deadLetterTopicOf, liteHomeOf, retryTopicOf } from '../../common/names.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 
@@ -40,50 +33,6 @@ export async function copiesOf(
   return [...own, ...failed]
     .filter((record) => isBornAs(record, original))
     .sort((a, b) => a.physicalOffset - b.physicalOffset);
-}
-
-/** The events that the records themselves prove. */
-export function eventsOfCopies(copies: readonly StoredMessage[]): readonly TraceEvent[] {
-  const [first] = copies;
-  if (first === undefined) return [];
-  const { topic, physicalOffset, bornTimestampMs: atMs, bornHost: client } = first;
-  // Retention writes a held message again before it removes its segment.
-  const isRewritten = (copy: StoredMessage, at: number): boolean =>
-    isHeld(copy) && copies.slice(0, at).some((earlier) => isSameHold(earlier, copy));
-  return [
-    { event: 'sent', topic, physicalOffset, atMs, client },
-    ...copies.filter((copy, at) => !isRewritten(copy, at)).map(eventOf),
-  ];
-}
-
-function isSameHold(a: StoredMessage, b: StoredMessage): boolean {
-  return isHeld(a) && a.topic === b.topic && a.reconsumeTimes === b.reconsumeTimes;
-}
-
-function eventOf(copy: StoredMessage): TraceEvent {
-  const { topic, physicalOffset, properties, storeTimestampMs: atMs } = copy;
-  const record = { topic, physicalOffset, atMs };
-  const group = groupOfRetryTopic(topic);
-  if (isHeld(copy)) {
-    if (group !== null)
-      return { event: 'sentBack', ...record, group, attempt: copy.reconsumeTimes };
-    const detail = properties.has(MESSAGE_PROPERTY.transactional) ? 'transaction' : 'delay';
-    return { event: 'held', ...record, detail };
-  }
-  const death = group === null ? parseDeath(properties.get(MESSAGE_PROPERTY.death)) : null;
-  if (death === null) {
-    const detail = `${copy.queueId}@${copy.queueOffset}`;
-    return { event: 'stored', ...record, detail, ...(group !== null && { group }) };
-  }
-  const { attempts: attempt, clientId: client, reason: detail } = death;
-  return {
-    event: 'dead',
-    ...record,
-    group: death.group,
-    attempt,
-    detail,
-    ...(client !== '' && { client }),
-  };
 }
 
 function isBornAs(

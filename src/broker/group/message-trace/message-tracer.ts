@@ -10,9 +10,12 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import { recordPlaceAt } from '../../../protocol/log/records.ts';
 import { messageIndexFieldsAt } from '../../../protocol/message/message-index-fields.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isHeld } from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { EntriesGone, type StoredEntry } from '../../../store/log/commit-log.ts';
 import { COMMANDS } from '../../../store/state/features/commands.ts';
+import { CommandEvents, type CopyFacts } from '../../../store/trace/command-events.ts';
+import { eventsOfCopies } from '../../../store/trace/record-events.ts';
 import type {
   AnswerTo,
   MessageTraceRequest,
@@ -21,13 +24,11 @@ import type {
 } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import { isHeld } from '../messages/hold-records.ts';
 import { isPurged } from '../messages/queues.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { groupsOf } from '../query/message-views.ts';
-import { CommandEvents } from './command-events.ts';
-import { copiesOf, eventsOfCopies } from './copies.ts';
+import { copiesOf } from './copies.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 
 type Page = Omit<AnswerTo<MessageTraceRequest>, 'kind'>;
@@ -65,7 +66,7 @@ async function pageOf(context: GroupContext, request: MessageTraceRequest): Prom
     copies.map((copy) => ({ ...copy, queueOffset: shownOffsetOf(state, copy) })),
   );
   const cursor = request.cursor ?? (await startOf(context, first, request.fromMs ?? 0));
-  const commands = new CommandEvents(state, copies, cursor);
+  const commands = new CommandEvents(factsOf(context), copies, cursor);
   const { scannedBytes, index } = await scan(context, commands, cursor.index);
   const found = await withoutAcksOfDeaths(context, commands.events, known);
   const events = request.cursor === undefined ? [...known, ...found] : found;
@@ -77,6 +78,15 @@ async function pageOf(context: GroupContext, request: MessageTraceRequest): Prom
     isPurged: isGone,
     scannedBytes,
     next: index === null ? null : { ...commands.cursor, index },
+  };
+}
+
+function factsOf({ state }: GroupContext): CopyFacts {
+  return {
+    holdIdOf: ({ topic, physicalOffset }) =>
+      state.holds.nameOf(topic, physicalOffset) ?? physicalOffset,
+    orderKeyOf: ({ topic, queueId, queueOffset }) =>
+      state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? null,
   };
 }
 

@@ -6,9 +6,9 @@ import {
   type StoredMessage,
   SYS_FLAG,
 } from '../../../protocol/message/message-record.ts';
+import type { QueuePlace } from '../../../protocol/message-contents.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
-import type { QueuePlace } from '../../common/message-contents.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import { encodeHoldHandle, type HoldName } from './hold-handle.ts';
 import { chosenQueueOf } from './queue-choice.ts';
@@ -55,10 +55,6 @@ export function holdRecordsOf(
 export function heldPlaceOf(state: DerivedState, name: HoldName, queueId: number) {
   const recallHandle = encodeHoldHandle(state, name);
   return { queueId, queueOffset: QueueOffset(0), physicalOffset: name.holdId, recallHandle };
-}
-
-export function isHeld({ sysFlag }: StoredMessage): boolean {
-  return (sysFlag & SYS_FLAG.held) !== 0;
 }
 
 /** The message that consumers get, at its place in a queue. */

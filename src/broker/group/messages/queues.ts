@@ -3,10 +3,10 @@
 import { QueueOffset } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isHeld } from '../../../protocol/message/message-record.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import { checkTopicName } from '../../common/names.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { isHeld } from './hold-records.ts';
 
 export interface GroupQueue {
   readonly group: string;

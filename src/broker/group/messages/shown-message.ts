@@ -1,11 +1,12 @@
 /** Records have local offsets. Those that clients and operators see differ after a queue has moved, and after a fail-over. */
+
 import { PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isHeld } from '../../../protocol/message/message-record.ts';
+import { deliveredMessageOf } from '../../../protocol/message-contents.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
-import { deliveredMessageOf } from '../../common/message-contents.ts';
-import { isHeld } from './hold-records.ts';
 
 type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
 

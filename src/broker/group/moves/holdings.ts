@@ -10,6 +10,7 @@ import { HOLD_KIND, type HoldKind } from '../../../store/state/tables/holds/hold
 import { BrokerError } from '../../common/broker-api.ts';
 import { isLiteHome, isReservedKind, liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
+import { awaitsArchive } from '../archive/archived-end.ts';
 import type { GroupContext } from '../context.ts';
 import { outboundTargets } from '../holds/outbox.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
@@ -87,6 +88,7 @@ function standingOf(context: GroupContext): Omit<Holdings, 'holdings'> {
     trouble: troubleOf(context),
     perMinute: Math.round(sum(rates) * SECONDS_PER_MINUTE),
     owedTo: outboundTargets(state),
+    ...(awaitsArchive(context) && { awaitsArchive: true }),
     windowLeftMs: Math.max(0, Math.ceil(windowEndMs - time.nowMs())),
   };
 }

@@ -232,6 +232,11 @@ export class Retirer {
       if (group === leaving ? owedTo.length === 0 : !owedTo.includes(leaving)) continue;
       waits.push({ what: `broker group ${group} to pass on messages that fell due`, remedy: '' });
     }
+    if (heard.get(leaving)?.awaitsArchive)
+      waits.push({
+        what: `the archive to have the whole log of ${leaving}`,
+        remedy: 'mq-raft check',
+      });
     const windowLeftMs = heard.get(leaving)?.windowLeftMs ?? 0;
     if (windowLeftMs === 0 || allowsDuplicates) return { waits, warnings };
     const what = `the de-duplication window of ${leaving}, ${minutesText(windowLeftMs)} more`;

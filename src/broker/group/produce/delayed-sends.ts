@@ -1,9 +1,9 @@
 /** The messages of a send that are held until their delivery time, or until their transaction ends. */
 import { assert } from '../../../base/assert.ts';
+import { isDelayed, storedMessageOf } from '../../../protocol/message-contents.ts';
 import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
-import { isDelayed, storedMessageOf } from '../../common/message-contents.ts';
 import { type DelayLimits, deliveryTimeOf } from '../messages/delivery-time.ts';
 import { type HoldRecords, heldAt, heldPlaceOf, holdRecordsOf } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';

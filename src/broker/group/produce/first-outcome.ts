@@ -2,7 +2,9 @@
  * Whether an earlier copy of a message is still what its receipt promised. Only then may a repeated send get that receipt
  * and store nothing. A copy that was rolled back, recalled, purged or deleted with its topic promises nothing any more.
  */
+
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isHeld } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
@@ -10,7 +12,7 @@ import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { RECENT_SENDS } from '../../common/limits.ts';
 import { entryGroupOf, entryNodeIn, originOf } from '../../common/message-identity.ts';
-import { heldPlaceOf, isHeld } from '../messages/hold-records.ts';
+import { heldPlaceOf } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { OUTCOMES } from '../transactions/end-transaction.ts';
 import type { Attempt, MessagePlace } from './pending-send.ts';

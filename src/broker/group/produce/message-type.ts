@@ -8,10 +8,10 @@ import {
   MESSAGE_TYPES,
   messageTypeName,
 } from '../../../protocol/message/message-types.ts';
+import { isDelayed } from '../../../protocol/message-contents.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import { CLASSIC_EXEMPTION, topicTypes } from '../../../store/state/tables/topics/topic-table.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
-import { isDelayed } from '../../common/message-contents.ts';
 
 /** The first that applies: transaction, delay, fifo, priority, lite, normal. */
 export function messageTypeOf(message: OutgoingMessage): number {

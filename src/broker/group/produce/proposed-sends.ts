@@ -4,6 +4,7 @@
  */
 import type { Term } from '../../../base/units.ts';
 import type { HostAddress } from '../../../protocol/message/host-address.ts';
+import { storedMessageOf } from '../../../protocol/message-contents.ts';
 import { placedSizeOf } from '../../../protocol/message-draft.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { ShownQueue } from '../../../store/state/features/forks/shown-queue.ts';
@@ -11,7 +12,6 @@ import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import { JOINT_CALLS } from '../../common/limits.ts';
-import { storedMessageOf } from '../../common/message-contents.ts';
 import type { AppendJob, QueueAppender } from '../leader/queue-appender.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { topicNotFound } from '../metadata/metadata.ts';

@@ -2,15 +2,19 @@
  * Records where a retry or a dead letter comes from, in one property of the copy: `source [queue offset place]`. The
  * message id is not enough: one message object may be sent many times, and one record may fail again after a reset.
  */
+
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
+import {
+  isHeld,
+  messageIdOf,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
-import { isHeld } from '../messages/hold-records.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 
 export type OriginalPlace = Pick<StoredMessage, 'queueId' | 'queueOffset' | 'physicalOffset'>;

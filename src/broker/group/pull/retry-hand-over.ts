@@ -18,12 +18,12 @@ import {
   encodePlacedRecord,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
+import { deadLetterOf } from '../../../protocol/message-contents.ts';
 import { RETRIES_LEVEL, type RetryRedeliverRequest } from '../../../protocol/requests/retries.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { type AnswerTo, BrokerError, type DeathReason } from '../../common/broker-api.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
-import { deadLetterOf } from '../../common/message-contents.ts';
 import { checkGroupName, deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

@@ -8,17 +8,25 @@
 
 import { LruCache } from '../../../base/lru-cache.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
+import { parseDeath } from '../../../protocol/death.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
+import {
+  isHeld,
+  messageIdOf,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
+import {
+  deadLetterOf,
+  isOrderedType,
+  storedMessageOf,
+} from '../../../protocol/message-contents.ts';
 import { ACCOUNT_LEVEL } from '../../../protocol/requests/account.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
-import { parseDeath } from '../../common/death.ts';
 import { DELAY_LEVELS_MS, SEND_BACK } from '../../common/limits.ts';
-import { deadLetterOf, isOrderedType, storedMessageOf } from '../../common/message-contents.ts';
 import {
   checkGroupName,
   checkTopicName,
@@ -29,7 +37,7 @@ import { checkMessage } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import { holdRecordsOf, isHeld, unqueuedAt } from '../messages/hold-records.ts';
+import { holdRecordsOf, unqueuedAt } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { isSkippedRetry } from './skipped-retries.ts';

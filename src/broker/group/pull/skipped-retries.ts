@@ -9,6 +9,7 @@ import type { StoredMessage } from '../../../protocol/message/message-record.ts'
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
+import { SKIPPED_BY_RESET } from '../../../store/state/features/holds/commands.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RESET as LIMITS } from '../../common/limits.ts';
@@ -32,9 +33,6 @@ export interface Skip {
 }
 
 type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
-
-/** The run id in the marks, and the outcome of the holds. */
-export const SKIPPED_BY_RESET = 'reset';
 
 export function isSkippedRetry(state: DerivedState, group: string, place: Place): boolean {
   const { topic, queueId, queueOffset } = place;

@@ -5,6 +5,7 @@ import { advance, QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import {
   encodePlacedRecord,
+  isHeld,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
@@ -13,7 +14,6 @@ import type { FindByKeyRequest, QueueStats } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import { isHeld } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
 import { hasMessage, isPurged } from '../messages/queues.ts';
 import { shownOffsetOf, shownPhysicalOf } from '../messages/shown-message.ts';

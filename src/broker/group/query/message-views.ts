@@ -3,6 +3,7 @@
 import { type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import {
+  isHeld,
   keysOf,
   messageIdOf,
   type StoredMessage,
@@ -20,7 +21,6 @@ import type {
 import { FOUND } from '../../common/limits.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import { isHeld } from '../messages/hold-records.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { firstStoredFrom, isPurged, queueOf } from '../messages/queues.ts';
 import { shownMessageOf } from '../messages/shown-message.ts';

@@ -3,6 +3,7 @@
  * it too, or it was passed on with its queue. As for any repeated send, the id alone proves nothing, and in doubt the
  * message is stored twice.
  */
+
 import { CorruptionError } from '../../../base/errors.ts';
 import { mapBounded } from '../../../base/map-bounded.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
@@ -12,16 +13,17 @@ import {
   TRANSACTION_ID_PROPERTY,
 } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isHeld } from '../../../protocol/message/message-record.ts';
+import { REGION_PROPERTY } from '../../../protocol/message-contents.ts';
 import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { CLASSIC_REPEATS } from '../../common/limits.ts';
-import { REGION_PROPERTY } from '../../common/message-contents.ts';
 import { identityOfStored, isSameMessage, originOf } from '../../common/message-identity.ts';
 import type { GroupContext } from '../context.ts';
-import { isHeld, queueOfHeld } from '../messages/hold-records.ts';
+import { queueOfHeld } from '../messages/hold-records.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import type { LostRecord } from './lost-records.ts';
 

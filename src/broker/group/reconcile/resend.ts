@@ -4,10 +4,14 @@
  *
  * Invariant: each is stored once, because `resendAdvance` is in the same entry, and one request runs at a time.
  */
+
 import type { Term } from '../../../base/units.ts';
+import { parseDeath } from '../../../protocol/death.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { isHeld } from '../../../protocol/message/message-record.ts';
+import { contentsOf, type QueuePlace } from '../../../protocol/message-contents.ts';
 import type { LostResendRequest, ResendOutcome } from '../../../protocol/requests/reconcile.ts';
 import { fixedQueueOf, isFixed } from '../../../protocol/topic-layout.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';
@@ -17,8 +21,6 @@ import { isResent, resentRanges } from '../../../store/state/features/reconcile/
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
-import { parseDeath } from '../../common/death.ts';
-import { contentsOf, type QueuePlace } from '../../common/message-contents.ts';
 import {
   checkTopicName,
   groupOfRetryTopic,
@@ -31,13 +33,7 @@ import type { GroupContext } from '../context.ts';
 import { recallHold } from '../holds/recall-message.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
-import {
-  deliveredAt,
-  heldAt,
-  holdRecordsOf,
-  isHeld,
-  queueOfHeld,
-} from '../messages/hold-records.ts';
+import { deliveredAt, heldAt, holdRecordsOf, queueOfHeld } from '../messages/hold-records.ts';
 import { chosenQueueOf, nearQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import { pendingSendOf } from '../produce/pending-send.ts';

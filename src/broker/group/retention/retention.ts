@@ -14,6 +14,7 @@ import { LogIndex, PhysicalOffset, type Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
 import type { Change } from '../../../store/state/derived-state.ts';
 import { PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
+import { firstUnarchivedOf } from '../archive/archived-end.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
 import { runInBackground } from '../leader/background.ts';
@@ -141,13 +142,25 @@ export class Retention implements LeaderTask {
       pullsSeenMs = clock.monotonicMs();
       return subscribers.unpulledOffsets(sinceMs);
     };
-    const options = { state, extent: bounds(), limits, nowMs, unpulledOffsets, step: pace.step };
+    const own = bounds();
+    const removableBefore = LogIndex(
+      Math.min(own.removableBefore, firstUnarchivedOf(this.#context)),
+    );
+    const options = {
+      state,
+      extent: { ...own, removableBefore },
+      limits,
+      nowMs,
+      unpulledOffsets,
+      step: pace.step,
+    };
     const decision = await decideLogStart(options);
     // Later rounds rewrite the remaining held messages; only then does the log start move.
     if (decision === null || !(await carrier.carryFrom(decision.start.physicalOffset))) return;
     const isAllowed = async () =>
       (await confirmLogStart(decision, changes, options)) &&
       !state.admin.paused.includes('deletion') &&
+      decision.start.firstIndex <= firstUnarchivedOf(this.#context) &&
       // An operator who has just raised a limit expects that nothing more goes under the old one.
       limitsNow().ageMsMax === limits.ageMsMax &&
       limitsNow().sizeBytesMax === limits.sizeBytesMax;

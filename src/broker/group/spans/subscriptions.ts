@@ -9,7 +9,12 @@ import {
   itemKey,
   STANDING,
 } from '../../../store/state/features/catalogue/tables.ts';
-import { queueBitsOf, READERS_LEVEL, readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
+import {
+  queueBitsOf,
+  READERS_LEVEL,
+  readers,
+  TRAIT,
+} from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import {
   ORDER_GATE as LIMITS,

@@ -1,6 +1,7 @@
 /** Lists undecided transactions for operators: all, by topic, or by id or key. */
 import { CorruptionError } from '../../../base/errors.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import { deliveredMessageOf } from '../../../protocol/message-contents.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view.ts';
 import {
@@ -10,7 +11,6 @@ import {
 } from '../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
-import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { decodeHoldHandle, encodeHoldHandle } from '../messages/hold-handle.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';

@@ -53,11 +53,7 @@ Examples:
         .option('--no-wait', 'return when no further step can be done now')
         .option('--cluster-dir <directory>', "authority, key and folders (default: the context's)")
         .action((path: string, _options, self: Command) =>
-          run(
-            self,
-            (invocation) => apply(invocation, path, self.optsWithGlobals(), runCli),
-            'change',
-          ),
+          run(self, (each) => apply(each, path, self.optsWithGlobals(), runCli), 'change'),
         ),
   };
 }
@@ -145,6 +141,14 @@ function requireFeasible(
   const founded = drift.absent.filter(({ name }) => founding.groups.includes(name));
   const problems = [
     ...drift.problems,
+    ...(drift.newArchiver && folders === null
+      ? [
+          {
+            line: 1,
+            what: 'only a cluster with a --cluster-dir can get its archiver here; see docs/operations/archive.md',
+          },
+        ]
+      : []),
     ...founded.flatMap(({ name, nodes, line }) => {
       const count = nodes.filter(({ isStandby }) => !isStandby).length;
       if (folders === null)
@@ -201,13 +205,13 @@ function flagsOf(
   }
 }
 
-function stepLines({ access, founding }: Undertaking, drift: Drift): readonly string[] {
+function stepLines({ access, folders, founding }: Undertaking, drift: Drift): readonly string[] {
   const addresses = drift.nameServers.map(({ address }) => address);
   const founded = drift.absent.map(({ name, nodes }) => {
     const voters = nodes.filter(({ isStandby }) => !isStandby).map(({ nodeId }) => nodeId);
     return `found broker group ${name} with ${voters.join(', ')}`;
   });
-  const { context } = access;
+  const [{ context }, archiver] = [access, folders?.archiverToInstall(drift)];
   return [
     ...drift.newNameServers.map((address) => `start name server ${address}`),
     ...founded,
@@ -217,6 +221,7 @@ function stepLines({ access, founding }: Undertaking, drift: Drift): readonly st
       : []),
     ...drift.joining.map(({ group, node }) => `wait until ${node.nodeId} has joined ${group}`),
     ...drift.steps.map(commandOf),
+    ...(archiver ? [`start the archiver on ${archiver.host}`] : []),
   ];
 }
 

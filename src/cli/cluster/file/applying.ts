@@ -1,7 +1,9 @@
 /** Carries out a cluster file: looks at what runs, does the next step that can be done, and looks again. */
+
 import { delay } from '../../../io/pause.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
+import { writeArchiver } from '../../production/archiver-machine.ts';
 import { machineHostOf } from '../../production/machines.ts';
 import { ADMINISTRATOR, type WrittenMachine } from '../../production/production-directory.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -117,6 +119,14 @@ export class Applying {
     const all = drift.nameServers.map(({ address }) => address);
     if (folders !== null)
       machines.unshift(...folders.write(groups, this.#founding.isNew, all, alone));
+    const newArchiver = folders?.archiverToInstall(drift);
+    if (folders !== null && newArchiver && isNews('the archiver'))
+      machines.push(
+        writeArchiver(folders.directory, invocation.environment.files, {
+          ...newArchiver,
+          nameServers: all,
+        }),
+      );
     printInstall(invocation, machines);
     return exit;
   }
@@ -134,6 +144,7 @@ function waitsOf(drift: Drift, { silent }: Survey): readonly string[] {
     ...groups,
     ...(nodeIds === '' ? [] : [`${nodeIds} to join`]),
     ...drift.newNameServers.map((address) => `name server ${address}`),
+    ...(drift.newArchiver ? [`the archiver on ${drift.newArchiver.host}`] : []),
   ];
   const [step] = drift.steps;
   return first.length > 0 || step === undefined

@@ -29,6 +29,8 @@ export interface ClusterFile {
   readonly dataDir: string;
   readonly nameServers: readonly NameServerPlace[];
   readonly groups: readonly FileGroup[];
+  /** The machine that writes the archive of the setting `archive`. */
+  readonly archiver?: { readonly host: string; readonly url: string } | undefined;
   /** Values are as the log has them. */
   readonly settings: readonly { readonly key: SettingKey; readonly value: string }[];
 }

@@ -1,4 +1,5 @@
 /** Compares a cluster file with what runs. Each difference becomes an ordinary command, which has its own checks. */
+
 import { clusterNameOf } from '../../../base/cluster-name.ts';
 import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
 import {
@@ -6,6 +7,7 @@ import {
   nameServerListText,
   regionsOfNameServer,
 } from '../../../protocol/name-server-list.ts';
+import { ARCHIVE_LAG_MS_MAX } from '../../../protocol/requests/archive.ts';
 import type { ClusterFile, FileGroup } from './cluster-file.ts';
 import { addStep, type Changes, compareGroup, sitesSteps } from './member-steps.ts';
 import type { RunningGroup, Survey } from './survey.ts';
@@ -17,6 +19,8 @@ export interface Drift extends Changes {
   readonly nameServers: readonly NameServerPlace[];
   /** Those that do not answer, and that not every broker knows. */
   readonly newNameServers: readonly string[];
+  /** Set while no archiver reports to any broker group. */
+  readonly newArchiver?: ClusterFile['archiver'];
 }
 
 /** @param founding broker groups that are new. They serve once they have their feature level and the catalogue */
@@ -75,7 +79,18 @@ export function driftOf(
       changes.steps.push({ words: ['cluster', 'retire', name], awaits, kind: 'retirement' });
     else changes.kept.push(`broker group ${name}`);
   }
-  return { ...changes, ...servers, absent };
+  const isArchived = ({ archive }: RunningGroup) =>
+    archive !== undefined &&
+    archive.url === file.archiver?.url &&
+    archive.isBegun &&
+    archive.silentMs <= ARCHIVE_LAG_MS_MAX;
+  // One that runs finds a new broker group by itself.
+  return {
+    ...changes,
+    ...servers,
+    absent,
+    newArchiver: serving.some(isArchived) ? undefined : file.archiver,
+  };
 }
 
 function compareNameServers(

@@ -46,9 +46,11 @@ async function exportCluster(
   // A file without one of the groups would tell --prune to retire it.
   for (const error of [absence, ...silent.values()]) if (error !== null) throw error;
   const before = path === undefined ? null : environment.files.read(path);
-  // Brokers do not tell where new machines keep their data.
+  // Brokers do not tell where new machines keep their data, or where the archiver runs.
   const dataDir = /^data-dir:.*\n/m.exec(before ?? '')?.[0] ?? '';
-  const text = clusterFileText(describe(groups, nameServers), dataDir);
+  const archiver = /^archiver:.*$/m.exec(before ?? '')?.[0];
+  const text =
+    clusterFileText(describe(groups, nameServers), dataDir) + (archiver ? `${archiver}\n` : '');
   for (const { name, report } of groups) {
     const learners = report.members.filter(
       ({ role, isStandby }) => role === 'learner' && !isStandby,

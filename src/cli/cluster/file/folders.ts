@@ -1,8 +1,11 @@
 /** The folders that `cluster apply` writes itself: those of founders and of name servers. `member add` writes the others. */
+
 import { join } from 'node:path';
 import type { LineProblem } from '../../../config/yaml-file.ts';
+import { declarationOf } from '../../../protocol/cluster-settings.ts';
 import { parsedJson } from '../../invocation/dev-record.ts';
 import type { CliEnvironment } from '../../invocation/environment.ts';
+import { isArchiverOutdated } from '../../production/archiver-machine.ts';
 import { SEGMENT_SIZE_BYTES, tokenExpiryMsOf } from '../../production/broker-config.ts';
 import { type MachineBroker, machineHostOf, machinesOf } from '../../production/machines.ts';
 import {
@@ -11,6 +14,7 @@ import {
   type WrittenMachine,
 } from '../../production/production-directory.ts';
 import type { ClusterFile, FileGroup, FileNode } from './cluster-file.ts';
+import type { Drift } from './drift.ts';
 
 const FOUNDING_FILE = 'founding.json';
 const FILE_MODE = 0o644;
@@ -96,7 +100,14 @@ export class Folders {
     const brokers = groups.flatMap(({ name: groupId, nodes }) => {
       const members = nodes.filter(({ isStandby }) => !isStandby);
       const origin = { members, segmentSizeBytes: SEGMENT_SIZE_BYTES };
-      const given = isNew ? { founds: [...settings, ...keeping] } : { settings: [] };
+      const given = isNew
+        ? {
+            founds: [
+              ...settings.filter(({ key }) => !declarationOf(key).isRecordedOnly),
+              ...keeping,
+            ],
+          }
+        : { settings: [] };
       return members.map(
         (node): MachineBroker => ({
           ...node,
@@ -110,6 +121,19 @@ export class Folders {
       );
     });
     return machinesOf(brokers, toInstall).map((machine) => this.directory.write(machine));
+  }
+
+  /** The archiver, if it has to be installed, or installed again to know the name servers. */
+  archiverToInstall({
+    nameServers,
+    newArchiver,
+  }: Pick<Drift, 'nameServers' | 'newArchiver'>): ClusterFile['archiver'] {
+    const { archiver } = this.#file;
+    const addresses = nameServers.map(({ address }) => address);
+    const isOutdated =
+      archiver &&
+      isArchiverOutdated(this.directory, this.#environment.files, archiver.url, addresses);
+    return isOutdated ? archiver : newArchiver;
   }
 
   /** The folder of a node that has not joined, while its token is good. A new token would void the one that is being installed. */

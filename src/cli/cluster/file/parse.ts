@@ -38,6 +38,7 @@ const KEYS = [
   'broker-groups',
   'sites',
   'settings',
+  'archiver',
 ] as const;
 
 /** By host, or by host and port. */
@@ -68,13 +69,26 @@ function fileOf(top: Part): ClusterFile {
   const dataDir = optional(parts['data-dir'], DATA_DIR_RULE, (at) =>
     isDataDir(at) ? at : undefined,
   );
+  const settings = settingsOf(parts.settings);
   return {
     cluster: parts.cluster.as(`a name of ${WORD_RULE}`, wordOf) ?? '',
     dataDir: dataDir ?? STATE_DIRECTORY,
     nameServers: nameServersOf(parts['name-servers'], machines, taken),
     groups,
-    settings: settingsOf(parts.settings),
+    settings,
+    archiver: archiverOf(parts.archiver, settings),
   };
+}
+
+function archiverOf(part: Part, settings: ClusterFile['settings']): ClusterFile['archiver'] {
+  const [host, port] = optional(part, 'a machine', splitAddress) ?? [];
+  if (host === undefined) return undefined;
+  const url = settings.find(({ key }) => key === 'archive')?.value ?? '';
+  if (port !== '') part.fail('archiver is a machine, without a port');
+  // The URL becomes a word of a unit and of a script.
+  if (!/^s3:\/\/[\w./-]+$/.test(url) && !isDataDir(url))
+    part.fail(`archiver needs the setting archive: s3://BUCKET/PREFIX, or ${DATA_DIR_RULE}`);
+  return { host: host.replace(/^\[|\]$/g, ''), url };
 }
 
 const DATA_DIR_RULE =

@@ -1,4 +1,5 @@
 /** What runs, as far as a cluster file describes it. */
+
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { type NameServerReport, NoNodesKnown } from '../../../client/node-directory.ts';
@@ -7,6 +8,7 @@ import type { MembersReport } from '../../../protocol/admin/admin-report.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
 import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
 import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
+import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SettingDescription } from '../../../protocol/requests/settings.ts';
 import type { SitesReport } from '../../../protocol/requests/sites.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
@@ -23,6 +25,7 @@ export interface RunningGroup {
   readonly settings: readonly SettingDescription[];
   /** It has the catalogue, or follows it, or is the only broker group. */
   readonly hasJoined: boolean;
+  readonly archive?: ArchiveLag | undefined;
 }
 
 export interface Survey {
@@ -102,6 +105,7 @@ async function surveyGroup(
   return {
     name,
     report,
+    archive: status?.status.archive,
     policy: status?.status.sites?.policy ?? {},
     caughtUp: catchups.flatMap((each) =>
       each.report.state === 'caughtUp' ? each.report.nodeId : [],

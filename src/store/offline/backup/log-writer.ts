@@ -17,11 +17,42 @@ import { segmentStartOf } from '../../log/segments/log-paths.ts';
 import { follows, tipOf } from '../../log/startup/region.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { type BackupPaths, partOf } from './backup-paths.ts';
-import { headerAfter } from './verify-log.ts';
+import { headerAfter, type WalkedPiece } from './verify-log.ts';
+
+export interface SegmentFiles {
+  write(piece: WalkedPiece): Promise<void>;
+  /** The segment is complete. */
+  end(start: PhysicalOffset): Promise<void>;
+}
+
+export function segmentFilesIn(
+  disk: Pick<Disk, 'writeAt' | 'publish'>,
+  paths: BackupPaths,
+): SegmentFiles {
+  return {
+    write: ({ start, position, bytes }) =>
+      disk.writeAt(partOf(paths.segment(start)), position, bytes),
+    end: (start) => disk.publish(partOf(paths.segment(start)), paths.segment(start)),
+  };
+}
+
+/** The entry at `at`, which must be whole and follow the tip. @throws CorruptionError */
+export function entryAfter(tip: Tip, bytes: Uint8Array, at: number, segmentSizeBytes: number) {
+  const refusal = (why: string) => new CorruptionError(`Entry ${tip.index + 1} as it came${why}`);
+  const decoded = decodeEntryHeader(bytes, at);
+  if (decoded.kind !== 'header') throw refusal(`: ${decoded.kind}`);
+  const { desc, headerCrc } = decoded.header;
+  const entry = bytes.subarray(at, at + storedSizeBytes(desc));
+  if (!follows(tip, decoded.header, entry, segmentSizeBytes))
+    throw refusal(' does not follow from what is here');
+  if (entry.length < storedSizeBytes(desc)) throw refusal(' is cut off');
+  const problem = payloadProblem(entry, desc);
+  if (problem !== null) throw refusal(`: ${problem}`);
+  return { desc, bytes: entry, tip: tipOf(desc, headerCrc) };
+}
 
 export interface LogWriterOptions {
-  readonly disk: Pick<Disk, 'writeAt' | 'publish'>;
-  readonly paths: BackupPaths;
+  readonly files: SegmentFiles;
   readonly identity: BackupIdentity;
   /** The last entry already written. */
   readonly tip: Tip;
@@ -59,16 +90,7 @@ export class BackupLogWriter {
     const { identity } = this.#options;
     const { segmentSizeBytes } = identity;
     for (let at = 0; at < bytes.length; ) {
-      const decoded = decodeEntryHeader(bytes, at);
-      const what = `Entry ${this.#tip.index + 1} as it came`;
-      if (decoded.kind !== 'header') throw new CorruptionError(`${what}: ${decoded.kind}`);
-      const { desc, headerCrc } = decoded.header;
-      const entry = bytes.subarray(at, at + storedSizeBytes(desc));
-      const isNext = follows(this.#tip, decoded.header, entry, segmentSizeBytes);
-      if (!isNext) throw new CorruptionError(`${what} does not follow from what is here`);
-      if (entry.length < storedSizeBytes(desc)) throw new CorruptionError(`${what} is cut off`);
-      const problem = payloadProblem(entry, desc);
-      if (problem !== null) throw new CorruptionError(`${what}: ${problem}`);
+      const { desc, bytes: entry, tip } = entryAfter(this.#tip, bytes, at, segmentSizeBytes);
       const start = segmentStartOf(desc.physicalOffset, segmentSizeBytes);
       const position = desc.physicalOffset - start;
       if (position === SEGMENT_HEADER_SIZE_BYTES) {
@@ -77,7 +99,7 @@ export class BackupLogWriter {
       this.#run ??= { start, position, from: at, to: at };
       at += entry.length;
       this.#run.to = at;
-      this.#tip = tipOf(desc, headerCrc);
+      this.#tip = tip;
       if (this.#tip.end % segmentSizeBytes === 0) await this.#endSegment(bytes, start);
     }
     await this.#flush(bytes);
@@ -87,7 +109,7 @@ export class BackupLogWriter {
   async end(): Promise<void> {
     const { segmentSizeBytes } = this.#options.identity;
     if (this.#tip.end % segmentSizeBytes === 0) return;
-    await this.#publish(segmentStartOf(this.#tip.end, segmentSizeBytes));
+    await this.#options.files.end(segmentStartOf(this.#tip.end, segmentSizeBytes));
   }
 
   async #endSegment(bytes: Uint8Array, start: PhysicalOffset): Promise<void> {
@@ -98,7 +120,7 @@ export class BackupLogWriter {
     await this.#flush(bytes);
     // A filler's zeros reach to the end of the segment; writing the last one gives the file its length.
     if (writtenTo < segmentSizeBytes) await this.#write(start, segmentSizeBytes - 1, ZERO);
-    await this.#publish(start);
+    await this.#options.files.end(start);
   }
 
   async #flush(bytes: Uint8Array): Promise<void> {
@@ -109,13 +131,6 @@ export class BackupLogWriter {
   }
 
   #write(start: PhysicalOffset, position: number, bytes: Uint8Array): Promise<void> {
-    const { disk, paths } = this.#options;
-    return disk.writeAt(partOf(paths.segment(start)), position, bytes);
-  }
-
-  #publish(start: PhysicalOffset): Promise<void> {
-    const { disk, paths } = this.#options;
-    const path = paths.segment(start);
-    return disk.publish(partOf(path), path);
+    return this.#options.files.write({ start, position, bytes });
   }
 }

@@ -55,10 +55,22 @@ export async function checkSnapshot(
       yield chunk;
     }
   };
+  const summary = await summarizeSnapshot(chunks(), security);
+  if (sizeBytes !== (await disk.sizeOf(path)))
+    throw new CorruptionError(`${path} has another size`);
+  const file = { path: snapshotName(snapshot.appliedIndex), sizeBytes, sha256: hash.digest('hex') };
+  return { file, ...summary };
+}
+
+/** Reads every row. @throws CorruptionError unless the chunks form a whole snapshot */
+export async function summarizeSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+  security?: BackupSecurity,
+): Promise<Omit<CheckedSnapshot, 'file'>> {
   let stateDigest = '';
   let topicCount = 0;
   let groupCount = 0;
-  for await (const part of readSnapshot(chunks())) {
+  for await (const part of readSnapshot(chunks)) {
     if (part.kind === 'header') {
       const { high, low } = part.header.digest;
       stateDigest = new ApplyDigest(high, low).toString();
@@ -69,10 +81,7 @@ export async function checkSnapshot(
     topicCount += rows.filter(({ key }) => key.startsWith(TABLE.topic)).length;
     groupCount += rows.filter(({ key }) => key.startsWith(TABLE.group)).length;
   }
-  if (sizeBytes !== (await disk.sizeOf(path)))
-    throw new CorruptionError(`${path} has another size`);
-  const file = { path: snapshotName(snapshot.appliedIndex), sizeBytes, sha256: hash.digest('hex') };
-  return { file, stateDigest, topicCount, groupCount };
+  return { stateDigest, topicCount, groupCount };
 }
 
 export class SnapshotWriter {

@@ -28,7 +28,7 @@ import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import { isSameSnapshot } from '../../state/snapshot/snapshot-info.ts';
 import { BackupPaths, partOf } from './backup-paths.ts';
 import { BACKUP_RETRY_MS, BACKUP_STARTS_MAX } from './limits.ts';
-import { BackupLogWriter } from './log-writer.ts';
+import { BackupLogWriter, segmentFilesIn } from './log-writer.ts';
 import { encodeManifest, type Manifest } from './manifest.ts';
 import { checkSnapshot, SnapshotWriter } from './snapshot-file.ts';
 import { decodeUnfinished, encodeUnfinished, type UnfinishedBackup } from './unfinished.ts';
@@ -233,7 +233,7 @@ class Taking {
   async #pullEntries(node: BackupNode): Promise<void> {
     const { disk, holder, bytesPerSecond, signal } = this.#options;
     const { identity, lastIndex, tip } = this.#current();
-    const writer = new BackupLogWriter({ disk, paths: this.#paths, identity, tip });
+    const writer = new BackupLogWriter({ files: segmentFilesIn(disk, this.#paths), identity, tip });
     try {
       if (tip.index < lastIndex) {
         const { index, headerCrc: prevHeaderCrc } = tip;

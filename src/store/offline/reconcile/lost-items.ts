@@ -88,6 +88,8 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'liteForget',
   'importAdvance',
   'exportAdvance',
+  'archiveAdvance',
+  'dayRulesPut',
   'inboundAdvance',
   'termRunsPut',
   'resendAdvance',

@@ -99,7 +99,7 @@ export function groupOfSentBack({ properties, topic }: StoredMessage): string {
   return properties.get(MESSAGE_PROPERTY.death)?.split(' ')[0] ?? '';
 }
 
-/** The cause of a dead letter begins with the delivery that it ended (broker/common/death.ts). */
+/** The cause of a dead letter begins with the delivery that it ended (protocol/death.ts). */
 function isLetterOf(record: LogRecord | undefined, command: Command | null): boolean {
   if (record?.kind !== 'message' || command?.kind !== 'acknowledge') return false;
   const death = record.message.properties.get(MESSAGE_PROPERTY.death) ?? '';

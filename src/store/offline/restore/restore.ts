@@ -23,14 +23,14 @@ import {
   SUPERBLOCK_SIZE_BYTES,
 } from '../../log/segments/superblock.ts';
 import { encodeRing } from '../../log/segments/sync-watermark.ts';
-import { encodeCommandRecord } from '../../state/features/commands.ts';
+import { type Command, encodeCommandRecord } from '../../state/features/commands.ts';
 import { OFFLINE_ACTION } from '../../state/features/consumers/restore-points.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../state/limits.ts';
 import { readChunkAt } from '../../state/snapshot/snapshot-info.ts';
 import { pauseOperation } from '../../state/tables/admin/admin-table.ts';
 import { BackupPaths, partOf, snapshotName } from '../backup/backup-paths.ts';
-import type { BackupSecurity } from '../backup/backup-security.ts';
-import { verifyBackup } from '../backup/verify-backup.ts';
+import { type VerifyOptions, verifyBackup } from '../backup/verify-backup.ts';
+import type { WalkedPiece } from '../backup/verify-log.ts';
 import { entriesBehind, tipAfter } from '../disaster-recovery/membership-entries.ts';
 import type { RestoredMember, RestorePlan } from './restore-plan.ts';
 import { RestoredLog } from './restored-log.ts';
@@ -39,14 +39,32 @@ export const RESTORE_MARK = 'restore-unfinished';
 
 export interface RestoreOptions {
   readonly disk: Disk;
-  /** The backup. */
-  readonly directory: string;
+  readonly source: RestoreSource;
   readonly plan: RestorePlan;
   readonly signal: AbortSignal;
-  /** Progress: the bytes restored since the last call. */
-  readonly onBytes: (sizeBytes: number) => void;
-  /** Collects the security settings on the way. */
-  readonly security?: BackupSecurity;
+}
+
+/** A backup, or a moment of an archive. Both verify what they give, and throw CorruptionError. */
+export interface RestoreSource {
+  /** In the order of the log. */
+  copyLog(onPiece: (piece: WalkedPiece) => Promise<void>): Promise<void>;
+  snapshotChunks(): AsyncIterable<Uint8Array>;
+  /** Commands to append to the log, the same ones for every member. */
+  readonly commands: readonly Command[];
+}
+
+export function backupSource(options: Omit<VerifyOptions, 'onPiece'>): RestoreSource {
+  const { disk, directory, manifest } = options;
+  const { appliedIndex, chunkCount } = manifest.snapshot;
+  return {
+    commands: [],
+    copyLog: async (onPiece) => void (await verifyBackup({ ...options, onPiece })),
+    async *snapshotChunks() {
+      const path = new BackupPaths(directory).snapshot(appliedIndex);
+      for (let number = 0; number < chunkCount; number++)
+        yield await readChunkAt(disk, path, number);
+    },
+  };
 }
 
 /** Why the target cannot be used; null if it can. */
@@ -66,11 +84,14 @@ export async function targetProblem(
  * @throws CorruptionError when the backup is damaged, FatalError when a target is in use, DiskError
  */
 export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> {
-  const { disk, directory, plan, signal, onBytes, security } = options;
+  const { disk, source, plan } = options;
   const { manifest, membership, term } = plan;
   const { segmentSizeBytes } = manifest.identity;
   for (const member of plan.made) await beginTarget(disk, member);
   const appended = entriesBehind({ tip: manifest.last, term, segmentSizeBytes }, [
+    ...source.commands.map(
+      (command) => ({ type: 'data', payload: encodeCommandRecord(command) }) as const,
+    ),
     { type: 'data', payload: pauseRecords(plan) },
     { type: 'config', payload: encodeMembership(membership) },
   ]);
@@ -84,22 +105,12 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
         before: manifest.last,
       }),
   );
-  await verifyBackup({
-    disk,
-    directory,
-    manifest,
-    signal,
-    onBytes,
-    security,
-    onPiece: async (piece) => {
-      for (const log of logs) await log.copy(piece);
-    },
+  await source.copyLog(async (piece) => {
+    for (const log of logs) await log.copy(piece);
   });
   for (const log of logs) await log.finish(appended);
-  for (const member of plan.made) {
-    await copySnapshot(options, member);
-    await nameStore(disk, plan, member, tip);
-  }
+  for (const member of plan.made) await copySnapshot(options, member);
+  for (const member of plan.made) await nameStore(disk, plan, member, tip);
   return tip.index;
 }
 
@@ -142,14 +153,13 @@ async function beginTarget(disk: Disk, member: RestoredMember): Promise<void> {
 
 async function copySnapshot(options: RestoreOptions, { directory }: RestoredMember): Promise<void> {
   const { disk, plan } = options;
-  const { appliedIndex, chunkCount } = plan.manifest.snapshot;
-  const from = new BackupPaths(options.directory).snapshot(appliedIndex);
+  const { appliedIndex } = plan.manifest.snapshot;
   const name = snapshotName(appliedIndex).replace(/^snapshot\//, 'snapshots/');
   const to = `${directory}/${name}`;
-  for (let number = 0; number < chunkCount; number++) {
+  let number = 0;
+  for await (const chunk of options.source.snapshotChunks()) {
     options.signal.throwIfAborted();
-    const chunk = await readChunkAt(disk, from, number);
-    await disk.writeAt(partOf(to), number * SNAPSHOT_CHUNK_SIZE_BYTES, chunk);
+    await disk.writeAt(partOf(to), number++ * SNAPSHOT_CHUNK_SIZE_BYTES, chunk);
   }
   await disk.publish(partOf(to), to);
 }

@@ -9,8 +9,10 @@ import {
   userSecretRotate,
 } from './access/commands.ts';
 import { sentBack } from './account/commands.ts';
+import { dayRulesPut } from './account/day-rules.ts';
 import { accountInherit } from './account/inherited.ts';
 import { admin } from './admin/commands.ts';
+import { archiveAdvance } from './archive/archive-mark.ts';
 import {
   catalogueAdvance,
   catalogueBegin,
@@ -121,6 +123,8 @@ const DECLARATIONS = [
   groupPausePut,
   importAdvance,
   exportAdvance,
+  archiveAdvance,
+  dayRulesPut,
   standbyMarksPut,
   termRunsPut,
   resendAdvance,

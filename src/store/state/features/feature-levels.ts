@@ -29,7 +29,7 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     level: 4,
     version: '0.4.0',
     brings:
-      'the settings of the cluster; the accounts of retired broker groups; since when each consumer reads a topic',
+      'the settings of the cluster; the accounts of retired broker groups; since when each consumer reads a topic; the archive; business days in a time zone',
   },
 ];
 

@@ -5,7 +5,14 @@
 
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
-import { groupBooks, losses, lossNumbers, periods, topicBooks } from '../tables/account/forms.ts';
+import {
+  dayRules,
+  groupBooks,
+  losses,
+  lossNumbers,
+  periods,
+  topicBooks,
+} from '../tables/account/forms.ts';
 import { queueFloors } from '../tables/consumers/queue-floors.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
@@ -25,6 +32,7 @@ import { hashedFrom, hashRuns } from '../tables/messages/hash-runs.ts';
 import { quotaRows } from '../tables/quotas/quota-table.ts';
 import { priorityQueues, topicTypes } from '../tables/topics/topic-table.ts';
 import { inheritedAccounts } from './account/inherited.ts';
+import { archiveMark } from './archive/archive-mark.ts';
 import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
 import { formerQueues } from './consumers/former-queues.ts';
 import { popModes } from './consumers/pop-modes.ts';
@@ -329,6 +337,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   restorePoints,
   exportProgress,
   queueFloors,
+  archiveMark,
+  dayRules,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

@@ -10,6 +10,7 @@
 import { QueueOffset } from '../../../../base/units.ts';
 import { encodeMessageRecord } from '../../../../protocol/message/message-record.ts';
 import { numberedHandle, readNumberedHandle } from '../../../../protocol/message/named-handle.ts';
+import { storedMessageOf } from '../../../../protocol/message-contents.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import {
@@ -21,7 +22,6 @@ import {
 import { U32_MAX } from '../../../../protocol/wire/protobuf-bytes.ts';
 import { ask, type DeliveredMessage, type ReceiveRequest } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits.ts';
-import { storedMessageOf } from '../../../common/message-contents.ts';
 import { decodeReceiptHandle, handleOfAttempt } from '../../../common/receipt-handle.ts';
 import { checkNameSizes } from '../../../common/request-bounds.ts';
 import { type Answer, OK, Refusal } from '../answer.ts';

@@ -21,6 +21,7 @@ import {
   decodeMessageRecords,
   type StoredMessage,
 } from '../../../../protocol/message/message-record.ts';
+import { deliveredMessageOf } from '../../../../protocol/message-contents.ts';
 import {
   type AnswerTo,
   ask,
@@ -29,7 +30,6 @@ import {
   type PullRequest,
 } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits.ts';
-import { deliveredMessageOf } from '../../../common/message-contents.ts';
 import { confirmedStart, owedOffset } from '../../owed-offset.ts';
 import { pollBudget, remainingMs } from '../budgets.ts';
 import { type Caller, callerOf } from '../caller.ts';

@@ -22,8 +22,10 @@ import type {
 } from '../../../../page/api.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../../protocol/admin/admin-report.ts';
+import { archivePhrase } from '../../../../protocol/admin/archive-phrase.ts';
 import { covers } from '../../../../protocol/admin/survival.ts';
 import { withReason } from '../../../../protocol/failures/reasons.ts';
+import { isArchiveBehind } from '../../../../protocol/requests/archive.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import type { NodeReport } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
@@ -136,6 +138,10 @@ function groupView(status: GroupStatus, members: MembersReport | null): BrokerGr
     underWay: lock === null ? null : { action: lock.action, owner: lock.owner },
     sites: sitesView(sites),
     standby: report?.standby ?? null,
+    archive: report?.archive && {
+      ...archivePhrase(report.archive),
+      isBehind: isArchiveBehind(report.archive),
+    },
     paused: report?.paused ?? null,
     pausedReason: report?.pausedReason,
     nameConflict: report?.nameConflict?.sentence ?? null,

@@ -1,6 +1,6 @@
 /** Counts and records the messages that leave a topic before a consumer group has finished them. */
 import { type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
-import { DAY_MS, type LossCause } from '../../../../protocol/requests/account.ts';
+import type { LossCause } from '../../../../protocol/requests/account.ts';
 import type { BookKey, OpenBook } from '../../tables/account/group-books.ts';
 import { NO_QUEUE, type Reason } from '../../tables/account/loss-table.ts';
 import type { ProgressKey } from '../../tables/consumers/progress-key.ts';
@@ -43,7 +43,7 @@ export function occasionOf(
   cause: LossCause,
   { shownQueue }: CommandPlace,
 ): Occasion {
-  const { atMs = calendar.present.day * DAY_MS, actor = '' } = command;
+  const { atMs = Math.max(0, calendar.startOf(calendar.present.day)), actor = '' } = command;
   calendar.pass(atMs);
   const known = new Map<string, ReturnType<typeof shownQueue>>();
   const once: typeof shownQueue = (topic, queueId) => {

@@ -209,3 +209,6 @@ function countEnded(
   tables.topicBooks.add(topic.number, 'discarded', count);
   recordHeld(tables, topic, count, occasionOf(tables, command, cause, place));
 }
+
+/** The outcome of a held retry that a reset has skipped, and the run id in the mark of a queued one. */
+export const SKIPPED_BY_RESET = 'reset';

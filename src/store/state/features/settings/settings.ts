@@ -1,9 +1,12 @@
-/** The recorded settings of the cluster and of topics. Keys and values are text to the state: no `apply` depends on them. */
+/** The recorded settings of the cluster and of topics. Keys and values are text to the state. */
+
+import { NO_ARCHIVE } from '../../../../protocol/archive-url.ts';
 import { SETTINGS_LEVEL } from '../../../../protocol/cluster-settings.ts';
 import { settingRow } from '../../../../protocol/requests/settings.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
+import { archiveMark } from '../archive/archive-mark.ts';
 import { defineCommand } from '../define-command.ts';
 
 /** No topic has this number. */
@@ -31,6 +34,8 @@ export const settingPut = defineCommand(settingPutFormat, {
   apply: (tables, { key, value, topic }): { readonly kind: 'settingPut' } => {
     const topicNumber = topic === '' ? OF_CLUSTER.topicNumber : tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return { kind: 'settingPut' };
+    // That lets an operator begin anew with an archive that has lost its end.
+    if (key === 'archive' && value === NO_ARCHIVE) tables.of(archiveMark).delete({});
     if (value === '') tables.of(settingRows).delete({ topicNumber, key });
     else tables.of(settingRows).put({ topicNumber, key, value });
     tables.changes.push({ kind: 'setting' });

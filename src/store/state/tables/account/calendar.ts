@@ -9,7 +9,15 @@ import { DAY_MS, dayOf } from '../../../../protocol/requests/account.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { RowTable } from '../row-table.ts';
-import { KEPT_PERIOD_COUNT, type Period, periods, slotOf } from './forms.ts';
+import {
+  type DayRule,
+  dayRules,
+  KEPT_PERIOD_COUNT,
+  type Period,
+  periods,
+  slotOf,
+  UTC_DAYS,
+} from './forms.ts';
 
 const NO_PERIOD: Period = { period: 0, day: 0, lossCount: 0, droppedUntilMs: 0 };
 const DAY_MAX = 0xffff_ffff;
@@ -18,11 +26,15 @@ export class Calendar {
   readonly #rows: RowTable<typeof periods.keyColumns, typeof periods.valueColumns>;
   /** Ascending; the present one is the last. */
   readonly #kept: Period[];
+  readonly #ruleRows: RowTable<typeof dayRules.keyColumns, typeof dayRules.valueColumns>;
+  #rules: readonly DayRule[];
   #present = NO_PERIOD;
   #dayEndMs = Number.POSITIVE_INFINITY;
 
   constructor(overlay: Overlay, rows: RowWriter) {
     this.#rows = new RowTable(periods, overlay, rows);
+    this.#ruleRows = new RowTable(dayRules, overlay, rows);
+    this.#rules = [...this.#ruleRows.rows()];
     this.#kept = [...this.#rows.rows()]
       .map(({ slot: _, ...period }) => period)
       .sort((a, b) => a.period - b.period);
@@ -33,6 +45,37 @@ export class Calendar {
   /** Its number is 0 while nothing is counted. */
   get present(): Period {
     return this.#present;
+  }
+
+  /** Ascending. */
+  get rules(): readonly DayRule[] {
+    return this.#rules;
+  }
+
+  putRules(rules: readonly DayRule[]): void {
+    this.#ruleRows.clear({});
+    for (const rule of rules) this.#ruleRows.put(rule);
+    this.#rules = [...this.#ruleRows.rows()];
+    if (this.#present.period > 0) this.#enter(this.#present);
+  }
+
+  ruleOf(day: number): DayRule {
+    return this.#rules.findLast(({ fromDay }) => fromDay <= day) ?? UTC_DAYS;
+  }
+
+  startOf(day: number): number {
+    return (day - 1) * DAY_MS + this.ruleOf(day).startMs;
+  }
+
+  /** Never before the present period, which a clock that was ahead may have begun. */
+  todayAt(atMs: number): number {
+    return Math.max(this.#dayOf(atMs), this.#present.day);
+  }
+
+  #dayOf(atMs: number): number {
+    const date = dayOf(atMs);
+    const day = [date + 1, date].find((each) => this.startOf(each) <= atMs) ?? date - 1;
+    return Math.max(0, Math.min(day, DAY_MAX));
   }
 
   begin(atMs: number): void {
@@ -46,7 +89,7 @@ export class Calendar {
    */
   pass(atMs: number): void {
     if (atMs < this.#dayEndMs) return;
-    const day = Math.min(dayOf(atMs), DAY_MAX);
+    const day = this.#dayOf(atMs);
     if (!this.#kept.some((each) => each.day === day)) this.#open(atMs);
   }
 
@@ -74,7 +117,7 @@ export class Calendar {
 
   #open(atMs: number): void {
     if (this.#kept.length === KEPT_PERIOD_COUNT) this.#kept.shift();
-    const day = Math.min(dayOf(atMs), DAY_MAX);
+    const day = this.#dayOf(atMs);
     this.#put({ ...this.#present, period: this.#present.period + 1, day });
   }
 
@@ -86,6 +129,6 @@ export class Calendar {
 
   #enter(period: Period): void {
     this.#present = period;
-    this.#dayEndMs = (period.day + 1) * DAY_MS;
+    this.#dayEndMs = this.startOf(period.day + 1);
   }
 }

@@ -2,7 +2,12 @@
  * Rows of the account (ADR-27). Time is divided into periods: one begins with the first counted record of a day. A book
  * has a row with its present counts, and one for the beginning of each kept period in which it changed.
  */
-import { ACCOUNT_LEVEL, ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
+import {
+  ACCOUNT_LEVEL,
+  ACCOUNT_LIMITS,
+  BUSINESS_DAY_LEVEL,
+  DAY_MS,
+} from '../../../../protocol/requests/account.ts';
 import {
   defineTable,
   flagColumn,
@@ -36,6 +41,19 @@ export const periods = defineTable({
   },
 });
 export type Period = RowOf<typeof periods.valueColumns>;
+
+/** From `fromDay` on, a day begins `startMs` after the UTC midnight that begins the date before it. */
+export const dayRules = defineTable({
+  letter: "'",
+  name: 'day rules',
+  since: BUSINESS_DAY_LEVEL,
+  topicAt: null,
+  keyColumns: { fromDay: u32Column },
+  valueColumns: { startMs: u32Column, timeZone: textColumn },
+});
+export type DayRule = RowOf<typeof dayRules.keyColumns> & RowOf<typeof dayRules.valueColumns>;
+/** In force before the first rule. */
+export const UTC_DAYS: DayRule = { fromDay: 0, startMs: DAY_MS, timeZone: 'UTC' };
 
 export const topicBooks = defineTable({
   letter: '@',

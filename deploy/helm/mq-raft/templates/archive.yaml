@@ -1,0 +1,35 @@
+{{- $archive := .Values.archive | default dict }}{{ $name := .Values.name }}
+{{- if $archive.url }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}-archive
+spec:
+  replicas: {{ $archive.replicas }}
+  selector: { matchLabels: { app: {{ $name }}-archive } }
+  template:
+    metadata: { labels: { app: {{ $name }}-archive } }
+    spec:
+      {{- include "mq-raft.pod" (list . $archive (print $name "-archive")) | nindent 6 }}
+        - { name: archive, secret: { secretName: {{ quote $archive.keySecret }}, defaultMode: 288 } }
+      containers:
+        - name: archive
+          {{- include "mq-raft.container" . | nindent 10 }}
+          command:
+            - mq-raft
+            - archive
+            - run
+            - {{ quote $archive.url }}
+            - --key-file=/etc/mq-raft-archive/archive.key
+            - --signing-key=/etc/mq-raft-archive/archive-signing.key
+            - --namesrv={{ include "mq-raft.addresses" (list (print $name "-namesrv") .Values.namesrv.replicas 9876) }}
+            - --credentials=/etc/mq-raft/access.key
+            {{- if or (eq .Values.tls.mode "required") (eq .Values.tls.clientAuth "nodes") }}
+            - --ca=/etc/mq-raft-tls/ca.crt
+            {{- end }}
+          envFrom: [{ secretRef: { name: {{ quote $archive.s3Secret }} } }]
+          volumeMounts:
+            {{- include "mq-raft.secretMounts" . | nindent 12 }}
+            - { name: archive, mountPath: /etc/mq-raft-archive, readOnly: true }
+          resources: {{ toJson $archive.resources }}
+{{- end }}

@@ -1,0 +1,42 @@
+/** What the cluster's archive has of this log, by the recorded mark. */
+
+import { LogIndex, PhysicalOffset } from '../../../base/units.ts';
+import { NO_ARCHIVE } from '../../../protocol/archive-url.ts';
+import { archiveMark } from '../../../store/state/features/archive/archive-mark.ts';
+import type { GroupContext } from '../context.ts';
+
+type Context = Pick<GroupContext, 'replica' | 'settings' | 'state' | 'time'>;
+
+export function markOf({ replica, settings, state }: Context) {
+  const mark = state.rows(archiveMark).get({});
+  return mark?.url === settings.get('archive') && mark.clusterId === replica.status().clusterId
+    ? mark
+    : null;
+}
+
+/** The log may begin with this entry at the latest. */
+export function firstUnarchivedOf(context: Context): LogIndex {
+  if (context.settings.get('archive') === NO_ARCHIVE) return LogIndex(Number.MAX_SAFE_INTEGER);
+  return LogIndex((markOf(context)?.index ?? 0) + 1);
+}
+
+/** Without the entry that has recorded the mark. */
+export function unarchivedCountOf(context: Context): number {
+  const { appliedIndex, logStart } = context.state;
+  const mark = markOf(context);
+  return mark === null ? appliedIndex - logStart.index + 1 : appliedIndex - mark.index - 1;
+}
+
+/** The age of the oldest message that the archive lacks; 0 if it has all. */
+export function unarchivedMsOf(context: Context): number {
+  const { catalog } = context.state.tables;
+  const number = catalog.numberAt(PhysicalOffset(markOf(context)?.endOffset ?? 0));
+  return number < catalog.next
+    ? Math.max(1, context.time.nowMs() - catalog.storeTimestampMs(number))
+    : 0;
+}
+
+/** A broker group retires only when the archive has its whole log. */
+export function awaitsArchive(context: Context): boolean {
+  return context.settings.get('archive') !== NO_ARCHIVE && unarchivedCountOf(context) > 0;
+}

@@ -1,0 +1,192 @@
+/**
+ * `mq-raft archive replay`: sends archived messages to a topic. A file keeps the progress after each batch. An interrupted
+ * batch is sent again with the same ids, which the brokers recognise within their de-duplication window.
+ */
+import { join } from 'node:path';
+import * as z from 'zod';
+import { mapBounded } from '../../base/map-bounded.ts';
+import type { OutgoingMessage } from '../../protocol/broker-api.ts';
+import { contentsOf } from '../../protocol/message-contents.ts';
+import { sha256Of } from '../../store/archive/format/seal.ts';
+import { type ArchivedMessage, messagesOf } from '../../store/archive/read/messages.ts';
+import { isoOf } from '../../store/archive/read/moment.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { parsedJson } from '../invocation/dev-record.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { Progress } from '../invocation/progress.ts';
+import { ClusterSender } from '../message/cluster-sender.ts';
+import { jsonLine } from '../output/json.ts';
+import { plural } from '../output/text.ts';
+import { type KeyOptions, openArchive } from './access.ts';
+import { type RangeOptions, rangeOf } from './time-range.ts';
+
+export interface ReplayOptions extends KeyOptions, RangeOptions {
+  readonly into: string;
+  readonly again?: true;
+  readonly dryRun?: true;
+}
+
+const BATCH = { countMax: 512, sizeBytesMax: 16 * 1024 * 1024 };
+const SENDS_AT_ONCE_MAX = 64;
+/** Long enough for an election. */
+const SEND_TIMEOUT_MS = 30_000;
+const FILE_MODE = 0o600;
+
+const progressForm = z.object({
+  runId: z.string(),
+  /** Fixed by the first attempt, because an age and the end of the archive move. */
+  fromMs: z.number(),
+  toMs: z.number(),
+  /** By stream, the term and offset of the last message that is sent. */
+  ends: z.record(z.string(), z.tuple([z.number(), z.number()])),
+  sentCount: z.number(),
+  isDone: z.boolean(),
+});
+type Saved = z.infer<typeof progressForm>;
+
+export async function replay(
+  invocation: Invocation,
+  url: string,
+  topic: string,
+  options: ReplayOptions,
+): Promise<CliExit> {
+  const { environment, note, output, print } = invocation;
+  const { clock, files, newId, stderr } = environment;
+  const { dryRun, into } = options;
+  const archive = await openArchive(invocation, url, options);
+  const range = await rangeOf(invocation, archive, options);
+  const path = await progressPathOf(invocation, url, topic, options);
+  const before = options.again || dryRun ? null : savedIn(files.read(path), path);
+  const saved = before ?? {
+    runId: newId(),
+    fromMs: range.fromMs,
+    toMs: range.toMs,
+    ends: {},
+    sentCount: 0,
+    isDone: false,
+  };
+  const save = () => dryRun || files.write(path, `${JSON.stringify(saved)}\n`, FILE_MODE);
+  if (before !== null)
+    note(
+      before.isDone
+        ? 'this replay has ended before; --again repeats it'
+        : `resuming after ${plural(before.sentCount, 'message')}`,
+    );
+  save();
+  const sender = new ClusterSender(invocation);
+  const progress = new Progress(stderr, clock, () => `${plural(saved.sentCount, 'message')} ...`);
+  try {
+    const { fromMs, toMs } = saved;
+    for await (const batch of saved.isDone
+      ? []
+      : batchesOf(messagesOf(archive, range.extent, topic, { ...range, fromMs, toMs }), saved)) {
+      const messages = batch.map((each) => outgoingOf(each, into, saved.runId));
+      if (!dryRun) await sendAll(invocation, sender, messages, saved.runId);
+      for (const { message, stream, term } of batch)
+        saved.ends[stream] = [term, message.physicalOffset];
+      saved.sentCount += batch.length;
+      save();
+    }
+  } finally {
+    progress.stop();
+  }
+  saved.isDone = true;
+  save();
+  const { sentCount, toMs } = saved;
+  if (output === 'json')
+    print(
+      jsonLine({
+        kind: 'archiveReplayed',
+        topic,
+        into,
+        to: isoOf(toMs),
+        sentCount,
+        isDryRun: dryRun === true,
+      }),
+    );
+  else
+    print(
+      `${dryRun ? 'would send' : 'done: sent'} ${plural(sentCount, 'message')} of ${topic} to ${into}\n`,
+    );
+  return range.lacks.size > 0 ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+}
+
+async function progressPathOf(
+  invocation: Invocation,
+  url: string,
+  topic: string,
+  { dryRun, from, into, to }: ReplayOptions,
+): Promise<string> {
+  const cluster = dryRun
+    ? ''
+    : (await invocation.client().directory.groupOf(null)).cluster || invocation.where;
+  const name = sha256Of(JSON.stringify([url, topic, into, from, to, cluster])).slice(0, 16);
+  return join(invocation.environment.configDirectory, 'replays', `${name}.json`);
+}
+
+function savedIn(text: string | null, path: string): Saved | null {
+  if (text === null) return null;
+  const { data } = progressForm.safeParse(parsedJson(text));
+  if (data === undefined)
+    throw usageError(
+      `${path} no longer says how far this replay has come`,
+      'begin anew with --again',
+    );
+  return data;
+}
+
+async function* batchesOf(
+  messages: AsyncIterable<ArchivedMessage>,
+  { ends }: Saved,
+): AsyncGenerator<readonly ArchivedMessage[]> {
+  let [batch, sizeBytes] = [[] as ArchivedMessage[], 0];
+  for await (const each of messages) {
+    const [term = 0, offset = 0] = ends[each.stream] ?? [];
+    if (each.term < term || (each.term === term && each.message.physicalOffset <= offset)) continue;
+    // A view would keep its whole object in memory.
+    batch.push({ ...each, message: { ...each.message, body: Uint8Array.from(each.message.body) } });
+    sizeBytes += each.message.body.length;
+    if (batch.length < BATCH.countMax && sizeBytes < BATCH.sizeBytesMax) continue;
+    yield batch;
+    [batch, sizeBytes] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** It has a new id, because two archived messages can have the same one. A delay or a transaction has passed. */
+function outgoingOf(
+  { message, stream, term }: ArchivedMessage,
+  topic: string,
+  runId: string,
+): OutgoingMessage {
+  const { deliverAtMs, isTransactional, producerGroup, classicProperties, ...contents } =
+    contentsOf(message);
+  const messageId = `01${sha256Of(`${runId} ${stream} ${term} ${message.physicalOffset}`).slice(0, 32).toUpperCase()}`;
+  return {
+    ...contents,
+    topic,
+    messageId,
+    userProperties: { ...contents.userProperties, REPLAY_OF: contents.messageId },
+  };
+}
+
+/** The messages of one message group or lite topic go one after the other. */
+async function sendAll(
+  { signal }: Invocation,
+  sender: ClusterSender,
+  messages: readonly OutgoingMessage[],
+  clientId: string,
+): Promise<void> {
+  const lanes = new Map<string, OutgoingMessage[]>();
+  for (const message of messages) {
+    const key = message.messageGroup ?? message.liteTopic ?? message.messageId;
+    const lane = lanes.get(key) ?? [];
+    lanes.set(key, lane);
+    lane.push(message);
+  }
+  await mapBounded([...lanes.values()], SENDS_AT_ONCE_MAX, async (lane) => {
+    for (const message of lane)
+      await sender.send(message, { signal, clientId, timeoutMs: SEND_TIMEOUT_MS });
+  });
+}
