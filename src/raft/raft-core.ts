@@ -156,6 +156,7 @@ export class RaftCore {
       term: state.term,
       votedFor: state.votedFor,
       leader: state.leader,
+      isLeaderSilent: role.kind === 'follower' && state.leader !== null && !state.hasHeardLeader,
       baseIndex: log.baseIndex,
       lastIndex: log.lastIndex,
       lastTerm: log.lastTerm,

@@ -36,6 +36,7 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
     role: core.role,
     term: core.term,
     leader: core.leader,
+    ...(core.isLeaderSilent && { isLeaderSilent: true }),
     lastIndex: core.lastIndex,
     durableIndex: core.durableIndex,
     commitIndex: core.commitIndex,

@@ -133,6 +133,8 @@ export interface ReplicaStatus {
   readonly role: Role;
   readonly term: Term;
   readonly leader: NodeId | null;
+  /** That leader has not been heard for an election timeout. A standby goes on naming it. */
+  readonly isLeaderSilent?: true;
   readonly lastIndex: LogIndex;
   readonly durableIndex: LogIndex;
   readonly commitIndex: LogIndex;

@@ -325,6 +325,16 @@ suite('without a leader', () => {
     equal(await ask('bob', STATUS), 'status');
   });
 
+  test('a standby that still names its lost leader lets an operator fail over', async () => {
+    const { askerOf, gate, pass, replica, status } = await openMember();
+    replica.addresses.delete(LEADER);
+    await pass(STALE_MS);
+    const diagnose = () => gate.require(askerOf('alice'), 'anyUser', STATUS, 'diagnosis');
+    throws(diagnose, { code: 'timeout' });
+    Object.assign(status, { isLeaderSilent: true });
+    diagnose();
+  });
+
   test('a new leader believes no stage of the log that it has yet to apply', async () => {
     const { ask, loseLeader, pass, replica, status } = await openMember();
     await loseLeader();

@@ -34,6 +34,7 @@ const leading: CoreStatus = {
   isSecondSiteMissing: false,
   supersededBy: null,
   isDiskStalled: false,
+  isLeaderSilent: false,
   peers: [],
 };
 

@@ -76,6 +76,7 @@ export class HandMadeNode {
       isSecondSiteMissing: false,
       supersededBy: null,
       isDiskStalled: false,
+      isLeaderSilent: false,
       peers: [],
     };
   }

@@ -111,8 +111,9 @@ export class AccessFreshness implements Freshness {
 
   get isBestKnown(): boolean {
     const { clock, replica } = this.#context;
-    const { appliedIndex, commitIndex, install, isBuilding, leader, membership } = replica.status();
-    if (leader !== null && leader !== this.#nodeId)
+    const status = replica.status();
+    const { appliedIndex, commitIndex, install, isBuilding, leader, membership } = status;
+    if (leader !== null && leader !== this.#nodeId && status.isLeaderSilent !== true)
       return clock.monotonicMs() - this.contact.levelAtMs < FRESHNESS.staleMsMax;
     if (isBuilding === true) return false;
     if (replica.leadership() !== null) return true;

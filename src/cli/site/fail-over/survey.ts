@@ -46,7 +46,8 @@ export async function survey(
   const all = answered();
   const refusals = new Map<string, BrokerError>();
   for (const [raft, each] of answers) {
-    if (each instanceof BrokerError && each.code !== 'timeout') refusals.set(raft, each);
+    if (!(each instanceof BrokerError)) continue;
+    if (each.code !== 'timeout' || each.reason?.code === 'staleRules') refusals.set(raft, each);
   }
   const [firstRefusal] = refusals.values();
   if (all.length === 0 && firstRefusal !== undefined) throw firstRefusal;
