@@ -232,7 +232,10 @@ function checkAcknowledged(
   for (const [messageId, send] of load.acknowledged) {
     const logged = byId.get(messageId);
     observer.checkCount += 2;
-    if ((committed.get(messageId)?.physicalOffset ?? Infinity) < state.logStart.offset) {
+    // Retention can also purge a topic without moving the start of the log.
+    const stored = committed.get(messageId);
+    const isPurged = stored !== undefined && observer.hasExpired(TOPIC, stored);
+    if (isPurged || (stored?.physicalOffset ?? Infinity) < state.logStart.offset) {
       if (!unconsumed.has(send)) continue;
       observer.violation('A1', `${messageId} was taken by retention before it was consumed`);
     }

@@ -242,11 +242,11 @@ export class Observer {
   #noteStored(topic: string, messageId: string, at: StoredAt): void {
     const key = `${topic} ${messageId}`;
     const before = this.#newest.get(key);
-    if (before !== undefined && this.#hasExpired(topic, before)) this.renewed.add(messageId);
+    if (before !== undefined && this.hasExpired(topic, before)) this.renewed.add(messageId);
     this.#newest.set(key, at);
   }
 
-  #hasExpired(topic: string, { index, queueId, physicalOffset }: StoredAt): boolean {
+  hasExpired(topic: string, { index, queueId, physicalOffset }: StoredAt): boolean {
     const takes = ({ fromQueueId = 0, toQueueId = Infinity, ...purge }: Purge): boolean =>
       purge.topic === topic &&
       physicalOffset < purge.beforeOffset &&

@@ -71,9 +71,18 @@ export class Routes {
     return this.#untilAnswered(deadline, async (round) => {
       if (round > 0) places = await this.#renewed(topic, places, deadline);
       const inTurn = places.map((_place, at) => places[(first + at) % places.length]!); // within it
-      return this.#round(inTurn, deadline, attemptMs, (place, limits) =>
-        attempt(this.channelTo(place.address), place, limits),
-      );
+      // A node has many queues. If it gives no answer, its other queues fail with it.
+      const failed = new Map<string, unknown>();
+      return this.#round(inTurn, deadline, attemptMs, async (place, limits) => {
+        const { address } = place;
+        if (failed.has(address)) throw failed.get(address);
+        try {
+          return await attempt(this.channelTo(address), place, limits);
+        } catch (error) {
+          failed.set(address, error);
+          throw error;
+        }
+      });
     });
   }
 

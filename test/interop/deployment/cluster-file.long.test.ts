@@ -202,7 +202,7 @@ async function scenario(owner: Owner): Promise<void> {
   for (const machine of [11, 12, 13, 14, 15, 16])
     await run(`ssh ${hostOf(machine)} ip link set eth0 up`);
   // An operator comes later than the 10 s for which the standbys know that their users are current.
-  await site.until(OPERATOR, 'mq-raft user list 2>&1 | grep -q "rules are current"');
+  match(await run('mq-raft user list --timeout 12s', 6), /no answer in time/);
   await site.until(OPERATOR, 'mq-raft site fail-over --to west --dry-run');
   // The block has `site fail-over`, `site reconcile` and `cluster export`.
   const said = await operator.next();

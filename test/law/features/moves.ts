@@ -72,8 +72,11 @@ async function giveUp(stage: Stage, topic: string, brokerGroup: string): Promise
   const [plan] = (await operator.ask({ kind: 'topicPurgePlan', topic }, brokerGroup))?.plans ?? [];
   if (plan === undefined) return;
   for (const group of groups) {
-    if ((group.deadLetterTopic || `%DLQ%${group.name}`) !== topic) continue;
-    await operator.lettersIn(brokerGroup, group);
+    // A group that was refused its own dead-letter topic has the default one.
+    const byDefault = `%DLQ%${group.name}`;
+    if ((group.deadLetterTopic || byDefault) === topic)
+      await operator.lettersIn(brokerGroup, group);
+    else if (topic !== byDefault) continue;
     for (const { seen } of operator.listed.get(`${brokerGroup} ${group.name}`) ?? [])
       seen.isGivenUp = true;
   }

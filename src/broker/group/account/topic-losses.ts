@@ -10,10 +10,8 @@ import {
   type TopicLossesRequest,
 } from '../../../protocol/requests/account.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { TEXT_SIZE_BYTES_MAX } from '../../../store/state/kv/key-codec.ts';
 import { losses as lossRows } from '../../../store/state/tables/account/forms.ts';
 import { type LossRow, NO_QUEUE } from '../../../store/state/tables/account/loss-table.ts';
-import { BrokerError } from '../../common/broker-api.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 
@@ -53,8 +51,7 @@ export function topicLossesOf(
 
 /** A page of the topics that have losses on that day. It reads two rows of each topic that has any. */
 export function topicsWithLosses(state: DerivedState, day: number, afterTopic: string) {
-  if (Buffer.byteLength(afterTopic) > TEXT_SIZE_BYTES_MAX)
-    throw new BrokerError('badRequest', 'No page ends with that topic.');
+  if (afterTopic !== '') checkTopicName(topicOfLiteHome(afterTopic) ?? afterTopic);
   const topics = new Set<string>();
   let topic = afterTopic;
   for (let count = 0; count < ACCOUNT_LIMITS.pageCountMax; count++) {

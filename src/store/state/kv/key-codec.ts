@@ -9,7 +9,7 @@ import { INDEX_KEY_SIZE_BYTES_MAX } from '../limits.ts';
 import type { KvKey } from './kv-store.ts';
 
 const TWO_TO_32 = 2 ** 32;
-export const TEXT_SIZE_BYTES_MAX = 0xffff;
+const TEXT_SIZE_BYTES_MAX = 0xffff;
 
 /** First byte of every key. docs/format/derived-state.md describes the rows. */
 export const TABLE = {
