@@ -1,6 +1,7 @@
 /** The leader keeps the recorded beginnings of the coming days equal to those of the setting `time-zone`. */
+
 import { dayLeadsIn, isTimeZone } from '../../../base/time-zone.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { ACCOUNT_LIMITS, BUSINESS_DAY_LEVEL, DAY_MS } from '../../../protocol/requests/account.ts';
 import { type DayRule, UTC_DAYS } from '../../../store/state/tables/account/forms.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
@@ -12,31 +13,25 @@ const PERIOD_MS = 10 * 60_000;
 
 export class DayKeeper implements LeaderTask {
   readonly #context: GroupContext;
-  /** null while this node does not lead. */
-  #timer: Timer | null = null;
+  readonly #checks: PeriodicTask;
 
   constructor(context: GroupContext) {
     this.#context = context;
+    this.#checks = new PeriodicTask(context.clock, () => {
+      this.#check();
+      return PERIOD_MS;
+    });
     context.state.watch((changes) => {
-      if (this.#timer !== null && changes?.some(({ kind }) => kind === 'setting')) this.start();
+      if (changes?.some(({ kind }) => kind === 'setting')) this.#checks.wake();
     });
   }
 
   start(): void {
-    this.#checkAfter(0);
+    this.#checks.start(0);
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #checkAfter(delayMs: number): void {
-    this.#timer?.cancel();
-    this.#timer = this.#context.clock.setTimer(delayMs, () => {
-      this.#checkAfter(PERIOD_MS);
-      this.#check();
-    });
+    this.#checks.stop();
   }
 
   #check(): void {

@@ -37,7 +37,7 @@ import { MembershipRunner } from './changes/membership-runner.ts';
 import { NodeWork } from './changes/node-work.ts';
 import { SiteRunner } from './changes/site-runner.ts';
 import { ClockKeeper } from './keepers/clock-keeper.ts';
-import { DrainKeeper } from './keepers/drain-keeper.ts';
+import { keepDrainedFromLeading } from './keepers/drain-keeper.ts';
 import { FeatureKeeper } from './keepers/feature-keeper.ts';
 import type { LeaderTimer } from './keepers/leader-timer.ts';
 import { LeaderZoneKeeper } from './keepers/leader-zone-keeper.ts';
@@ -69,7 +69,7 @@ export class Admin {
   readonly #work: NodeWork;
   readonly #runner: ChangeRunner;
   readonly #questions: QuestionHandlers;
-  readonly #drain: DrainKeeper;
+  readonly #drain: LeaderTimer;
   readonly #features: FeatureKeeper;
   readonly #requirement: LeaderTimer;
   readonly #locations: LeaderTimer;
@@ -113,7 +113,7 @@ export class Admin {
     });
     const joins = new JoinHandler({ replica, founders, observer, log, security: options.security });
     this.#questions = questionHandlers(options, { observer, meter, joins, time });
-    this.#drain = new DrainKeeper(replica, clock, observer);
+    this.#drain = keepDrainedFromLeading(replica, clock, observer);
     this.#locations = keepLocations({ replica, clock, observer, log });
     this.#leaderZones = new LeaderZoneKeeper({ replica, clock, observer, log });
     const { brokerGroups } = options;

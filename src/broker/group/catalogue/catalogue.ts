@@ -1,7 +1,7 @@
 /** This broker group's part in the cluster's one catalogue (ADR-24): it has it, or its leader joins and copies it. */
 
 import { sharedRuns } from '../../../base/shared-runs.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import {
@@ -38,12 +38,14 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly #shares: TopicShares;
   /** By broker group. Topics that move together share these calls. */
   readonly #catchUps = new Map<string, () => Promise<unknown>>();
-  /** Stands for one leadership. A round of an earlier one schedules no further round. */
-  #run: { timer: Timer | null; lookCount: number } | null = null;
+  readonly #rounds: PeriodicTask;
+  /** Since this node began to lead. */
+  #roundCount = 0;
   #trouble: BrokerError | null = null;
 
   constructor(context: Surroundings, tools: CopyTools) {
     this.#context = context;
+    this.#rounds = new PeriodicTask(context.clock, () => this.#round());
     this.head = new Head(context);
     this.copy = new Copy(context, this.head, tools);
     this.admissions = new Admissions(context);
@@ -152,7 +154,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
 
   /** Before a change in a group that knows no catalogue. @throws BrokerError */
   async seekIfNew(): Promise<void> {
-    if (this.#run !== null && this.home === null) await this.#forming.seekIfNew();
+    if (this.#rounds.isStarted && this.home === null) await this.#forming.seekIfNew();
   }
 
   /** Lets a request wait while this group is new and lacks the catalogue. @throws BrokerError busy */
@@ -179,13 +181,12 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
 
   start(): void {
     this.stop();
-    this.#run = { timer: null, lookCount: 0 };
-    this.#schedule(0);
+    this.#roundCount = 0;
+    this.#rounds.start(0);
   }
 
   stop(): void {
-    this.#run?.timer?.cancel();
-    this.#run = null;
+    this.#rounds.stop();
     this.copy.hasCaughtUp = false;
   }
 
@@ -301,20 +302,10 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     throw brokerError('noOtherBrokerGroup', { brokerGroup: quoted(brokerGroup) });
   }
 
-  #schedule(pauseMs: number): void {
-    const run = this.#run;
-    if (run === null) return;
-    const next = (afterMs: number): void => {
-      if (this.#run === run) this.#schedule(afterMs);
-    };
-    // It rejects only on a bug, which ends the process.
-    run.timer = this.#context.clock.setTimer(pauseMs, () => void this.#round(run).then(next));
-  }
-
   /** @returns the pause before the next round */
-  async #round(run: { lookCount: number }): Promise<number> {
+  async #round(): Promise<number> {
     const isJoined = (): boolean => hasJoined(this.head.row.phase);
-    const isEager = this.home === null && run.lookCount++ < CATALOGUE.eagerLooksMax;
+    const isEager = this.home === null && this.#roundCount++ < CATALOGUE.eagerLooksMax;
     try {
       if (isEager) await this.#context.brokerGroups().refresh?.();
       if (this.isHere) await this.requireSole();

@@ -3,7 +3,7 @@
  * as long as the log has one of its messages.
  */
 
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import {
   LITE_QUEUE_ID,
   liteClients,
@@ -33,7 +33,7 @@ export interface LiteKeeperOptions {
 export class LiteKeeper {
   readonly #context: GroupContext;
   readonly #options: LiteKeeperOptions;
-  #timer: Timer | null = null;
+  readonly #sweeps: PeriodicTask;
   #isSweeping = false;
   /** Clients that were silent at the last sweep. One that only moved to another node is back by the next. */
   #silent: ReadonlySet<string> = new Set();
@@ -43,19 +43,18 @@ export class LiteKeeper {
   constructor(context: GroupContext, options: LiteKeeperOptions) {
     this.#context = context;
     this.#options = options;
-  }
-
-  start(): void {
-    this.#timer?.cancel();
-    this.#timer = this.#context.clock.setTimer(LIMITS.sweepPeriodMs, () => {
+    this.#sweeps = new PeriodicTask(context.clock, () => {
       this.sweep();
-      this.start();
+      return LIMITS.sweepPeriodMs;
     });
   }
 
+  start(): void {
+    this.#sweeps.start(LIMITS.sweepPeriodMs);
+  }
+
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#sweeps.stop();
     this.#silent = new Set();
     this.#nextOf.clear();
   }

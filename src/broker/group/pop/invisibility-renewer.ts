@@ -8,8 +8,9 @@
  *
  * Timers only propose; the log decides.
  */
+
 import { assert } from '../../../base/assert.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { firstTermOf } from '../../../raft/incarnation.ts';
 import type { GroupConfig, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import {
@@ -37,7 +38,7 @@ export class InvisibilityRenewer implements LeaderTask {
   readonly #context: GroupContext;
   readonly #deadLetterMover: DeadLetterMover;
   readonly #fronts: LiveFronts;
-  #timer: Timer | null = null;
+  readonly #scans: PeriodicTask;
   #renewing = false;
   #knownBoots: ReadonlySet<string> = new Set();
   /** Deliveries whose answer may have been lost with a node; see `#noteLostNodes`. */
@@ -49,6 +50,11 @@ export class InvisibilityRenewer implements LeaderTask {
     this.#context = context;
     this.#deadLetterMover = deadLetterMover;
     this.#fronts = new LiveFronts(context);
+    this.#scans = new PeriodicTask(context.clock, () => {
+      this.scan();
+      this.#knownBoots = this.#liveBoots();
+      return AUTO_RENEW.scanPeriodMs;
+    });
     context.time.onSetBack((byMs) => this.#bringForward(byMs));
   }
 
@@ -56,16 +62,11 @@ export class InvisibilityRenewer implements LeaderTask {
     // Absorbs a clock correction from before this leadership: the last leader already moved the deadlines.
     this.#context.time.nowMs();
     this.#knownBoots = this.#liveBoots();
-    this.#timer?.cancel();
-    this.#timer = this.#context.clock.setTimer(AUTO_RENEW.scanPeriodMs, () => {
-      this.scan();
-      this.start();
-    });
+    this.#scans.start(AUTO_RENEW.scanPeriodMs);
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#scans.stop();
   }
 
   scan(): void {
@@ -119,7 +120,7 @@ export class InvisibilityRenewer implements LeaderTask {
 
   /** Without this, each delivery and every ordered message behind it would wait `byMs` longer. */
   #bringForward(byMs: number): void {
-    if (this.#timer === null) return;
+    if (!this.#scans.isStarted) return;
     const free = [...this.#inFlightMessages()].filter((message) => !this.#isLocked(message));
     this.#shorten(
       free.map((message) =>

@@ -6,12 +6,14 @@
  * - If its members only pull other topics, as lite pull and gRPC pull consumers do, the retries become dead letters.
  * - If it has no consumers, they wait.
  */
+
 import { LruCache } from '../../../base/lru-cache.ts';
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { RETRIES_LEVEL } from '../../../protocol/requests/retries.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { isExpected } from '../../common/leadership-lost.ts';
 import { PULL_LIMITS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
@@ -34,18 +36,18 @@ export class UnreadRetries implements LeaderTask {
   readonly #polledAtMs = new LruCache<string, number>(PULL_LIMITS.rememberedMax);
   /** By consumer group with a backlog: since when its members pull only other topics; null: they do not. */
   readonly #watched = new Map<string, number | null>();
-  /** Stands for one leadership. */
-  #run: { timer: Timer | null } | null = null;
+  readonly #checks: PeriodicTask;
 
   constructor(context: GroupContext, turns: PullTurns, handOver: RetryHandOver) {
     this.#context = context;
     this.#turns = turns;
     this.#handOver = handOver;
+    this.#checks = new PeriodicTask(context.clock, () => this.#checkAll());
   }
 
   start(): void {
     this.stop();
-    this.#run = { timer: null };
+    this.#checks.start(null);
     const { clock, state } = this.#context;
     runInBackground(() =>
       forEachInSlices(clock, state.groups(), ({ group }) => this.#watch(group)),
@@ -53,8 +55,7 @@ export class UnreadRetries implements LeaderTask {
   }
 
   stop(): void {
-    this.#run?.timer?.cancel();
-    this.#run = null;
+    this.#checks.stop();
     for (const group of [...this.#watched.keys()]) this.#forget(group);
   }
 
@@ -82,9 +83,10 @@ export class UnreadRetries implements LeaderTask {
   }
 
   #watch(group: string): void {
-    if (this.#run === null || this.#watched.has(group) || !this.#handOver.hasBacklog(group)) return;
+    if (!this.#checks.isStarted || this.#watched.has(group) || !this.#handOver.hasBacklog(group))
+      return;
     this.#watched.set(group, null);
-    this.#schedule(this.#run);
+    this.#checks.wake(LIMITS.checkPeriodMs);
   }
 
   #forget(group: string): void {
@@ -92,18 +94,13 @@ export class UnreadRetries implements LeaderTask {
     this.#handOver.giveUp(group, []);
   }
 
-  #schedule(run: { timer: Timer | null }): void {
-    if (this.#run !== run || run.timer !== null || this.#watched.size === 0) return;
-    run.timer = this.#context.clock.setTimer(LIMITS.checkPeriodMs, () =>
-      runInBackground(async () => {
-        try {
-          for (const group of [...this.#watched.keys()]) await this.#check(group);
-        } finally {
-          run.timer = null;
-          this.#schedule(run);
-        }
-      }),
-    );
+  async #checkAll(): Promise<number | null> {
+    try {
+      for (const group of [...this.#watched.keys()]) await this.#check(group);
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+    }
+    return this.#watched.size === 0 ? null : LIMITS.checkPeriodMs;
   }
 
   async #check(group: string): Promise<void> {

@@ -11,7 +11,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { LogIndex, PhysicalOffset, type Term } from '../../../base/units.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import type { Change } from '../../../store/state/derived-state.ts';
 import { PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
 import { firstUnarchivedOf } from '../archive/archived-end.ts';
@@ -52,7 +52,7 @@ export interface RetentionOptions {
 export class Retention implements LeaderTask {
   readonly #context: GroupContext;
   readonly #options: RetentionOptions;
-  #timer: Timer | null = null;
+  readonly #checks: PeriodicTask;
   /** null while this node does not lead. */
   #pace: Pace | null = null;
   /** Changes that the running pass has not seen, each once; null: no pass runs. */
@@ -64,6 +64,10 @@ export class Retention implements LeaderTask {
   constructor(context: GroupContext, options: RetentionOptions) {
     this.#context = context;
     this.#options = options;
+    this.#checks = new PeriodicTask(context.clock, () => {
+      if (this.#pace !== null) this.#check(this.#pace);
+      return options.periodMs;
+    });
     context.state.watch((changes) => this.#note(changes ?? []));
   }
 
@@ -71,22 +75,13 @@ export class Retention implements LeaderTask {
     const { clock, time } = this.#context;
     this.#wallAheadMs = time.nowMs() - clock.monotonicMs();
     this.#pace = new Pace(clock, this.#options.queuesPerEntryMax);
-    this.#checkLater(this.#pace);
+    this.#checks.start(this.#options.periodMs);
   }
 
   stop(): void {
     this.#pace?.close();
     this.#pace = null;
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #checkLater(pace: Pace): void {
-    this.#timer?.cancel();
-    this.#timer = this.#context.clock.setTimer(this.#options.periodMs, () => {
-      this.#check(pace);
-      this.#checkLater(pace);
-    });
+    this.#checks.stop();
   }
 
   #check(pace: Pace): void {

@@ -4,9 +4,10 @@
  *
  * Pending subscriptions are kept in memory only, so a new leader sends them all again. A repetition writes nothing.
  */
+
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import type { ToldReader, ToldSubscription } from '../../../protocol/requests/span-order.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -33,21 +34,19 @@ interface Run {
   topics: Set<string> | null;
   /** By topic and consumer group. */
   debts: Map<string, Debt>;
-  /** null during a round, and while nothing is owed. */
-  timer: Timer | null;
-  isBusy: boolean;
-  hasNews: boolean;
   /** Monotonic. */
   newsAtMs: number;
 }
 
 export class SubscriptionTeller implements LeaderTask {
   readonly #context: GroupContext;
+  readonly #rounds: PeriodicTask;
   #run: Run | null = null;
 
   constructor(context: GroupContext) {
     const { replica, state, subscribers } = context;
     this.#context = context;
+    this.#rounds = new PeriodicTask(context.clock, () => this.#run && this.#round(this.#run));
     subscribers.onNew((group, topic) =>
       this.#note(({ debts }) => debts.set(`${topic} ${group}`, { topic, group, to: null })),
     );
@@ -64,14 +63,13 @@ export class SubscriptionTeller implements LeaderTask {
   }
 
   start(): void {
-    this.stop();
-    const idle = { timer: null, isBusy: false, hasNews: false, newsAtMs: 0 };
-    this.#run = { ...idle, topics: new Set(), debts: new Map() };
+    this.#run = { topics: new Set(), debts: new Map(), newsAtMs: 0 };
+    this.#rounds.start(null);
     this.#noteAll();
   }
 
   stop(): void {
-    this.#run?.timer?.cancel();
+    this.#rounds.stop();
     this.#run = null;
   }
 
@@ -87,21 +85,13 @@ export class SubscriptionTeller implements LeaderTask {
     if (run === null || catalogue.home === null) return;
     add(run);
     run.newsAtMs = clock.monotonicMs();
-    if (!run.isBusy && !run.hasNews) this.#schedule(run, LIMITS.gatherMs);
-    run.hasNews = true;
+    this.#rounds.wake(LIMITS.gatherMs);
   }
 
-  #schedule(run: Run, pauseMs: number): void {
-    run.timer?.cancel();
-    // It rejects only on a bug, which ends the process.
-    run.timer = this.#context.clock.setTimer(pauseMs, () => void this.#round(run));
-  }
-
-  async #round(run: Run): Promise<void> {
+  async #round(run: Run): Promise<number | null> {
     const { clock, groupId, state } = this.#context;
     const { debts, topics } = run;
-    Object.assign(run, { topics: new Set(), debts: new Map(), timer: null });
-    [run.isBusy, run.hasNews] = [true, false];
+    Object.assign(run, { topics: new Set(), debts: new Map() });
     const others = [...state.rows(brokerGroups).rows()].flatMap(({ brokerGroup, heir }) =>
       heir === '' && brokerGroup !== groupId ? brokerGroup : [],
     );
@@ -116,12 +106,9 @@ export class SubscriptionTeller implements LeaderTask {
         await new Promise<void>((resolve) => clock.setTimer(0, resolve));
       }
     }
-    run.isBusy = false;
-    if (this.#run !== run) return;
+    if (run.debts.size === 0) return null;
     const pauseMs = (clock.monotonicMs() - run.newsAtMs) * LIMITS.pauseShare;
-    if (run.hasNews) this.#schedule(run, LIMITS.gatherMs);
-    else if (run.debts.size > 0)
-      this.#schedule(run, Math.min(LIMITS.pauseMsMax, Math.max(LIMITS.pauseMsMin, pauseMs)));
+    return Math.min(LIMITS.pauseMsMax, Math.max(LIMITS.pauseMsMin, pauseMs));
   }
 
   /** Removes from the list as many as one call can carry. */

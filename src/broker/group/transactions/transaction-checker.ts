@@ -7,9 +7,10 @@
  * - Transactions without a reachable producer block no others (check-order.ts).
  * - When the checks are used up, the message is parked until an operator or a late producer decides.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
-import type { Timer } from '../../../io/clock.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { CHECK_TIMES_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf } from '../../../protocol/message/message-record.ts';
 import { deliveredMessageOf } from '../../../protocol/message-contents.ts';
@@ -37,7 +38,7 @@ const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 export class TransactionChecker implements LeaderTask {
   readonly #context: GroupContext;
   readonly #onTransactionParked: (parked: TransactionParked) => void;
-  #timer: Timer | null = null;
+  readonly #scans: PeriodicTask;
   #isChecking = false;
   readonly #order: CheckOrder;
 
@@ -45,19 +46,18 @@ export class TransactionChecker implements LeaderTask {
     this.#context = context;
     this.#onTransactionParked = onTransactionParked;
     this.#order = new CheckOrder(context.replica.state, context.clock);
-  }
-
-  start(): void {
-    this.#timer?.cancel();
-    this.#timer = this.#context.clock.setTimer(TRANSACTIONS.scanPeriodMs, () => {
+    this.#scans = new PeriodicTask(context.clock, () => {
       this.scan();
-      this.start();
+      return TRANSACTIONS.scanPeriodMs;
     });
   }
 
+  start(): void {
+    this.#scans.start(TRANSACTIONS.scanPeriodMs);
+  }
+
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#scans.stop();
     this.#order.clear();
   }
 

@@ -1,5 +1,7 @@
 /** The trusted authorities of this process. Their file is polled, so they can be rotated without a restart. */
-import type { Clock, Timer } from '../../clock.ts';
+
+import type { Clock } from '../../clock.ts';
+import { PeriodicTask } from '../../periodic-task.ts';
 import { REREAD_PERIOD_MS, readPem } from './certificate-keeper.ts';
 import { CertificateProblem, readAuthorities } from './certificate-pair.ts';
 import type { AuthoritySource } from './tls-door.ts';
@@ -16,13 +18,17 @@ export class AuthorityKeeper implements AuthoritySource {
   readonly #listeners = new Set<() => void>();
   #current: readonly string[];
   #refusedWhy = '';
-  #timer: Timer;
+  readonly #rereads: PeriodicTask;
 
   /** @throws CertificateProblem when the file cannot be used */
   constructor(options: AuthorityKeeperOptions) {
     this.#options = options;
     this.#current = readAuthorities(readPem(options.path));
-    this.#timer = this.#later();
+    this.#rereads = new PeriodicTask(options.clock, () => {
+      this.refresh();
+      return REREAD_PERIOD_MS;
+    });
+    this.#rereads.start(REREAD_PERIOD_MS);
   }
 
   get current(): readonly string[] {
@@ -35,7 +41,7 @@ export class AuthorityKeeper implements AuthoritySource {
   }
 
   close(): void {
-    this.#timer.cancel();
+    this.#rereads.stop();
   }
 
   refresh(): void {
@@ -50,12 +56,5 @@ export class AuthorityKeeper implements AuthoritySource {
       if (error.message !== this.#refusedWhy) this.#options.onRefused(error.message);
       this.#refusedWhy = error.message;
     }
-  }
-
-  #later(): Timer {
-    return this.#options.clock.setTimer(REREAD_PERIOD_MS, () => {
-      this.refresh();
-      this.#timer = this.#later();
-    });
   }
 }

@@ -1,5 +1,7 @@
 /** Repeats an administrative task while this node leads and something is left to do. Runs never overlap. */
-import type { Clock, Timer } from '../../../../io/clock.ts';
+
+import type { Clock } from '../../../../io/clock.ts';
+import { PeriodicTask } from '../../../../io/periodic-task.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -14,41 +16,33 @@ export interface RepeatedTask {
 
 export class LeaderTimer {
   readonly #replica: Replica;
-  readonly #clock: Clock;
   readonly #task: RepeatedTask;
-  #timer: Timer | null = null;
-  #isRunning = false;
-  #isClosed = false;
+  readonly #runs: PeriodicTask;
 
   constructor(replica: Replica, clock: Clock, task: RepeatedTask) {
     this.#replica = replica;
-    this.#clock = clock;
     this.#task = task;
-    replica.onLeadership(() => this.#schedule());
-    this.#schedule();
+    this.#runs = new PeriodicTask(clock, () => this.#run());
+    replica.onLeadership(() => {
+      if (this.#runs.isStarted && !this.#runs.isRunning) this.#runs.start(this.#delayMs());
+    });
+    this.#runs.start(this.#delayMs());
   }
 
   /** Something may be left to do again. */
   wake(): void {
-    if (this.#timer === null) this.#schedule();
+    if (this.#runs.isIdle) this.#runs.start(this.#delayMs());
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#runs.stop();
   }
 
-  #schedule(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    if (this.#isClosed || this.#isRunning || this.#replica.leadership() === null) return;
-    const delayMs = this.#task.delayMs();
-    // It rejects only on a bug, which ends the process.
-    if (delayMs !== null) this.#timer = this.#clock.setTimer(delayMs, () => void this.#run());
+  #delayMs(): number | null {
+    return this.#replica.leadership() === null ? null : this.#task.delayMs();
   }
 
-  async #run(): Promise<void> {
-    this.#isRunning = true;
+  async #run(): Promise<number | null> {
     try {
       await this.#task.run();
     } catch (error) {
@@ -58,7 +52,6 @@ export class LeaderTimer {
         error instanceof LeadershipLost;
       if (!isExpected) throw error;
     }
-    this.#isRunning = false;
-    this.#schedule();
+    return this.#runs.isStarted ? this.#delayMs() : null;
   }
 }
