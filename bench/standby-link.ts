@@ -22,7 +22,7 @@ const RUN_TIMEOUT_MS = 900_000;
 const BACKLOG_BODY_BYTES = 512 * KIB;
 const WARM_UP_MS = 4_000;
 const SENDS_MS = 1_500;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 /** Beyond this, the bytes that arrived do not measure progress. */
 const OVERHEAD_MAX = 0.05;
 
@@ -115,7 +115,7 @@ async function catchUp({ cluster, link, startStandby }: Sites, sender: RawSender
   const beforeBytes = link.arrivedBytes();
   const arrival = async (sizeBytes: number) => {
     while (link.arrivedBytes() - beforeBytes < sizeBytes)
-      await pause(LOOK_MS, null, { ref: false });
+      await pause(POLL_MS, null, { ref: false });
     return { atMs: performance.now(), sizeBytes: link.arrivedBytes() };
   };
   const [from, to] = await Promise.all([

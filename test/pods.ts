@@ -61,7 +61,7 @@ export function podOf(
     // Kubernetes refuses a number or a boolean.
     ok(valueFrom !== undefined || typeof value === 'string', `${name} is no string`);
     const expanded = value?.replaceAll(/\$\((\w+)\)/g, (all, key: string) => variables[key] ?? all);
-    // Of the downward API: a pod that is bound to no node has no zone.
+    // The downward API gives no zone for a pod that is bound to no node.
     const own = valueFrom?.fieldRef?.fieldPath === 'metadata.name' ? pod : '';
     const found = expanded ?? (place === undefined ? own : secretOf(place));
     if (found !== null) variables[name] = found;

@@ -59,7 +59,7 @@ const WORLD_EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'src/broker/front/http/': ['http', 'net'],
   'src/broker/front/classic/': ['net'],
   'src/rpc/framed/': ['net'],
-  'src/rpc/proxy-door.ts': ['net'],
+  'src/rpc/proxy-acceptor.ts': ['net'],
   // BlockList, isIP and SocketAddress only compute.
   'src/protocol/proxy-header.ts': ['net'],
   'src/protocol/security/address-range.ts': ['net'],

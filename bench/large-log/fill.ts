@@ -48,7 +48,7 @@ export async function fill(plan: FillPlan): Promise<void> {
 
 /** Store times rise evenly from that of the last message to now. */
 async function addMessages(appender: LogAppender, state: DerivedState, plan: FillPlan) {
-  const { next: first, newestStoreTimestampMs } = state.tables.catalog;
+  const { next: first, newestStoreTimestampMs } = state.tables.messageList;
   const fromMs = Math.max(newestStoreTimestampMs, Date.now() - SPAN_MS);
   const stepMs = (Date.now() - fromMs) / (plan.messageCount - first);
   const queueEnds = Float64Array.from(

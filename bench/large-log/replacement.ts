@@ -12,7 +12,7 @@ import { BenchNode, printHead, printRow } from './node.ts';
 const NEWCOMER = 'n2';
 const SEND_PAUSE_MS = 20;
 /** A scrape costs the node some milliseconds. */
-const LOOK_PAUSE_MS = 250;
+const POLL_PAUSE_MS = 250;
 const LOOKS_PER_NOTE = 20;
 
 const STAGES = {
@@ -67,7 +67,7 @@ async function addNewcomer(node: BenchNode, only: readonly string[]): Promise<vo
     const latenciesMs = await sendUntil(node, async () => {
       for (let [count, lookCount] = [0, 1]; count < entryCount; lookCount++) {
         if (!cluster.isRunning(NEWCOMER)) throw new Error(cluster.logOf(NEWCOMER).slice(-4_000));
-        await delay(LOOK_PAUSE_MS);
+        await delay(POLL_PAUSE_MS);
         count = (await cluster.metrics(NEWCOMER))?.get(metric) ?? 0;
         if (lookCount % LOOKS_PER_NOTE > 0) continue;
         const cpuSeconds = [

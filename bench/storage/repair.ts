@@ -19,7 +19,7 @@ const TIMEOUT_MS = 900_000;
 const BEHIND_SIZE_BYTES = 4 * MIB;
 const SEND_BODY_SIZE_BYTES = KIB;
 const LANES = 2;
-const LOOK_INTERVAL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** Entry header, fixed part of a message record, topic and properties: what is no body of one message. */
 const OVERHEAD_SIZE_BYTES = 224;
 
@@ -117,7 +117,7 @@ interface Story {
 /** What the log of the node tells, once it is done or time is up. */
 async function storyOf(cluster: TestCluster, nodeId: string, deadlineMs: number): Promise<Story> {
   for (;;) {
-    await delay(LOOK_INTERVAL_MS);
+    await delay(POLL_INTERVAL_MS);
     const story = storyIn(cluster.logOf(nodeId));
     if (story.beganAtMs === 0) {
       if (Date.now() > deadlineMs) throw new Error(`${nodeId} has not begun to repair itself`);

@@ -5,13 +5,13 @@
 
 export const SIZE_SIZE_BYTES = 4;
 
-export interface FrameSpan {
+export interface FrameRange {
   readonly bytes: Buffer;
   readonly from: number;
   readonly to: number;
 }
 
-export function bytesOfSpan({ bytes, from, to }: FrameSpan): Buffer {
+export function bytesOfRange({ bytes, from, to }: FrameRange): Buffer {
   return to - from === bytes.length ? bytes : bytes.subarray(from, to);
 }
 
@@ -34,12 +34,12 @@ export class FrameSplitter {
 
   /** @returns the frames that the piece completes, each with its size in front */
   push(piece: Buffer): Buffer[] {
-    return this.spans(piece).map(bytesOfSpan);
+    return this.spans(piece).map(bytesOfRange);
   }
 
   /** As `push`, without a view for each frame. */
-  spans(piece: Buffer): FrameSpan[] {
-    const spans: FrameSpan[] = [];
+  spans(piece: Buffer): FrameRange[] {
+    const spans: FrameRange[] = [];
     for (let at = 0; at < piece.length; ) {
       this.#frameSizeBytes ??= this.#sizeAt(piece, at);
       const end = at + (this.#frameSizeBytes ?? SIZE_SIZE_BYTES) - this.#heldBytes;
@@ -61,7 +61,7 @@ export class FrameSplitter {
     return SIZE_SIZE_BYTES + this.#checkedSize(sizeBytes);
   }
 
-  #complete(piece: Buffer, from: number, to: number): FrameSpan {
+  #complete(piece: Buffer, from: number, to: number): FrameRange {
     this.#frameSizeBytes = null;
     if (this.#heldBytes === 0) return { bytes: piece, from, to };
     const frame = Buffer.concat([...this.#pieces, piece.subarray(from, to)]);

@@ -9,9 +9,9 @@ import { LOCAL, loadCommands } from './command-table.ts';
 import {
   CliError,
   type Doing,
-  type Trouble,
-  troubleOf,
-  troubleText,
+  type ErrorReport,
+  errorReportOf,
+  errorText,
   usageError,
 } from './invocation/cli-error.ts';
 import { type CliEnvironment, Interrupted } from './invocation/environment.ts';
@@ -67,7 +67,7 @@ async function runCommand(
   try {
     const exit = await work(invocation).catch(async (error: unknown) => {
       // One broker group cannot tell that the cluster lacks something.
-      if (troubleOf(error, invocation.doing())?.exit === CLI_EXIT.notFound)
+      if (errorReportOf(error, invocation.doing())?.exit === CLI_EXIT.notFound)
         await noteUnaskedGroups(invocation);
       throw error;
     });
@@ -80,17 +80,17 @@ async function runCommand(
       environment.stderr.write(`interrupted${leftBehind(doing, effect)}\n`);
       return CLI_EXIT.interrupted;
     }
-    const trouble = troubleOf(error, doing);
-    if (trouble === null) throw error;
-    return report(trouble, environment);
+    const problem = errorReportOf(error, doing);
+    if (problem === null) throw error;
+    return report(problem, environment);
   } finally {
     close();
   }
 }
 
-function report(trouble: Trouble, { stderr }: CliEnvironment): CliExit {
-  stderr.write(troubleText(trouble, stderr.isTty ? stderr.columns : null));
-  return trouble.exit;
+function report(problem: ErrorReport, { stderr }: CliEnvironment): CliExit {
+  stderr.write(errorText(problem, stderr.isTty ? stderr.columns : null));
+  return problem.exit;
 }
 
 function leftBehind({ what }: Doing, effect: Effect): string {

@@ -133,7 +133,7 @@ export class AdminClient {
     const outcome = await this.#attempt(node, { ...call, options: NO_OPTIONS }, signal);
     if (outcome.kind === 'trouble') {
       signal.throwIfAborted();
-      return outcome.trouble;
+      return outcome.problem;
     }
     const { answer } = outcome;
     return answer.kind === 'health'
@@ -217,13 +217,13 @@ function outcomeOf(reply: AdminReply): AttemptOutcome<AdminResponse, AdminError>
 const PASSING: readonly AdminFailureCode[] = ['timeout', 'busy', 'underRepair'];
 
 function troubled(...words: ConstructorParameters<typeof AdminError>) {
-  return { kind: 'trouble', trouble: new AdminError(...words) } as const;
+  return { kind: 'trouble', problem: new AdminError(...words) } as const;
 }
 
 /** One attempt whose outcome is unknown makes the outcome of the whole call unknown. */
 function summaryOf(timeoutMs: number, attempts: readonly FailedAttempt<AdminError>[]): AdminError {
-  const last = attempts.at(-1)?.trouble;
-  const isUnknown = attempts.some(({ trouble }) => trouble.code === 'timeout');
+  const last = attempts.at(-1)?.problem;
+  const isUnknown = attempts.some(({ problem }) => problem.code === 'timeout');
   const code = last === undefined || isUnknown ? 'timeout' : last.code;
   const tried = last === undefined ? worded('noNodeAsked') : attemptsPhrase(attempts);
   const cause = last === undefined ? {} : { cause: last };

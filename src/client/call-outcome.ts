@@ -40,7 +40,7 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
     case 'failure': {
       const reason = reasonOf(reply) ?? undefined;
       if (reply.tasks !== undefined)
-        return { kind: 'trouble', trouble: new NodeStarting(reply.message, reply.tasks, reason) };
+        return { kind: 'trouble', problem: new NodeStarting(reply.message, reply.tasks, reason) };
       if (hasReason(reply, 'servesNobody')) return troubled('busy', reply.message, { reason });
       // No other node of this group would store it. The caller follows the refusal.
       if (reply.elsewhere !== undefined) throw errorOfFailure(reply);
@@ -55,7 +55,7 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
 }
 
 export function troubled(...words: ConstructorParameters<typeof BrokerError>) {
-  return { kind: 'trouble', trouble: new BrokerError(...words) } as const;
+  return { kind: 'trouble', problem: new BrokerError(...words) } as const;
 }
 
 /** One attempt whose outcome is unknown makes the outcome of the whole call unknown. */
@@ -65,8 +65,8 @@ export function summaryOf(
   attempts: readonly FailedAttempt<BrokerError>[],
 ): BrokerError {
   const tried = attemptsPhrase(attempts);
-  const code = attempts.some(({ trouble }) => trouble.code === 'timeout') ? 'timeout' : 'busy';
-  const cause = attempts.at(-1)?.trouble;
+  const code = attempts.some(({ problem }) => problem.code === 'timeout') ? 'timeout' : 'busy';
+  const cause = attempts.at(-1)?.problem;
   if (code === 'busy' && cause?.code === 'quotaExceeded') return cause;
   const values = {
     request: request.kind,

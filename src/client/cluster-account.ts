@@ -107,14 +107,18 @@ async function completePartsOf(
   const askFirst = async (name: string) => [name, await source.ask(name, request)] as const;
   const pages = new Map(await fromEach(source.brokerGroups, askFirst, onSilent));
   // A retired broker group may still answer itself, and must not count twice.
-  const heirs = new Map(
-    [...pages].flatMap(([heir, { retired }]) => retired.map((name) => [name, heir] as const)),
+  const successors = new Map(
+    [...pages].flatMap(([successor, { retired }]) =>
+      retired.map((name) => [name, successor] as const),
+    ),
   );
   const ask = (name: string, asked: TopicAccountRequest) => {
-    const heir = heirs.get(name);
-    return heir === undefined ? source.ask(name, asked) : source.ask(heir, { ...asked, of: name });
+    const successor = successors.get(name);
+    return successor === undefined
+      ? source.ask(name, asked)
+      : source.ask(successor, { ...asked, of: name });
   };
-  for (const name of heirs.keys()) {
+  for (const name of successors.keys()) {
     const page = await unlessLeftNothing(ask(name, request));
     if (page === null) pages.delete(name);
     else pages.set(name, page);

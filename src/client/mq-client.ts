@@ -387,7 +387,7 @@ export class MqClient {
     );
     if (outcome.kind === 'answer') return checkedAnswer(request, outcome.answer);
     signal.throwIfAborted();
-    return outcome.trouble;
+    return outcome.problem;
   }
 
   close(): void {

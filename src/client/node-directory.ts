@@ -234,7 +234,7 @@ function mergedGroups(routes: readonly GroupRoute[]): readonly KnownGroup[] {
     const ofHighest = views.filter(({ claimTerm }) => claimTerm === highest.claimTerm);
     const nodes = new Map<string, { readonly node: KnownNode; readonly silentMs: number }>();
     for (const { nodeId, addresses, silentMs, term } of views.flatMap((view) => view.nodes)) {
-      // A name server of the old site may not have heard of a fail-over.
+      // A name server of the old site may not have heard of a failover.
       if (isBefore(term, incarnationOf(highest.claimTerm))) continue;
       if (addresses.raft === '' || (nodes.get(nodeId)?.silentMs ?? Infinity) <= silentMs) continue;
       const { raft, grpc, http } = addresses;

@@ -39,7 +39,7 @@ function aCall({ timeoutMs, names, attemptMs, answersAtMs }: Scene) {
       made.push({ name: nodeId ?? '', ...how });
       await new Promise<void>((resolve) => void clock.setTimer(attemptMs, resolve));
       if (clock.monotonicMs() >= answersAtMs) return { kind: 'answer', answer: 'yes' };
-      return { kind: 'trouble', trouble: new Error('no') };
+      return { kind: 'trouble', problem: new Error('no') };
     },
   });
   return { clock, made, outcome, forgotten: () => forgotten };
@@ -103,7 +103,7 @@ test('name servers that fall silent after an attempt do not hide it', async () =
       isKnown = false;
       return aGroup(['n1'], null);
     },
-    attempt: async () => ({ kind: 'trouble', trouble: new Error('the connection broke') }),
+    attempt: async () => ({ kind: 'trouble', problem: new Error('the connection broke') }),
   });
   await clock.advanceSettling(RETRY_DELAY_MS_MIN);
   const end = await outcome;

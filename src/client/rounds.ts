@@ -16,11 +16,11 @@ import {
 } from './node-directory.ts';
 
 /** `trouble`: a failure that a retry may fix. */
-export type AttemptOutcome<Answer, Trouble> =
+export type AttemptOutcome<Answer, RoundError> =
   | { readonly kind: 'answer'; readonly answer: Answer }
-  | { readonly kind: 'trouble'; readonly trouble: Trouble };
+  | { readonly kind: 'trouble'; readonly problem: RoundError };
 
-export interface RoundsOptions<Answer, Trouble> {
+export interface RoundsOptions<Answer, RoundError> {
   readonly directory: Pick<NodeDirectory, 'forget'>;
   readonly clock: Clock;
   /** For all rounds together. */
@@ -29,9 +29,9 @@ export interface RoundsOptions<Answer, Trouble> {
   /** @throws NoNodesKnown, which is retried; any other error ends the call */
   readonly findGroup: () => Promise<KnownGroup>;
   /** Rejects if a retry cannot help. */
-  readonly attempt: (node: KnownNode, how: Attempt) => Promise<AttemptOutcome<Answer, Trouble>>;
+  readonly attempt: (node: KnownNode, how: Attempt) => Promise<AttemptOutcome<Answer, RoundError>>;
   /** A wait after which the same node is asked again with a new deadline; null to go on as usual. */
-  readonly waitOut?: (trouble: Trouble) => Promise<void> | null;
+  readonly waitOut?: (problem: RoundError) => Promise<void> | null;
 }
 
 export interface Attempt {
@@ -42,23 +42,23 @@ export interface Attempt {
 }
 
 /** For the final error message. */
-export interface FailedAttempt<Trouble> {
+export interface FailedAttempt<RoundError> {
   readonly node: string;
-  readonly trouble: Trouble;
+  readonly problem: RoundError;
 }
 
-export type RoundsOutcome<Answer, Trouble> =
+export type RoundsOutcome<Answer, RoundError> =
   | { readonly kind: 'answer'; readonly answer: Answer }
   /** In the order in which they were made. */
-  | { readonly kind: 'unanswered'; readonly attempts: readonly FailedAttempt<Trouble>[] };
+  | { readonly kind: 'unanswered'; readonly attempts: readonly FailedAttempt<RoundError>[] };
 
 /** @throws NoNodesKnown if no node was ever found; the call then had no effect */
-export async function inRounds<Answer, Trouble>(
-  options: RoundsOptions<Answer, Trouble>,
-): Promise<RoundsOutcome<Answer, Trouble>> {
+export async function inRounds<Answer, RoundError>(
+  options: RoundsOptions<Answer, RoundError>,
+): Promise<RoundsOutcome<Answer, RoundError>> {
   const { directory, clock, timeoutMs, signal } = options;
   let deadlineAtMs = clock.monotonicMs() + timeoutMs;
-  const attempts: FailedAttempt<Trouble>[] = [];
+  const attempts: FailedAttempt<RoundError>[] = [];
   let pauseMs = RETRY_DELAY_MS_MIN;
   // Ends at the deadline; each round takes at least its pause.
   for (;;) {
@@ -73,7 +73,7 @@ export async function inRounds<Answer, Trouble>(
       deadlineAtMs = Math.max(deadlineAtMs, renewedAtMs + timeoutMs);
       if (outcome.kind === 'answer') return outcome;
       signal.throwIfAborted();
-      attempts.push({ node: nameOf(node), trouble: outcome.trouble });
+      attempts.push({ node: nameOf(node), problem: outcome.problem });
     }
     directory.forget();
     const leftMs = deadlineAtMs - clock.monotonicMs();
@@ -86,15 +86,15 @@ export async function inRounds<Answer, Trouble>(
   }
 }
 
-async function attemptWithWaits<Answer, Trouble>(
-  { attempt, clock, timeoutMs, waitOut }: RoundsOptions<Answer, Trouble>,
+async function attemptWithWaits<Answer, RoundError>(
+  { attempt, clock, timeoutMs, waitOut }: RoundsOptions<Answer, RoundError>,
   node: KnownNode,
   how: Attempt,
 ) {
   let outcome = await attempt(node, how);
   let renewedAtMs = -Infinity;
   while (outcome.kind === 'trouble') {
-    const wait = waitOut?.(outcome.trouble) ?? null;
+    const wait = waitOut?.(outcome.problem) ?? null;
     if (wait === null) break;
     await wait;
     renewedAtMs = clock.monotonicMs();
@@ -106,10 +106,10 @@ async function attemptWithWaits<Answer, Trouble>(
 /** The last failure of each node: `n1 (h:1): REASON; n2 (h:2): REASON`. */
 export function attemptsPhrase(attempts: readonly FailedAttempt<Worded>[]): Worded {
   const last = new Map<string, Worded>();
-  for (const { node, trouble } of attempts) {
+  for (const { node, problem } of attempts) {
     // The last attempt may have had only milliseconds; an earlier one knows the cause.
-    const isCutShort = last.has(node) && trouble.message.includes('Deadline exceeded');
-    if (!isCutShort) last.set(node, trouble);
+    const isCutShort = last.has(node) && problem.message.includes('Deadline exceeded');
+    if (!isCutShort) last.set(node, problem);
   }
   return joined(
     'clauses',

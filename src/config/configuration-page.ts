@@ -63,7 +63,7 @@ function pageOf(server: ServerSettings): string {
 function entryOf(server: ServerSettings, key: string, line: Setting): string {
   return `### ${key}
 
-${sentence(line.help)} ${line.more}${line.isOfCluster ? ` ${OF_CLUSTER}` : ''}
+${message(line.help)} ${line.more}${line.isOfCluster ? ` ${OF_CLUSTER}` : ''}
 
 | Flag | Variable | Value | Default |
 |---|---|---|---|
@@ -78,7 +78,7 @@ export function explained(
   line: Setting,
 ): readonly (readonly [string, string])[] {
   return [
-    ['what', `${sentence(line.help)} ${line.more}`],
+    ['what', `${message(line.help)} ${line.more}`],
     ...(line.isOfCluster
       ? [['scope', `the cluster: mq-raft cluster settings set ${key} VALUE`] as const]
       : []),
@@ -95,6 +95,6 @@ export function standardWords({ standard, standardText }: Setting): string {
   return standard === undefined ? 'none: it must be given' : settingText(standard);
 }
 
-function sentence(text: string): string {
+function message(text: string): string {
   return `${text[0]?.toUpperCase()}${text.slice(1)}.`;
 }

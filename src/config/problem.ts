@@ -4,7 +4,7 @@ export interface Problem {
   /** `broker.yaml:12`, `--grpc`, `MQ_RAFT_BROKER_GRPC`, or the key where nothing was given. */
   readonly where: string;
   readonly what: string;
-  /** What was probably meant; null if there is no suggestion. */
+  /** A suggested correction; null if there is none. */
   readonly hint: string | null;
 }
 

@@ -56,11 +56,11 @@ export function settle<Table extends SettingTable>(
   const origins = new Map<keyof Table & string, Origin>();
   for (const [key, line] of Object.entries(server.table)) {
     const found = foundFor(server, key, line, sources);
-    const judged = found.map((each) => judge(key, line, each));
-    problems.push(...judged.flatMap(({ problems: own }) => own));
+    const assessed = found.map((each) => assess(key, line, each));
+    problems.push(...assessed.flatMap(({ problems: own }) => own));
     const counting = found[0];
     if (counting !== undefined) {
-      values[key] = judged[0]?.value;
+      values[key] = assessed[0]?.value;
       origins.set(key, counting.origin);
       notes.push(...pathNotes(key, line, counting));
     } else if (line.standard === undefined) {
@@ -111,7 +111,7 @@ function foundFor(server: ServerSettings, key: string, line: Setting, sources: S
   return found;
 }
 
-function judge(
+function assess(
   key: string,
   line: Setting,
   { where, value }: Found,

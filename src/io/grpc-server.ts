@@ -57,25 +57,25 @@ export interface GrpcServerOptions extends ChannelOptions {
   /** For the connection and for each stream. Default: 65,535, as in HTTP/2. */
   readonly flowWindowSizeBytes?: number;
   /** Default: every connection is HTTP/2 in plain text. */
-  readonly door?: ConnectionDoor | null;
+  readonly acceptor?: ConnectionAcceptor | null;
   /** By path. Add them to the server too: it serves their compressed calls. */
   readonly directMethods?: ReadonlyMap<string, DirectMethod>;
 }
 
 /** Inspects a connection before HTTP/2 gets it, and may terminate TLS. */
-export interface ConnectionDoor {
+export interface ConnectionAcceptor {
   /**
    * For each connection, calls `admit` with the socket or its decrypted stream, or closes it.
    *
    * @returns the receiver for the connections of one server
    */
-  open(admit: (connection: Duplex) => void, protocol?: ApplicationProtocol): OpenDoor;
+  open(admit: (connection: Duplex) => void, protocol?: ApplicationProtocol): OpenAcceptor;
 }
 
 /** ALPN name; `h2` by default. */
 export type ApplicationProtocol = 'h2' | 'http/1.1';
 
-export interface OpenDoor {
+export interface OpenAcceptor {
   receive(connection: Duplex): void;
   /** Closes the connections not yet admitted, which would keep the server from closing. Idempotent. */
   close(): void;
@@ -88,7 +88,13 @@ interface ServerInside {
 }
 
 export function createGrpcServer(options: GrpcServerOptions): Server {
-  const { flowWindowSizeBytes, door = null, directMethods, onSession, ...channelOptions } = options;
+  const {
+    flowWindowSizeBytes,
+    acceptor = null,
+    directMethods,
+    onSession,
+    ...channelOptions
+  } = options;
   // Nothing reads the statistics of channelz, and each call would pay for them.
   const server = new Server({ ...channelOptions, 'grpc.enable_channelz': 0 });
   const inside = server as unknown as ServerInside;
@@ -115,7 +121,7 @@ export function createGrpcServer(options: GrpcServerOptions): Server {
     }
     http2Server.on('session', track).on('session', passIdentityToCalls);
     if (onSession !== undefined) http2Server.on('session', onSession);
-    if (door !== null) putInFront(http2Server, door);
+    if (acceptor !== null) putInFront(http2Server, acceptor);
     return http2Server;
   };
   return server;
@@ -182,15 +188,15 @@ interface ListeningServer extends EventEmitter {
   close(callback?: (error?: Error) => void): unknown;
 }
 
-/** Routes the connections of an HTTP/1 or HTTP/2 server through the door. */
+/** Routes the connections of an HTTP/1 or HTTP/2 server through the acceptor. */
 export function putInFront(
   server: ListeningServer,
-  door: ConnectionDoor,
+  acceptor: ConnectionAcceptor,
   protocol: ApplicationProtocol = 'h2',
 ): void {
   const [accept, ...others] = server.listeners('connection');
   assert(accept !== undefined && others.length === 0, 'one listener accepts the connections');
-  const open = door.open((connection) => accept.call(server, connection), protocol);
+  const open = acceptor.open((connection) => accept.call(server, connection), protocol);
   server.removeAllListeners('connection');
   server.on('connection', (connection) => open.receive(connection));
   const close = server.close.bind(server);

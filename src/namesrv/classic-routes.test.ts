@@ -132,15 +132,15 @@ const masters = (said: ReturnType<typeof routesOf>, topic: string) =>
 test('a fixed topic keeps the name of its home, which passes to the heir of a retired group', () => {
   const home = listing('b', 8, 'b');
   deepEqual(masters(routesOf(listing('a', 0), home), 'pay'), [['b', 'b:10911']]);
-  // The heir has not heard of it yet.
+  // The successor has not heard of it yet.
   deepEqual(masters(routesOf(listing('a', 0, undefined, ['b']), home), 'pay'), [['b', 'b:10911']]);
-  for (const heir of ['a', 'c']) {
-    const said = routesOf(listing(heir, 8, 'b', ['b']), home);
-    deepEqual(masters(said, 'pay'), [['b', `${heir}:10911`]]);
-    deepEqual(masters(said, '%RETRY%billing'), [[heir, `${heir}:10911`]]);
+  for (const successor of ['a', 'c']) {
+    const said = routesOf(listing(successor, 8, 'b', ['b']), home);
+    deepEqual(masters(said, 'pay'), [['b', `${successor}:10911`]]);
+    deepEqual(masters(said, '%RETRY%billing'), [[successor, `${successor}:10911`]]);
     const tables = clusterInfo(said) as Record<'brokerAddrTable' | 'clusterAddrTable', object>;
-    deepEqual(Object.keys(tables.brokerAddrTable), [heir, 'b']);
-    deepEqual(tables.clusterAddrTable, { c: [heir] });
+    deepEqual(Object.keys(tables.brokerAddrTable), [successor, 'b']);
+    deepEqual(tables.clusterAddrTable, { c: [successor] });
   }
 });
 

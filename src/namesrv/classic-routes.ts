@@ -10,7 +10,7 @@
  * each queue twice. The operator can turn the relay name off.
  *
  * A fixed topic has all its queues under the name of its home. When that group retires, the name stays as an alias of
- * its heir's nodes, and the group itself leaves the routes.
+ * its successor's nodes, and the group itself leaves the routes.
  */
 
 import { clusterNameOf } from '../base/cluster-name.ts';

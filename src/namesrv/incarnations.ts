@@ -21,7 +21,7 @@ export class Incarnations {
     this.#table = table;
   }
 
-  /** A term alone proves only a fence, and that fail-over may still need the other nodes. A leader proves more. */
+  /** A term alone proves only a fence, and that failover may still need the other nodes. A leader proves more. */
   admit(registration: Registration): IncarnationVerdict {
     const { cluster, group, term, claimsLeadership } = registration;
     const key = JSON.stringify([cluster, group]);

@@ -5,8 +5,8 @@ import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { NodeId, Term } from '../base/units.ts';
 import { NameServerClient } from '../client/name-server-client.ts';
 import type { CertificateIdentity } from '../io/certificate-identity.ts';
+import { createTlsAcceptor } from '../io/node/tls/tls-acceptor.ts';
 import { tlsChannelCredentials } from '../io/node/tls/tls-channel.ts';
-import { createTlsDoor } from '../io/node/tls/tls-door.ts';
 import { nodeCredentials, setNodeCredentials } from '../io/node-channel.ts';
 import { type CertificatePair, createAuthority, issueCertificate } from '../io/x509.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
@@ -49,11 +49,11 @@ async function serve(t: TestContext, proofs: MemberProofs) {
     },
   };
   const certificate = { current: issue('namesrv'), onChange: () => () => {} };
-  const door = createTlsDoor({ certificate, clientAuthorities, takesPlainText: false });
+  const acceptor = createTlsAcceptor({ certificate, clientAuthorities, takesPlainText: false });
   const server = await startNameServer({
     listenAddress: '127.0.0.1:0',
     clock: new ManualClock(),
-    door,
+    acceptor,
     proofs,
   });
   const clients: NameServerClient[] = [];

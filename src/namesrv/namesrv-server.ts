@@ -8,8 +8,8 @@
 import { type Server, status } from '@grpc/grpc-js';
 import type { NodeId, Term } from '../base/units.ts';
 import type { Clock, Timer } from '../io/clock.ts';
-import { type ConnectionDoor, createGrpcServer } from '../io/grpc-server.ts';
-import { createSortingDoor } from '../io/sorting-door.ts';
+import { type ConnectionAcceptor, createGrpcServer } from '../io/grpc-server.ts';
+import { createSortingAcceptor } from '../io/sorting-acceptor.ts';
 import {
   type ClaimRefusal,
   type GroupRoute,
@@ -38,7 +38,7 @@ import {
   TOPIC_COUNT_MAX,
 } from './limits.ts';
 import { type MemberProofs, missingProof } from './member-check.ts';
-import { withProbes } from './probe-door.ts';
+import { withProbes } from './probe-acceptor.ts';
 import { NOT_READY, type Readiness, readinessOf } from './readiness.ts';
 import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, RouteTable } from './route-table.ts';
@@ -47,9 +47,9 @@ export interface NameServerOptions extends RouteOptions {
   /** `host:port`; port 0 takes a free one. */
   readonly listenAddress: string;
   /** Default: plain text only. */
-  readonly door?: ConnectionDoor | null;
+  readonly acceptor?: ConnectionAcceptor | null;
   /** Gets each connection before the probes and TLS do. */
-  readonly around?: (door: ConnectionDoor) => ConnectionDoor | null;
+  readonly around?: (acceptor: ConnectionAcceptor) => ConnectionAcceptor | null;
   /** Default: any caller may register. */
   readonly proofs?: MemberProofs;
   /** The operator's choice: cluster ids by broker name. Default: none. */
@@ -101,17 +101,17 @@ export interface RunningNameServer {
 export async function startNameServer(options: NameServerOptions): Promise<RunningNameServer> {
   const service = new NameServerService(options);
   const classic = new ClassicPort(service, options.clock, options);
-  const door = createSortingDoor({
-    door: options.door ?? null,
+  const acceptor = createSortingAcceptor({
+    acceptor: options.acceptor ?? null,
     isOther: isClassic,
     admitOther: (connection) => classic.admit(connection),
   });
-  const probed = withProbes(door, () => {
+  const probed = withProbes(acceptor, () => {
     const readiness = service.readiness();
     return readiness === 'ready' ? null : NOT_READY[readiness];
   });
   const server = createGrpcServer({
-    door: options.around?.(probed) ?? probed,
+    acceptor: options.around?.(probed) ?? probed,
     'grpc.max_receive_message_length': REQUEST_SIZE_BYTES_MAX,
     'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Changes } from './api.ts';
 import { AskFailed, change } from './ask.ts';
-import { troubleText } from './format.ts';
+import { errorText } from './format.ts';
 import { useWords } from './language.ts';
 import { Dialog } from './parts.tsx';
 import { useSession } from './session.ts';
@@ -13,7 +13,7 @@ export interface Act {
   readonly mayChange: boolean;
   readonly isBusy: boolean;
   /** The error of the last change; null if it succeeded. */
-  readonly trouble: string | null;
+  readonly error: string | null;
   /** @returns null when it failed */
   make<N extends keyof Changes>(
     name: N,
@@ -25,20 +25,20 @@ export function useAct(): Act {
   const token = useSession()?.token ?? null;
   const words = useWords();
   const [isBusy, setBusy] = useState(false);
-  const [trouble, setTrouble] = useState<AskFailed | null>(null);
+  const [error, setError] = useState<AskFailed | null>(null);
   return {
     isBusy,
-    trouble: trouble && (troubleText(trouble, words) || words.common.outcomeUnknown),
+    error: error && (errorText(error, words) || words.common.outcomeUnknown),
     mayChange: token !== null,
     make: async (name, order) => {
       if (token === null) return null;
       setBusy(true);
-      setTrouble(null);
+      setError(null);
       try {
         return await change(token, name, order);
       } catch (error) {
         if (!(error instanceof AskFailed)) throw error;
-        setTrouble(error);
+        setError(error);
         return null;
       } finally {
         setBusy(false);
@@ -47,8 +47,8 @@ export function useAct(): Act {
   };
 }
 
-export function ActTrouble({ act }: { readonly act: Act }): VNode {
-  return <div role="alert">{act.trouble !== null && <p class="notice bad">{act.trouble}</p>}</div>;
+export function ActError({ act }: { readonly act: Act }): VNode {
+  return <div role="alert">{act.error !== null && <p class="notice bad">{act.error}</p>}</div>;
 }
 
 /** A button for sessions that may make changes. It opens a dialog, which is made anew each time. */
@@ -108,7 +108,7 @@ export function Confirmation({
     <Dialog title={title} onClose={onClose}>
       <form onSubmit={submit}>
         {children}
-        <ActTrouble act={act} />
+        <ActError act={act} />
         {onRun !== null && word !== null && (
           <label>
             {operations.confirm(word)}

@@ -173,7 +173,7 @@ export interface SitesView {
   readonly isStalled: boolean;
   readonly lifted: Lift | null;
   readonly policy: SitesReport['policy'];
-  /** null until the first fail-over. */
+  /** null until the first failover. */
   readonly incarnation: number | null;
 }
 
@@ -404,7 +404,7 @@ export interface DecisionOrder {
 }
 
 /** Body of a response with a status other than 200. */
-export interface Trouble {
+export interface ErrorBody {
   readonly error: string;
   /** The code of a BrokerError or an AdminError. */
   readonly code?: string;

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FailureReason } from '../protocol/failure-reason.ts';
-import type { Changes, Questions, Trouble } from './api.ts';
+import type { Changes, ErrorBody, Questions } from './api.ts';
 
 const TIMEOUT_MS = 15_000;
 export const PERIOD_MS = 2_000;
@@ -18,7 +18,7 @@ export class AskFailed extends Error {
   readonly code: string;
   readonly reason: FailureReason | undefined;
 
-  constructor({ code = '', error, reason }: Trouble, options?: ErrorOptions) {
+  constructor({ code = '', error, reason }: ErrorBody, options?: ErrorOptions) {
     super(error, options);
     this.code = code;
     this.reason = reason;
@@ -86,11 +86,11 @@ async function fetched<Answer>(path: string, init: RequestInit): Promise<Answer>
   const signal = init.signal ? AbortSignal.any([init.signal, limit]) : limit;
   try {
     const response = await fetch(path, { ...init, signal });
-    const answer = (await response.json()) as Answer | Trouble;
+    const answer = (await response.json()) as Answer | ErrorBody;
     if (response.ok) return answer as Answer;
-    if (response.status !== 401) throw new AskFailed(answer as Trouble);
+    if (response.status !== 401) throw new AskFailed(answer as ErrorBody);
     dispatchEvent(new Event(SESSION_CHANGED));
-    throw new Unauthenticated(answer as Trouble);
+    throw new Unauthenticated(answer as ErrorBody);
   } catch (error) {
     if (error instanceof AskFailed || init.signal?.aborted) throw error;
     // The browser's message for a network error would not help the user.
@@ -102,7 +102,7 @@ export interface Live<Answer> {
   /** The latest answer; null before the first. */
   readonly answer: Answer | null;
   /** Why the latest request failed; null if it succeeded. */
-  readonly trouble: AskFailed | null;
+  readonly error: AskFailed | null;
   readonly refresh: () => void;
 }
 
@@ -113,7 +113,7 @@ export function useAnswer<N extends Name>(
   periodMs: number = PERIOD_MS,
 ): Live<Questions[N]['answer']> {
   const [answer, setAnswer] = useState<Questions[N]['answer'] | null>(null);
-  const [trouble, setTrouble] = useState<AskFailed | null>(null);
+  const [error, setError] = useState<AskFailed | null>(null);
   const askNow = useRef(() => {});
   const key = JSON.stringify([name, asks]);
   // The key covers the name and the parameters.
@@ -132,12 +132,12 @@ export function useAnswer<N extends Name>(
       try {
         const next = await ask(name, asks, leaving.signal);
         setAnswer(next);
-        setTrouble(null);
+        setError(null);
         pauseMs = periodMs;
       } catch (error) {
         if (leaving.signal.aborted) return;
         if (!(error instanceof AskFailed)) throw error;
-        setTrouble(error);
+        setError(error);
         pauseMs = Math.min(pauseMs * 2, PERIOD_MS_MAX);
       } finally {
         isAsking = false;
@@ -156,5 +156,5 @@ export function useAnswer<N extends Name>(
       document.removeEventListener('visibilitychange', onVisible);
     };
   }, [key, periodMs]);
-  return { answer, trouble, refresh: () => askNow.current() };
+  return { answer, error, refresh: () => askNow.current() };
 }

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FoundView } from './api.ts';
 import { AskFailed, ask } from './ask.ts';
-import { troubleText } from './format.ts';
+import { errorText } from './format.ts';
 import { useWords } from './language.ts';
 
 /** The browser has begun to save by then. */
@@ -47,7 +47,7 @@ export function Download({
       </button>
       {failure !== null && (
         <span class="mark bad" role="alert">
-          {troubleText(failure, words) || words.common.noAnswer}
+          {errorText(failure, words) || words.common.noAnswer}
         </span>
       )}
     </>

@@ -48,7 +48,7 @@ export function failureText({ message, reason }: Worded, words: Words): string {
 }
 
 /** In the page's language; empty if the server gave no answer. A sentence without a translation is explained by its code. */
-export function troubleText(failure: Worded & { readonly code: string }, words: Words): string {
+export function errorText(failure: Worded & { readonly code: string }, words: Words): string {
   const { code, message } = failure;
   const text = failureText(failure, words);
   const title = words.codes.errors[code];

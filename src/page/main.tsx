@@ -17,8 +17,8 @@ import { Answered } from './parts.tsx';
 import { linkTo, type Place, usePlace } from './place.ts';
 import { SessionContext } from './session.ts';
 import { type MenuView, VIEWS } from './view-names.ts';
+import { Accounting } from './views/accounting.tsx';
 import { Audit } from './views/audit.tsx';
-import { Books } from './views/books.tsx';
 import { Clients } from './views/clients.tsx';
 import { Group, Groups } from './views/groups.tsx';
 import { Letters, LettersOf } from './views/letters.tsx';
@@ -161,7 +161,7 @@ function Shown({ place }: { readonly place: Place }): VNode {
     case 'topics':
       return name === '' ? <Topics place={place} /> : <Topic key={name} name={name} />;
     case 'account':
-      return <Books key={name} place={place} />;
+      return <Accounting key={name} place={place} />;
     case 'groups':
       return name === '' ? <Groups place={place} /> : <Group key={name} name={name} />;
     case 'messages':

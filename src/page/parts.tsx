@@ -4,14 +4,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import type { Paged, SilentGroup } from './api-cluster.ts';
 import type { Live } from './ask.ts';
-import {
-  countText,
-  durationText,
-  failureText,
-  plainText,
-  timeText,
-  troubleText,
-} from './format.ts';
+import { countText, durationText, errorText, failureText, plainText, timeText } from './format.ts';
 import { useWords } from './language.ts';
 import { linkTo, type Place, stayWith } from './place.ts';
 import type { View } from './view-names.ts';
@@ -166,19 +159,19 @@ export function Answered<Answer>({
   live,
   silent = [],
 }: {
-  readonly live: Pick<Live<Answer>, 'answer' | 'trouble'>;
+  readonly live: Pick<Live<Answer>, 'answer' | 'error'>;
   readonly silent?: readonly SilentGroup[];
   readonly children: (answer: Answer) => ComponentChildren;
 }): VNode {
   const words = useWords();
   const { common } = words;
-  const { answer, trouble } = live;
+  const { answer, error } = live;
   return (
     <>
-      <div role="status" data-stale={trouble !== null || undefined}>
-        {trouble !== null && (
+      <div role="status" data-stale={error !== null || undefined}>
+        {error !== null && (
           <p class="notice bad">
-            {troubleText(trouble, words) || common.noAnswer}
+            {errorText(error, words) || common.noAnswer}
             {answer !== null && ` ${common.oldAnswer}`}
           </p>
         )}
@@ -188,7 +181,7 @@ export function Answered<Answer>({
             <Said text={why} reason={reason} />
           </details>
         ))}
-        {answer === null && trouble === null && <p class="loading">{common.loading}</p>}
+        {answer === null && error === null && <p class="loading">{common.loading}</p>}
       </div>
       {answer !== null && children(answer)}
     </>

@@ -1,8 +1,8 @@
 /** Words a failure or a phrase by its reason and values, so that the server's wording does not matter. English shows the message itself. */
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import { type JOINTS, type NodeState, quotedReason, VALUE } from '../protocol/failures/reasons.ts';
+import { toChinese } from './messages/chinese.ts';
 import { WORDINGS } from './reasons/wordings.ts';
-import { toChinese } from './sentences/chinese.ts';
 
 /** `message` is the node's report of its progress or its settings. */
 const NODE_STATES: Readonly<Record<NodeState, string>> = {

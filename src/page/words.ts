@@ -1,10 +1,10 @@
 /** What the page says. Each file in words/ has both languages with the same entries, or it does not compile. */
 
 import type { FailureReason } from '../protocol/failure-reason.ts';
+import { toChinese } from './messages/chinese.ts';
 import { reasonZh } from './reason-text.ts';
-import { toChinese } from './sentences/chinese.ts';
 import { accessEn, accessZh } from './words/access.ts';
-import { booksEn, booksZh } from './words/books.ts';
+import { accountingEn, accountingZh } from './words/accounting.ts';
 import { clientsEn, clientsZh } from './words/clients.ts';
 import { codesEn, codesZh } from './words/codes.ts';
 import { frameEn, frameZh } from './words/frame.ts';
@@ -26,7 +26,7 @@ export const en = {
   locale: 'en',
   otherLanguage: '中文',
   /** A sentence that has no reason code. */
-  said: (sentence: string): string => sentence,
+  said: (message: string): string => message,
   /** null: the failure's message is shown instead. */
   reason: (_reason: FailureReason, _message: string): string | null => null,
   ...frameEn,
@@ -39,7 +39,7 @@ export const en = {
   ...accessEn,
   trace: traceEn,
   sites: sitesEn,
-  books: booksEn,
+  accounting: accountingEn,
   clients: clientsEn,
   history: historyEn,
   placement: placementEn,
@@ -67,7 +67,7 @@ export const zh: Words = {
   ...accessZh,
   trace: traceZh,
   sites: sitesZh,
-  books: booksZh,
+  accounting: accountingZh,
   clients: clientsZh,
   history: historyZh,
   placement: placementZh,

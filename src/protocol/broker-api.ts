@@ -19,13 +19,13 @@ export type {
 export type { ReplyRequest } from './requests/broker-requests.ts';
 export {
   type AnswerTo,
+  type AuthorizedUser,
   type BrokerCall,
   type BrokerForms,
   type BrokerReply,
   type BrokerRequest,
   type BrokerResponse,
   isAnswerTo,
-  type Principal,
 } from './requests/broker-requests.ts';
 export type {
   AckOutcome,

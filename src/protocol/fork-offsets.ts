@@ -1,12 +1,12 @@
 /**
- * A fail-over loses the end of a log, and clients remember offsets from that end. So the offsets that they see jump with
+ * A failover loses the end of a log, and clients remember offsets from that end. So the offsets that they see jump with
  * each incarnation, and none is used for two messages. The log and the queues themselves stay dense.
  */
 import { QueueOffset } from '../base/units.ts';
 
 /** More messages than a queue ever gets. */
 export const QUEUE_OFFSETS_PER_INCARNATION = 1e12;
-/** More bytes than a fail-over can lose. */
+/** More bytes than a failover can lose. */
 export const PHYSICAL_OFFSETS_PER_INCARNATION = 1e13;
 /** The highest incarnation. Keeps a shown physical offset below 2^53, with a petabyte of log. */
 export const FAIL_OVERS_MAX = 800;
@@ -23,7 +23,7 @@ export function withoutJumps(shown: number): number {
 
 /**
  * The shown offset that lies `count` places before another. It may lie before the first that is still stored.
- * @param ask sends a list request with this `backCount` and a `countMax` of 0. Only used after a fail-over.
+ * @param ask sends a list request with this `backCount` and a `countMax` of 0. Only used after a failover.
  */
 export async function offsetBefore(
   offset: number,

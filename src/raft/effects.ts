@@ -59,7 +59,7 @@ export type Input =
   | { readonly kind: 'snapshotSent'; readonly peer: NodeId; readonly index: LogIndex }
   | { readonly kind: 'snapshotFailed'; readonly peer: NodeId };
 
-/** Asks the heir of a fence to append the membership that begins the incarnation. */
+/** Asks the successor of a fence to append the membership that begins the incarnation. */
 export interface Force {
   readonly number: number;
   readonly id: string;
@@ -232,7 +232,7 @@ export type ForceRefusal =
   /** The node is not waiting under the fence of this number: it never was, or has moved on. */
   | 'notFenced'
   | 'notHeir'
-  /** The heir's log does not yet hold the entry that added it. */
+  /** The successor's log does not yet hold the entry that added it. */
   | 'notMember'
   | 'invalid';
 

@@ -1,13 +1,13 @@
 /**
- * The forced fail-over: a group goes on without a majority of its voters, on an operator's word (ADR-26).
+ * The forced failover: a group goes on without a majority of its voters, on an operator's word (ADR-26).
  *
- *     fence(n) at every survivor --> force at the heir --> an ordinary election among the survivors
+ *     fence(n) at every survivor --> force at the successor --> an ordinary election among the survivors
  *
  * - A fence is a ballot: a node accepts each number once. So two attempts with one number share no survivor, and
  *   an attempt that was interrupted is repeated under a higher number.
  * - The forced membership removes every node that is not a survivor, so two histories never exchange entries.
  * - A node that holds a log enters an incarnation only by a fence. If it meets a later one in a message, it stops:
- *   its log may be the only copy of what the fail-over lost.
+ *   its log may be the only copy of what the failover lost.
  */
 import { advance, type NodeId, type Term } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
@@ -84,9 +84,9 @@ function refusalOf(state: CoreState, { number, survivors }: ForceInput): ForceRe
   const isFenced = term === firstTermOf(number) && state.isHardStateDurable;
   if (!isFenced || log.lastTerm === term || state.supersededBy !== null) return 'notFenced';
   if (new Set(survivors.map(({ nodeId }) => nodeId)).size < survivors.length) return 'invalid';
-  const heir = state.rules.heirOf(survivors);
-  const isOurLog = heir?.last.index === log.lastIndex && heir.last.term === log.lastTerm;
-  return heir?.nodeId === state.self && isOurLog ? null : 'notHeir';
+  const successor = state.rules.successorOf(survivors);
+  const isOurLog = successor?.last.index === log.lastIndex && successor.last.term === log.lastTerm;
+  return successor?.nodeId === state.self && isOurLog ? null : 'notHeir';
 }
 
 /** The policy is dropped: it speaks of sites and standbys that the group no longer has. */
@@ -111,7 +111,7 @@ function forcedMembership(state: CoreState, input: ForceInput): Membership | For
   return problemOf(membership) === null ? membership : 'invalid';
 }
 
-/** False for a node that an earlier fail-over has led into another history: it must keep its log. */
+/** False for a node that an earlier failover has led into another history: it must keep its log. */
 function holds(state: CoreState, committed: EntryId): boolean {
   const ours = state.log.termAt(committed.index);
   if (ours !== 'compacted') return ours === committed.term;

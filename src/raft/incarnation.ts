@@ -1,5 +1,5 @@
 /**
- * Each forced fail-over begins a new incarnation of the group, and a term says which one it belongs to (ADR-26):
+ * Each forced failover begins a new incarnation of the group, and a term says which one it belongs to (ADR-26):
  *
  *     term = incarnation * TERMS_PER_INCARNATION + n
  *
@@ -41,7 +41,7 @@ export function firstTermOf(incarnation: number): Term {
  * Raft's comparison of logs is not enough without a majority: a tail of a later term may be one that was overwritten
  * (Raft figure 8). So only logs that hold the newest entry known to be committed are compared.
  */
-export function heirOf(survivors: readonly Survivor[]): Survivor | null {
+export function successorOf(survivors: readonly Survivor[]): Survivor | null {
   const newest = Math.max(...survivors.map(({ last }) => incarnationOf(last.term)));
   const ranked = survivors
     .filter(({ last }) => incarnationOf(last.term) === newest)

@@ -40,10 +40,10 @@ export interface SitePolicy {
   readonly lifted?: { readonly rule: SiteKind; readonly actor: string; readonly atMs: number };
 }
 
-/** The newest forced fail-over of the group (incarnation.ts). */
+/** The newest forced failover of the group (incarnation.ts). */
 export interface Incarnation {
   readonly number: number;
-  /** Random: names the fail-over. */
+  /** Random: names the failover. */
   readonly id: string;
   /** The last entry that was kept of the history before. */
   readonly forkIndex: LogIndex;
@@ -51,7 +51,7 @@ export interface Incarnation {
   readonly loss?: StatedLoss;
 }
 
-/** The most that a fail-over can lose, as its operator was told. The core never looks at it. */
+/** The most that a failover can lose, as its operator was told. The core never looks at it. */
 export interface StatedLoss {
   /** Absent: there is no bound. */
   readonly messagesMax?: number | undefined;

@@ -225,7 +225,7 @@ export class Progress {
   onReport(report: LogReport, nowTicks: number): 'lostLog' | 'lostMessage' | 'fine' {
     this.#isDiskStalled = report.isDiskStalled;
     this.#isHeldBack = false;
-    if (this.#state === 'snapshot') return this.#judgeSnapshot(report, nowTicks);
+    if (this.#state === 'snapshot') return this.#assessSnapshot(report, nowTicks);
     if (this.#isLogLost(report, nowTicks)) {
       // Nor is what it still has known to be ours: an older image may end in entries long replaced.
       this.#matchIndex = LogIndex(0);
@@ -300,7 +300,7 @@ export class Progress {
     return matchIndex + 1 >= firstIndex || (sent !== null && matchIndex >= sent.index);
   }
 
-  #judgeSnapshot(report: LogReport, nowTicks: number): 'lostMessage' | 'fine' {
+  #assessSnapshot(report: LogReport, nowTicks: number): 'lostMessage' | 'fine' {
     const sent = this.#sentSnapshot;
     if (sent === null) return 'fine';
     if (nowTicks - sent.sentAtTicks < this.#limits.snapshotPatienceTicks) return 'fine';

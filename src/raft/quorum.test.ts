@@ -36,7 +36,7 @@ function isQuorum(sets: DecidingSets, group: readonly NodeId[]): boolean {
   });
 }
 
-/** Of all quorums there are, the one whose slowest member is the fastest. */
+/** Tries every quorum, and takes the one whose slowest member is furthest. */
 function dumbAgreed(sets: DecidingSets, numberOf: (id: NodeId) => number): number {
   const deciding = new Set(sets.flat());
   const quorums = GROUPS.filter(

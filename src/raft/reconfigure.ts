@@ -8,7 +8,7 @@
  *
  * One change at a time, none before an entry of the own term is committed (the bug of 2015: two
  * leaders, each with one uncommitted change, commit without common voter), and only on the
- * membership that the asker has seen (H20).
+ * membership that the caller has seen (H20).
  *
  * The exception is a change that only weakens the two-site rule, which may be what keeps everything else from
  * committing. It repeats the sets of voters that are in force, so it changes no majority, like a no-op.

@@ -6,7 +6,7 @@
 import { LogIndex, type NodeId, type Term } from '../base/units.ts';
 import type { TermLookup } from './core-types.ts';
 import type { EntryDesc } from './entry.ts';
-import { heirOf, type Survivor } from './incarnation.ts';
+import { type Survivor, successorOf } from './incarnation.ts';
 import type { Membership } from './membership.ts';
 
 export interface SafetyRules {
@@ -68,7 +68,7 @@ export interface SafetyRules {
   fenceWaitsForDisk(): boolean;
   /** May a fenced node campaign under the membership of the incarnation before? */
   fencedNodeCampaigns(): boolean;
-  heirOf(survivors: readonly Survivor[]): Survivor | null;
+  successorOf(survivors: readonly Survivor[]): Survivor | null;
   /** May a node whose log ends here take the term of a later incarnation from a message? */
   adoptsLaterIncarnation(lastIndex: LogIndex): boolean;
 
@@ -143,7 +143,7 @@ export const standardRules: SafetyRules = {
   siteRuleOf: (atEntry) => atEntry,
   fenceWaitsForDisk: () => true,
   fencedNodeCampaigns: () => false,
-  heirOf,
+  successorOf,
   adoptsLaterIncarnation: (lastIndex) => lastIndex === 0,
   roundConfirms: (answered, asked) => answered >= asked,
   readWaitsForOwnTermCommit: () => true,

@@ -19,7 +19,7 @@ import {
 /** A region, a zone, or the id of an incarnation. */
 export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
 export const LIFT_ACTOR_LENGTH_MAX = 128;
-export const LOSS_SENTENCE_LENGTH_MAX = 400;
+export const LOSS_MESSAGE_LENGTH_MAX = 400;
 
 export const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';
 
@@ -147,7 +147,7 @@ export function problemOfSites(membership: Membership): string | null {
 }
 
 function isLoss({ messagesMax = 0, sentence }: StatedLoss): boolean {
-  return isWhole(messagesMax, 0) && sentence !== '' && isText(sentence, LOSS_SENTENCE_LENGTH_MAX);
+  return isWhole(messagesMax, 0) && sentence !== '' && isText(sentence, LOSS_MESSAGE_LENGTH_MAX);
 }
 
 /** A lone surrogate would be read back as another text. */

@@ -11,7 +11,7 @@ import { pause } from '../io/pause.ts';
 import { holdsMajority } from '../raft/quorum.ts';
 import { holdsTwoSites } from '../raft/sites.ts';
 import type { DamagedEntries } from '../store/log/log-repairs.ts';
-import { DAMAGE_LOOK_MS, HANDOVER_BEFORE_END_MS } from './limits.ts';
+import { DAMAGE_POLL_MS, HANDOVER_BEFORE_END_MS } from './limits.ts';
 import { exitForDamage } from './repair/damage-exit.ts';
 import type { Replica, ReplicaStatus } from './replica.ts';
 
@@ -64,7 +64,7 @@ export class DamageResponse {
       if (why === null) break;
       if (!isTold) onEvent({ kind: 'damageKept', damage: damage.message, why });
       isTold = true;
-      if (!(await pause(clock, DAMAGE_LOOK_MS, this.#stopping.signal))) return;
+      if (!(await pause(clock, DAMAGE_POLL_MS, this.#stopping.signal))) return;
     }
     await this.#handOverAndEnd(damage.message, () => exitForDamage(replica.log, damage));
   }

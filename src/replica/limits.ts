@@ -91,7 +91,7 @@ export const KEEPALIVE_TIMEOUT_MS = 2_000;
 export const FLOW_WINDOW_SIZE_BYTES = INFLIGHT_SIZE_BYTES_MAX;
 
 /** How often a damaged replica checks whether the group still needs it. */
-export const DAMAGE_LOOK_MS = 5_000;
+export const DAMAGE_POLL_MS = 5_000;
 /** How long it tries to hand over before it exits; a handover takes some milliseconds. */
 export const HANDOVER_BEFORE_END_MS = 5_000;
 

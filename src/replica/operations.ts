@@ -1,5 +1,5 @@
 /**
- * Tracks leadership transfers, membership changes and the phases of a fail-over, so that each gets exactly one
+ * Tracks leadership transfers, membership changes and the phases of a failover, so that each gets exactly one
  * outcome. The core answers at once, except for an accepted transfer and for a phase that waits for the disk.
  */
 

@@ -50,7 +50,7 @@ import type { ReplicaMetrics, ReplicaParts, RunningReplica } from './replica-opt
 import { logExtentOf, replicaStatus } from './replica-status.ts';
 import { ReplicaTasks } from './replica-tasks.ts';
 import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
-import type { SnapshotKeeper } from './snapshot/snapshot-taker.ts';
+import type { SnapshotService } from './snapshot/snapshot-taker.ts';
 import { Ticker } from './ticker.ts';
 
 export class ReplicaDriver implements RunningReplica {
@@ -202,7 +202,7 @@ export class ReplicaDriver implements RunningReplica {
     return this.#raftLoop.snapshots;
   }
 
-  get snapshotKeeper(): SnapshotKeeper | null {
+  get snapshotService(): SnapshotService | null {
     return this.#raftLoop.snapshots;
   }
 
@@ -320,8 +320,8 @@ export class ReplicaDriver implements RunningReplica {
     if (this.#halted) return;
     this.#halt();
     if (error instanceof CorruptionError) {
-      const sentence = `Cannot go on with a damaged log: ${error.message}`;
-      this.#options.onFatal(new FatalError('logDamaged', sentence, { cause: error }));
+      const message = `Cannot go on with a damaged log: ${error.message}`;
+      this.#options.onFatal(new FatalError('logDamaged', message, { cause: error }));
       return;
     }
     this.#options.onFatal(error instanceof Error ? error : new Error(String(error)));

@@ -25,7 +25,7 @@ import type { SnapshotParts } from './snapshot/snapshot-coordinator.ts';
 import type { SnapshotEvent } from './snapshot/snapshot-event.ts';
 import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
 import type { SnapshotMetrics } from './snapshot/snapshot-status.ts';
-import type { SnapshotKeeper } from './snapshot/snapshot-taker.ts';
+import type { SnapshotService } from './snapshot/snapshot-taker.ts';
 
 export interface ReplicaOptions {
   readonly identity: {
@@ -125,9 +125,9 @@ export interface ReplicaMetrics {
 
 export interface RunningReplica extends Replica {
   metrics(): ReplicaMetrics;
-  /** The first phase of a forced fail-over, in any role (raft/fail-over.ts). Resolves when durable; never rejects. */
+  /** The first phase of a forced failover, in any role (raft/fail-over.ts). Resolves when durable; never rejects. */
   fence(incarnation: number): Promise<FenceOutcome>;
-  /** The second phase, at the heir of the survivors. Resolves when durable; never rejects. */
+  /** The second phase, at the successor of the survivors. Resolves when durable; never rejects. */
   force(force: Force): Promise<ForceOutcome>;
   /** The long tasks that run now. Call it regularly: a backlog is noticed by comparing calls. */
   tasks(): readonly TaskProgress[];
@@ -135,7 +135,7 @@ export interface RunningReplica extends Replica {
   /** null for a replica without snapshots. */
   readonly snapshotAnswers: SnapshotAnswers | null;
   /** null for a replica without snapshots. */
-  readonly snapshotKeeper: SnapshotKeeper | null;
+  readonly snapshotService: SnapshotService | null;
   /** null for a replica without snapshots. */
   readonly backups: BackupSource | null;
   /**

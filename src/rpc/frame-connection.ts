@@ -9,7 +9,7 @@ import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
 import { viewOf } from '../base/bytes.ts';
 import { CorruptionError } from '../base/errors.ts';
-import { bytesOfSpan, type FrameSpan } from '../base/frame-splitter.ts';
+import { bytesOfRange, type FrameRange } from '../base/frame-splitter.ts';
 import { PROTOCOL_VERSION, RESPONSE_CODE } from '../protocol/remoting/codes.ts';
 import {
   decodeFrame,
@@ -48,7 +48,7 @@ export interface FrameConnectionOptions {
   /** null: the connection is cut without an answer. Never rejects. */
   readonly answer: (request: Frame) => Promise<FrameAnswer | null>;
   /** Sees each frame first, with a view of all `bytes` of its span. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
-  readonly take?: (frame: FrameSpan, view: DataView) => boolean;
+  readonly take?: (frame: FrameRange, view: DataView) => boolean;
   /** Reading pauses at this many unanswered requests, and while the other end does not read. */
   readonly openMax: number;
   readonly budget: ReadBudget;
@@ -154,9 +154,9 @@ export class FrameConnection {
   }
 
   /** Decodes a request that was taken, and serves it like any other or with the given function. */
-  handBack(frame: FrameSpan, answer = this.#options.answer): void {
+  handBack(frame: FrameRange, answer = this.#options.answer): void {
     this.#openCount--;
-    this.#receive(decodeFrame(bytesOfSpan(frame)), answer);
+    this.#receive(decodeFrame(bytesOfRange(frame)), answer);
   }
 
   #read(piece: Buffer): void {
@@ -171,7 +171,7 @@ export class FrameConnection {
         this.#openCount++;
         continue;
       }
-      const frame = this.#unlessCorrupt(() => decodeFrame(bytesOfSpan(span)));
+      const frame = this.#unlessCorrupt(() => decodeFrame(bytesOfRange(span)));
       if (frame === null) return;
       this.#receive(frame, this.#options.answer);
     }

@@ -97,8 +97,8 @@ for (const [way, aheadMs] of [
     // What it schedules is on time under the next leader.
     await send('soon', 8 * SECOND_MS);
     const dueMs = group.clock.monotonicMs() + 8 * SECOND_MS;
-    const heir = group.nodeIds.find((nodeId) => nodeId !== wrong)!;
-    await admins.change({ kind: 'transfer', to: heir });
+    const successor = group.nodeIds.find((nodeId) => nodeId !== wrong)!;
+    await admins.change({ kind: 'transfer', to: successor });
     deepEqual(
       (await clockChecks()).map(({ subject, verdict }) => [subject, verdict]),
       [[wrong, 'warning']],
@@ -108,7 +108,7 @@ for (const [way, aheadMs] of [
     await group.pass(2 * SECOND_MS);
     deepEqual(await receive(), ['soon']);
     // One against one, both keep the time that three agreed on.
-    await stop(heir);
+    await stop(successor);
     await group.pass(CLOCKS.comparePeriodMs + 2 * SECOND_MS);
     deepEqual([errors(), await receive()], [[0, 0], []]);
     await close();

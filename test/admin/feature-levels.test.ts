@@ -1,13 +1,13 @@
 /** The feature level of a group follows the programs of its members. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { FeatureKeeper } from '../../src/broker/group/admin/keepers/feature-keeper.ts';
 import {
-  FEATURE_LOOK_PERIOD_MS,
-  FEATURE_NEW_GROUP_LOOK_MS,
   FEATURE_NEW_GROUP_MS,
+  FEATURE_NEW_GROUP_POLL_MS,
+  FEATURE_POLL_PERIOD_MS,
   FEATURE_SETTLED_MS,
 } from '../../src/broker/group/admin/limits.ts';
+import { FeatureReconciler } from '../../src/broker/group/admin/reconcilers/feature-reconciler.ts';
 import type { GroupObserver } from '../../src/broker/group/admin/view/group-observer.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
@@ -90,8 +90,8 @@ test('a group with messages waits until the upgrade is unlikely to be taken back
   await admins.stopAll();
 });
 
-/** The keeper of a leader that has just begun, and whose one member can be of any version. */
-function aKeeper({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
+/** The reconciler of a leader that has just begun, and whose one member can be of any version. */
+function aReconciler({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
   const clock = new ManualClock();
   const raised: number[] = [];
   const health = { featureLevelMax: LATER_LEVEL };
@@ -108,7 +108,7 @@ function aKeeper({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
     leadership: () => ({ term: 1 }),
     status: () => ({ membership: { membership: { members } } }),
   };
-  const keeper = new FeatureKeeper({
+  const reconciler = new FeatureReconciler({
     replica: replica as unknown as Replica,
     observer: { answers: async () => new Map([[n(1), { health }]]) } as unknown as GroupObserver,
     clock,
@@ -118,37 +118,37 @@ function aKeeper({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
       state.featureLevel = level;
     },
   });
-  const pass = async (ms: number, stepMs = FEATURE_LOOK_PERIOD_MS): Promise<void> => {
+  const pass = async (ms: number, stepMs = FEATURE_POLL_PERIOD_MS): Promise<void> => {
     for (let left = ms; left > 0; left -= stepMs) {
       clock.advance(stepMs);
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { clock, raised, health, state, keeper, pass };
+  return { clock, raised, health, state, reconciler, pass };
 }
 
 test('a new group does not wait: its last member may answer after its first message', async () => {
-  const { raised, health, state, keeper, pass } = aKeeper({ firstStoredAtMs: null });
+  const { raised, health, state, reconciler, pass } = aReconciler({ firstStoredAtMs: null });
   health.featureLevelMax = 0;
-  await pass(FEATURE_NEW_GROUP_MS / 2, FEATURE_NEW_GROUP_LOOK_MS);
+  await pass(FEATURE_NEW_GROUP_MS / 2, FEATURE_NEW_GROUP_POLL_MS);
   state.firstStoredAtMs = 1;
   deepEqual(raised, []);
   health.featureLevelMax = LATER_LEVEL;
-  await pass(2 * FEATURE_NEW_GROUP_LOOK_MS, FEATURE_NEW_GROUP_LOOK_MS);
+  await pass(2 * FEATURE_NEW_GROUP_POLL_MS, FEATURE_NEW_GROUP_POLL_MS);
   deepEqual(raised, [LATER_LEVEL]);
-  keeper.close();
+  reconciler.close();
 });
 
 test('the bound of that time counts from when all members are able', async () => {
-  const { clock, raised, health, keeper, pass } = aKeeper({ firstStoredAtMs: 1 });
+  const { clock, raised, health, reconciler, pass } = aReconciler({ firstStoredAtMs: 1 });
   await pass(FEATURE_SETTLED_MS / 2);
   health.featureLevelMax = 1;
-  await pass(FEATURE_LOOK_PERIOD_MS);
+  await pass(FEATURE_POLL_PERIOD_MS);
   health.featureLevelMax = LATER_LEVEL;
-  await pass(FEATURE_SETTLED_MS - FEATURE_LOOK_PERIOD_MS);
+  await pass(FEATURE_SETTLED_MS - FEATURE_POLL_PERIOD_MS);
   deepEqual(raised, []);
-  await pass(3 * FEATURE_LOOK_PERIOD_MS);
+  await pass(3 * FEATURE_POLL_PERIOD_MS);
   deepEqual(raised, [LATER_LEVEL]);
   equal(clock.timerCount, 0, 'nobody is asked any more');
-  keeper.close();
+  reconciler.close();
 });

@@ -12,7 +12,7 @@ import { viewOf } from '../../src/broker/group/admin/view/view-of.ts';
 import { AdminGroup, n } from './admin-group.ts';
 
 const STEP_MS = 1_000;
-const LOOK_MS = SPREADING.lookPeriodMs + 2 * STEP_MS;
+const POLL_MS = SPREADING.pollPeriodMs + 2 * STEP_MS;
 
 async function onOneMachine(t: TestContext, names: readonly string[]) {
   const groups = new Map<string, AdminGroup>();
@@ -51,9 +51,9 @@ async function onOneMachine(t: TestContext, names: readonly string[]) {
 
 test('leaders spread one at a time, and then stay', async (t) => {
   const { groups, leaders, pass } = await onOneMachine(t, ['a', 'b', 'c']);
-  await pass(LOOK_MS);
+  await pass(POLL_MS);
   equal(leaders().filter((leader) => leader === n(1)).length, 2);
-  await pass(3 * LOOK_MS);
+  await pass(3 * POLL_MS);
   deepEqual(leaders().toSorted(), [n(1), n(2), n(3)]);
   const lines = [...groups.values()].flatMap(({ group }) =>
     group.serving!.replica.state.admin.eventsAfter(0, 100),
@@ -69,16 +69,16 @@ test('nothing moves while a group is silent; a group with spreading off stays', 
   const { leaders, off, pass, silent } = await onOneMachine(t, ['a', 'b']);
   silent.add('a');
   off.add('a');
-  await pass(LOOK_MS);
+  await pass(POLL_MS);
   deepEqual(leaders(), [n(1), n(1)]);
   silent.clear();
-  await pass(LOOK_MS);
+  await pass(POLL_MS);
   deepEqual(leaders(), [n(1), n(2)]);
 });
 
 test('a lone group asks nobody', async (t) => {
   const scene = await onOneMachine(t, ['a']);
-  await scene.pass(LOOK_MS);
+  await scene.pass(POLL_MS);
   deepEqual([scene.askCount, scene.leaders()], [0, [n(1)]]);
 });
 

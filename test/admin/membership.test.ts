@@ -301,24 +301,24 @@ test('a token works once, for one directory, for a day', async () => {
       diskFreeBytes: 2 ** 40,
       ...more,
     });
-  const sentenceOf = async (...args: Parameters<typeof joinAs>) => {
+  const messageAbout = async (...args: Parameters<typeof joinAs>) => {
     const reply = await joinAs(...args);
     return reply.kind === 'failure' ? reply.message : reply.kind;
   };
-  match(await sentenceOf('s', 'wrong'), /not that of n4/);
+  match(await messageAbout('s', 'wrong'), /not that of n4/);
   match(
-    await sentenceOf('s', ticket.token, { clusterId: 'other' }),
+    await messageAbout('s', ticket.token, { clusterId: 'other' }),
     /belongs to cluster c, not to other/,
   );
-  match(await sentenceOf('s', ticket.token, { diskFreeBytes: 10 }), /10 bytes free, but needs/);
-  match(await sentenceOf('s', ticket.token, { raftAddress: 'n4:1' }), /added at n4:10912/);
+  match(await messageAbout('s', ticket.token, { diskFreeBytes: 10 }), /10 bytes free, but needs/);
+  match(await messageAbout('s', ticket.token, { raftAddress: 'n4:1' }), /added at n4:10912/);
 
   const again = await admins.change(add(4));
   ok(again.ticket);
-  match(await sentenceOf('s', ticket.token), /a newer one has replaced it/);
-  equal(await sentenceOf('s', again.ticket.token), 'answer');
-  equal(await sentenceOf('s', again.ticket.token), 'answer', 'the answer may have been lost');
-  match(await sentenceOf('t', again.ticket.token), /has joined with store s/);
+  match(await messageAbout('s', ticket.token), /a newer one has replaced it/);
+  equal(await messageAbout('s', again.ticket.token), 'answer');
+  equal(await messageAbout('s', again.ticket.token), 'answer', 'the answer may have been lost');
+  match(await messageAbout('t', again.ticket.token), /has joined with store s/);
 
   await admins.change(add(5));
   const late = await admins.change(add(5));
@@ -327,7 +327,7 @@ test('a token works once, for one directory, for a day', async () => {
   admins.group.clock.jump(TOKEN_LIFETIME_MS);
   await admins.group.pass(3_000);
   const five = { nodeId: n(5), raftAddress: addressOf(n(5)) };
-  match(await sentenceOf('u', late.ticket.token, five), /has expired/);
+  match(await messageAbout('u', late.ticket.token, five), /has expired/);
   await admins.stopAll();
 });
 

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import {
   ADMIN_RETRY_MS,
   LEADER_ZONES,
-  LOCATION_LOOK_MS,
+  LOCATION_POLL_MS,
 } from '../../src/broker/group/admin/limits.ts';
 import { leaderStandingOf } from '../../src/broker/group/admin/spread/leader-standing.ts';
 import { failuresSurvived } from '../../src/client/failures-survived.ts';
@@ -47,7 +47,7 @@ async function inZones(t: TestContext, zones: string, featureLevelMax: number | 
     leads: (...any: number[]) =>
       group.until(`one of ${any} leads`, () => any.some((i) => group.serving?.nodeId === n(i))),
     /** The checks about sites that are not ok. */
-    troubles: async () => {
+    errors: async () => {
       const answer = await admins.ask({ kind: 'check' });
       ok(answer.kind === 'check');
       const bad = answer.report.sites?.checks.filter(({ verdict }) => verdict !== 'ok') ?? [];
@@ -62,11 +62,11 @@ async function inZones(t: TestContext, zones: string, featureLevelMax: number | 
 }
 
 test('locations are recorded at level 3, and a later setting is shown but not taken', async (t) => {
-  const { admins, group, recorded, troubles } = await inZones(t, 'a1 b1 c1', 2);
+  const { admins, group, recorded, errors } = await inZones(t, 'a1 b1 c1', 2);
   deepEqual(recorded(), [undefined, undefined, undefined]);
   ok((await admins.refused(set({ survives: 'node' }))).includes('featureLevel'));
   await admins.change({ kind: 'finalizeFeatures', level: 3 });
-  await group.pass(2 * LOCATION_LOOK_MS);
+  await group.pass(2 * LOCATION_POLL_MS);
   deepEqual(recorded(), ['a1', 'b1', 'c1']);
 
   await admins.stop(n(3));
@@ -74,14 +74,14 @@ test('locations are recorded at level 3, and a later setting is shown but not ta
   await admins.start(n(3));
   await group.pass(SETTLE_MS);
   deepEqual(recorded(), ['a1', 'b1', 'c1']);
-  deepEqual(await troubles(), ['sameLocation warning']);
+  deepEqual(await errors(), ['sameLocation warning']);
 
   await admins.change(set({ survives: 'zone' }));
   const locate = { kind: 'locate', nodeId: n(3), ...at('a1') } as const;
   deepEqual(await admins.refused(locate), ['survives']);
   await admins.change(locate, { allow: ['lessSurvival'] });
   deepEqual(recorded(), ['a1', 'b1', 'a1']);
-  deepEqual(await troubles(), ['survives failed']);
+  deepEqual(await errors(), ['survives failed']);
 });
 
 test('a declaration is planned, checked, recorded in the trail, and can be repeated', async (t) => {
@@ -193,10 +193,7 @@ test('leadership does not return to a drained node', async (t) => {
 for (const isLeaderLost of [true, false]) {
   const how = isLeaderLost ? 'a new leader that never served' : 'the same leader';
   test(`without its second site a group waits for a lift, under ${how}`, async (t) => {
-    const { admins, group, lead, membership, stall, trail, troubles } = await inZones(
-      t,
-      'a1 a1 b1',
-    );
+    const { admins, group, lead, membership, stall, trail, errors } = await inZones(t, 'a1 a1 b1');
     await admins.change(set({ commitsInTwo: 'region' }));
     await lead(isLeaderLost ? 3 : 1);
     const members = await admins.ask({ kind: 'members' });
@@ -209,7 +206,7 @@ for (const isLeaderLost of [true, false]) {
     await group.until('the leader misses the site', () => stall() !== null);
     equal(group.serving === null, isLeaderLost);
     match(stall() ?? '', /no voter in b answers.*mq-raft site lift --group g$/);
-    deepEqual(await troubles(), ['twoSites failed']);
+    deepEqual(await errors(), ['twoSites failed']);
     deepEqual(await admins.refused(set({ commitsInTwo: 'off' })), ['twoSites']);
 
     const beforeMs = group.clock.wallMs();
@@ -219,15 +216,15 @@ for (const isLeaderLost of [true, false]) {
     ok(lifted!.atMs >= beforeMs);
     equal((await admins.change(LIFT)).state, 'alreadySo');
     ok((await trail()).includes('bob: site lift done'));
-    deepEqual(await troubles(), ['twoSites warning']);
+    deepEqual(await errors(), ['twoSites warning']);
     deepEqual(await admins.refused(set({ commitsInTwo: 'region' })), ['twoSites']);
 
     await admins.start(n(3));
     await admins.caughtUp(n(3));
-    deepEqual(await troubles(), ['twoSites warning']);
+    deepEqual(await errors(), ['twoSites warning']);
     await admins.change(set({ commitsInTwo: 'region' }));
     deepEqual(membership().policy, { commitsInTwo: 'region' });
-    deepEqual(await troubles(), []);
+    deepEqual(await errors(), []);
   });
 }
 

@@ -257,7 +257,7 @@ test('a standby that is far behind is counted from the disk while it catches up'
     replica.status().peers.find(({ nodeId }) => nodeId === ONE)?.matchIndex ?? 0;
   while (stored().length < 3 || matchIndex() < stored()[2]!.desc.index) await group.turn();
   scene.cutRegions();
-  await group.pass(2 * STANDBYS.lookPeriodMs);
+  await group.pass(2 * STANDBYS.pollPeriodMs);
   const hadCount = stored().filter(({ desc }) => desc.index <= matchIndex()).length;
   ok(hadCount < count / 2, 'its last entry is old');
   const [member] = (await reportOf(scene)).members;

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
-import type { Asker } from '../../src/broker/front/access/access-gate.ts';
+import type { Principal } from '../../src/broker/front/access/access-gate.ts';
 import { adminService } from '../../src/broker/front/native/admin-service.ts';
 import { brokerService } from '../../src/broker/front/native/broker-service.ts';
 import {
@@ -44,20 +44,21 @@ async function allow({ serve }: Fixture, resource: 'topic' | 'group', pattern: s
   await serve({ kind: 'accessPut', user: 'alice', rules: [rule], isReplaced: false }, 'user');
 }
 
-const nameOf = (asker: Asker): string => (asker.kind === 'user' ? asker.name : asker.kind);
+const nameOf = (principal: Principal): string =>
+  principal.kind === 'user' ? principal.name : principal.kind;
 
 test('a user is known by his secret, which is nowhere in the log', async () => {
   const fixture = await openBroker({ accessMode: 'enforce' });
   const { access, replica, serve } = fixture;
   await createAlice(fixture);
   const whoIs = (credentials: Credentials) =>
-    nameOf(access.askerOf(signatureOf(credentials), '10.0.0.1:5000'));
+    nameOf(access.principalOf(signatureOf(credentials), '10.0.0.1:5000'));
   equal(whoIs(ALICE), 'alice');
   equal(whoIs({ user: 'alice', secret: 'wrong horse' }), 'nobody');
   equal(whoIs({ user: 'bob', secret: ALICE.secret }), 'nobody');
   equal(whoIs(CLUSTER_KEYS.node), 'node');
   equal(whoIs({ ...CLUSTER_KEYS.node, secret: ALICE.secret }), 'nobody');
-  equal(nameOf(access.askerOf(null, '10.0.0.1:5000')), 'nobody');
+  equal(nameOf(access.principalOf(null, '10.0.0.1:5000')), 'nobody');
   const { sealedSecret = '' } = replica.state.access.user('alice') ?? {};
   ok(sealedSecret.length > 0);
   for (const text of [sealedSecret, Buffer.from(sealedSecret, 'base64').toString('latin1')]) {
@@ -73,7 +74,7 @@ test('rights are those of the moment, and every refusal and change is told', asy
   const fixture = await openBroker({ accessMode: 'enforce' });
   const { access, accessEvents, serve } = fixture;
   await createAlice(fixture);
-  const alice = access.askerOf(signatureOf(ALICE), '10.0.0.1:5000');
+  const alice = access.principalOf(signatureOf(ALICE), '10.0.0.1:5000');
   const may = () =>
     access.require(alice, [onTopic(TOPIC, 'get', 'pub', 'sub')], { kind: 'topicDescribe' });
   const refusal = { code: 'forbidden', message: /"alice" may not .* on topic "payments"/ };
@@ -100,7 +101,7 @@ test('rights are those of the moment, and every refusal and change is told', asy
 
 test('who only observes refuses nothing, and lists it', async () => {
   const { access } = await openBroker({ accessMode: 'observe' });
-  const nobody = access.askerOf(null, '[2001:db8::1]:5000');
+  const nobody = access.principalOf(null, '[2001:db8::1]:5000');
   for (let i = 0; i < 3; i++) access.require(nobody, 'operator', { kind: 'topicDelete' });
   const [{ sentence = '', ...refusal } = {}, ...others] = access.refusals();
   match(sentence, /access key/);
@@ -117,8 +118,11 @@ test('who only observes refuses nothing, and lists it', async () => {
 test('thousands of different refusals are neither kept nor logged one by one', async () => {
   const { access, accessEvents } = await openBroker({ accessMode: 'enforce' });
   for (let i = 0; i < 5_000; i++) {
-    const asker = access.askerOf(signatureOf({ user: `u${i}`, secret: 'guessed' }), '10.0.0.1:1');
-    await rejects(async () => access.require(asker, 'anyUser', { kind: 'send' }));
+    const principal = access.principalOf(
+      signatureOf({ user: `u${i}`, secret: 'guessed' }),
+      '10.0.0.1:1',
+    );
+    await rejects(async () => access.require(principal, 'anyUser', { kind: 'send' }));
   }
   equal(access.refusals().length, 1_000);
   equal(accessEvents.length, 100);
@@ -220,11 +224,11 @@ test('the port for nodes answers nobody, and every node of the cluster', async (
         error === null ? resolve(value) : reject(error);
       Reflect.apply(service.implementation['call'] as () => void, null, [call, answer]);
     });
-  const doors = [
+  const acceptors = [
     [brokerService(gateway, access), { kind: 'topicList' }, 'unauthenticated'],
     [adminService(admin, access), { kind: 'drain', nodeId: 'n1' }, 'forbidden'],
   ] as const;
-  for (const [service, request, code] of doors) {
+  for (const [service, request, code] of acceptors) {
     const refused = await answerTo(service, callOf(request, null));
     deepEqual([refused.kind, refused.code], ['failure', code]);
     equal((await answerTo(service, callOf(request, CLUSTER_KEYS.node))).kind, 'notLeader');

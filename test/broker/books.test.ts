@@ -222,7 +222,7 @@ test('the counting begins with the upgrade, and says so', async (t) => {
   deepEqual([notes, groups[0]?.notes], [['upgrade'], ['upgrade']]);
 });
 
-test('after a fail-over the account is that of the surviving log, and a loss has the offsets that clients saw', async (t) => {
+test('after a failover the account is that of the surviving log, and a loss has the offsets that clients saw', async (t) => {
   const old = await openBooks(t);
   await old.sendMany(2);
   await old.receive({ batchSize: 1 });

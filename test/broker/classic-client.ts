@@ -70,7 +70,7 @@ export async function openPort(
     access,
     gateway: served,
     clock,
-    door: null,
+    acceptor: null,
     bootId: replica.bootId,
     ...fixture.sessions,
     counters: broker.counters,

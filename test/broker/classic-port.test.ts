@@ -437,10 +437,10 @@ test('a message in a transaction waits for its producer, who is asked when it sa
   );
   // The producer is gone; another one of its group knows.
   client.close();
-  const heir = await connect();
+  const successor = await connect();
   await clock.advanceSettling(60_000);
-  await heir.ask(REQUEST.heartbeat, {}, heartbeat('two'));
-  const asking = heir.askedFor(REQUEST.checkTransactionState);
+  await successor.ask(REQUEST.heartbeat, {}, heartbeat('two'));
+  const asking = successor.askedFor(REQUEST.checkTransactionState);
   let question: Frame | null = null;
   void asking.then((frame) => {
     question = frame;
@@ -449,7 +449,7 @@ test('a message in a transaction waits for its producer, who is asked when it sa
   const [message] = messagesIn(question);
   equal(message?.properties.get('UNIQ_KEY'), 'open');
   equal(message?.properties.get('TRANSACTION_CHECK_TIMES'), '1');
-  equal((await decide(question, 8, heir)).code, CODE.success);
+  equal((await decide(question, 8, successor)).code, CODE.success);
   deepEqual(
     (await receive({ group: 'others' })).map(({ messageId }) => messageId),
     ['paid', 'open'],
@@ -535,10 +535,10 @@ test('an offset that an operator sets reaches members that pull, and what they s
 
 test('a reply reaches the client that asked, and is refused when that is gone', async (t) => {
   const { client, connect } = await start(t);
-  const asker = await connect();
-  await asker.ask(REQUEST.heartbeat, {}, heartbeat('asker'));
+  const requester = await connect();
+  await requester.ask(REQUEST.heartbeat, {}, heartbeat('asker'));
   const asked = { REPLY_TO_CLIENT: 'asker', CORRELATION_ID: 'q1', TTL: '3000' };
-  await sent(asker, 'question', asked);
+  await sent(requester, 'question', asked);
   const [question] = messagesIn(await pull(client, 0));
   deepEqual(
     ['REPLY_TO_CLIENT', 'CORRELATION_ID', 'CLUSTER'].map((name) => question?.properties.get(name)),
@@ -547,7 +547,7 @@ test('a reply reaches the client that asked, and is refused when that is gone', 
   const i = propertiesText({ ...asked, MSG_TYPE: 'reply' });
   const answering = { ...sendFields, b: 'test_REPLY_TOPIC', i };
   equal((await client.ask(REQUEST.sendReplyV2, answering, 'answer')).code, CODE.success);
-  const pushed = await asker.askedFor(REQUEST.pushReply);
+  const pushed = await requester.askedFor(REQUEST.pushReply);
   equal(Buffer.from(pushed.body).toString(), 'answer');
   equal(pushed.fields.get('properties')?.includes('CORRELATION_ID\x01q1'), true);
   const nobody = propertiesText({ ...asked, REPLY_TO_CLIENT: 'nobody' });

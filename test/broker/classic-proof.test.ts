@@ -33,12 +33,12 @@ async function openScene(t: TestContext) {
   return { ...scene, sendSlowly, sendTimingOut };
 }
 
-for (const trouble of ['the node stops', 'the connection breaks', 'the client is silent']) {
-  test(`${trouble} after an OK: the same object again is stored`, async (t) => {
+for (const error of ['the node stops', 'the connection breaks', 'the client is silent']) {
+  test(`${error} after an OK: the same object again is stored`, async (t) => {
     const { a, b, broker, clock, counts, send } = await openScene(t);
     await send(a.client);
-    if (trouble === 'the node stops') a.die();
-    else if (trouble === 'the connection breaks') await a.client.hangUp();
+    if (error === 'the node stops') a.die();
+    else if (error === 'the connection breaks') await a.client.hangUp();
     else a.client.isDeaf = true;
     await clock.advanceSettling(3_000);
     await send(b.client);

@@ -113,11 +113,11 @@ for (const [kind, properties] of Object.entries({
   delayed: { DELAY: '1' },
   half: HALF,
 })) {
-  for (const trouble of ['the connection breaks', 'the node dies'] as const) {
-    test(`${trouble}: the retry of a ${kind} send at another node and queue gets the first receipt, once`, async (t) => {
+  for (const error of ['the connection breaks', 'the node dies'] as const) {
+    test(`${error}: the retry of a ${kind} send at another node and queue gets the first receipt, once`, async (t) => {
       const { a, b, clock, replica, send } = await openTwoNodes(t);
       const first = await send(a.client, 1, properties);
-      if (trouble === 'the node dies') a.die();
+      if (error === 'the node dies') a.die();
       else await a.client.hangUp();
       replica.loseLeadership(null);
       replica.lead();

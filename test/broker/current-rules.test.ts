@@ -60,8 +60,8 @@ async function openScene(
   const gate = new AccessGate({ mode, state: copy, clock, keys: CLUSTER_KEYS, onEvent: () => {} });
   const linked = { ...linkFront(replica.state, batching, copy.take), local: copy };
   gate.follow(follower.freshness);
-  const askerOf = (user: string) =>
-    gate.askerOf(signatureOfSecret({ user, secret: secretOf(user) }), '10.0.0.1:1');
+  const principalOf = (user: string) =>
+    gate.principalOf(signatureOfSecret({ user, secret: secretOf(user) }), '10.0.0.1:1');
   const pass = async (ms: number): Promise<void> => {
     for (let left = ms; left > 0; left -= STEP_MS) await clock.advanceSettling(STEP_MS);
   };
@@ -70,7 +70,7 @@ async function openScene(
     const { signal } = new AbortController();
     const context = { signal, deadlineAtMonotonicMs: clock.monotonicMs() + 30_000 };
     return gate
-      .behind(askerOf(user), linked)
+      .behind(principalOf(user), linked)
       .call(request, context)
       .then(
         ({ kind }) => kind,
@@ -103,7 +103,7 @@ async function openScene(
   await add('alice');
   scene.catchUp();
   await pass(FRESHNESS.confirmPeriodMs);
-  return { ...scene, gate, askerOf, pass, begin, settled, allow, add, remove, ask };
+  return { ...scene, gate, principalOf, pass, begin, settled, allow, add, remove, ask };
 }
 
 suite('a follower that lags', () => {
@@ -211,13 +211,13 @@ suite('a follower that lags', () => {
   });
 
   test('lets a deleted super user resume nothing', async () => {
-    const { add, askerOf, catchUp, gate, remove, settled } = await openScene();
+    const { add, principalOf, catchUp, gate, remove, settled } = await openScene();
     await add('boss', true);
     catchUp();
     await remove('boss');
     const resume = { kind: 'resume', keepsMessages: false } as const;
     const authorizing = async () =>
-      gate.authorize(askerOf('boss'), 'operator', resume, purposeOfAdmin(resume));
+      gate.authorize(principalOf('boss'), 'operator', resume, purposeOfAdmin(resume));
     match(await settled(authorizing().then(String, String)), /catching up/);
   });
 
@@ -233,7 +233,7 @@ suite('a follower that lags', () => {
   test('does not serve anonymous callers once it may have missed a requirement', async () => {
     const { add, gate, pass } = await openScene('off');
     const send = () =>
-      gate.require(gate.askerOf(null, '10.0.0.1:1'), [onTopic(TOPIC, 'pub')], STATUS);
+      gate.require(gate.principalOf(null, '10.0.0.1:1'), [onTopic(TOPIC, 'pub')], STATUS);
     send();
     equal(gate.isOn, false);
     await add('bob');
@@ -241,7 +241,7 @@ suite('a follower that lags', () => {
     equal(gate.isOn, true);
     throws(send, { code: 'timeout' });
     // Replication passes the same gate.
-    gate.requireNode(gate.askerOf(null, '10.0.0.1:1'), { kind: 'replicate' });
+    gate.requireNode(gate.principalOf(null, '10.0.0.1:1'), { kind: 'replicate' });
   });
 });
 
@@ -294,7 +294,7 @@ suite('without a leader', () => {
   }
 
   test('a member that was replaying the log believes no stage of it, even for a fail-over', async () => {
-    const { add, ask, askerOf, catchUp, gate, leader, loseLeader, pass, remove, replica } =
+    const { add, ask, principalOf, catchUp, gate, leader, loseLeader, pass, remove, replica } =
       await openMember();
     await add('boss', true);
     const stage = leader.replica.applied.length;
@@ -306,14 +306,14 @@ suite('without a leader', () => {
     await pass(STALE_MS);
     for (const request of [STATUS, { kind: 'failOverSurvey' } as const])
       match(await ask('boss', request), TRY_AGAIN);
-    const holder = gate.askerOf(signatureOfSecret(CLUSTER_KEYS.operator), '10.0.0.1:1');
+    const holder = gate.principalOf(signatureOfSecret(CLUSTER_KEYS.operator), '10.0.0.1:1');
     gate.require(holder, 'operator', STATUS, 'diagnosis');
     replica.setLeader(LEADER);
     catchUp();
     await pass(FRESHNESS.confirmPeriodMs);
     await loseLeader();
     await pass(STALE_MS);
-    gate.require(askerOf('alice'), 'anyUser', STATUS, 'diagnosis');
+    gate.require(principalOf('alice'), 'anyUser', STATUS, 'diagnosis');
   });
 
   test('a member goes by a change that it got just before its leader was lost', async () => {
@@ -326,10 +326,10 @@ suite('without a leader', () => {
   });
 
   test('a standby that still names its lost leader lets an operator fail over', async () => {
-    const { askerOf, gate, pass, replica, status } = await openMember();
+    const { principalOf, gate, pass, replica, status } = await openMember();
     replica.addresses.delete(LEADER);
     await pass(STALE_MS);
-    const diagnose = () => gate.require(askerOf('alice'), 'anyUser', STATUS, 'diagnosis');
+    const diagnose = () => gate.require(principalOf('alice'), 'anyUser', STATUS, 'diagnosis');
     throws(diagnose, { code: 'timeout' });
     Object.assign(status, { isLeaderSilent: true });
     diagnose();
@@ -361,7 +361,7 @@ suite('without a leader', () => {
   });
 });
 
-test('only diagnosis and the steps of a fail-over are decided without a time bound', () => {
+test('only diagnosis and the steps of a failover are decided without a time bound', () => {
   const unbounded = BROKER_CALLS.requests.filter(
     ({ kind }) => purposeOf({ kind } as BrokerRequest) === 'diagnosis',
   );
@@ -392,9 +392,9 @@ test('only diagnosis and the steps of a fail-over are decided without a time bou
 });
 
 test('a watch ends with the right that it needs, and with no other', async () => {
-  const { allow, askerOf, catchUp, gate, remove } = await openScene();
+  const { allow, principalOf, catchUp, gate, remove } = await openScene();
   const refusals: string[] = [];
-  gate.watch(askerOf('alice'), [onTopic(TOPIC, 'sub')], ({ code }) => refusals.push(code));
+  gate.watch(principalOf('alice'), [onTopic(TOPIC, 'sub')], ({ code }) => refusals.push(code));
   await allow('alice', 'topic', 'other');
   catchUp();
   deepEqual(refusals, []);

@@ -47,9 +47,9 @@ async function openNode(featureLevel?: number) {
     ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
     memberRaftAddress: () => null,
   });
-  const outcomeOf = async (door: Pick<BrokerGateway, 'call'>, request: SendRequest) => {
+  const outcomeOf = async (acceptor: Pick<BrokerGateway, 'call'>, request: SendRequest) => {
     try {
-      const { receipts } = await ask(door, request, CONTEXT);
+      const { receipts } = await ask(acceptor, request, CONTEXT);
       const records = receipts.map(async ({ physicalOffset }) => {
         const stored = await findMessageAt(fixture.replica, physicalOffset);
         ok(stored !== null);

@@ -93,7 +93,7 @@ test('whatever the groups lose of their moves, no offset is used again and no me
   );
 });
 
-test('a rewind after a fail-over skips no span in a broker group that the member has never pulled from', (t) =>
+test('a rewind after a failover skips no span in a broker group that the member has never pulled from', (t) =>
   survive(t, [{ moves: ['broker-c'], losses: [0, null, 4] }]));
 
 /** A member has read a queue that moved from `broker-a` to `broker-b`, and has saved offset 1 of the first span. */

@@ -1,4 +1,4 @@
-/** A fail-over loses the end of the log. Offsets and handles from that end must never name a later message. */
+/** A failover loses the end of the log. Offsets and handles from that end must never name a later message. */
 import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
@@ -226,7 +226,7 @@ test('the number of a lost dead letter replays nothing, and lists go across the 
   deepEqual(ids(await site.receive()), ['b', 'c']);
 });
 
-test('a push delivery from before the fail-over is not renewed, because its acknowledgement may be lost', async (t) => {
+test('a push delivery from before the failover is not renewed, because its acknowledgement may be lost', async (t) => {
   const main = await openMain(t);
   await main.send(...named('a'));
   await main.receive({ autoRenew: true });
@@ -306,7 +306,7 @@ test('a transaction id from the lost end decides nothing', async (t) => {
   deepEqual(ids(await site.receive()), ['a', 'x']);
 });
 
-test('over many fail-overs no offset names two messages, and a reader skips none', async (t) => {
+test('over many failovers no offset names two messages, and a reader skips none', async (t) => {
   const round = fc.record({
     sentCount: fc.nat(4),
     readCount: fc.nat(6),

@@ -1,4 +1,4 @@
-/** A fail-over in memory: another broker gets a part of the log, and leads a later incarnation. */
+/** A failover in memory: another broker gets a part of the log, and leads a later incarnation. */
 import { Term } from '../../src/base/units.ts';
 import { firstTermOf } from '../../src/raft/incarnation.ts';
 import type { Fixture } from './broker-fixture.ts';

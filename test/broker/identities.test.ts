@@ -21,25 +21,25 @@ async function withToken() {
     { kind: 'userToken', user: 'alice', validForMs: 1_000 },
     'userToken',
   );
-  return { ...fixture, token, asker: fixture.access.askerOf(parseToken(token), PEER) };
+  return { ...fixture, token, principal: fixture.access.principalOf(parseToken(token), PEER) };
 }
 
 test('a token has the permissions of its user until it expires', async () => {
-  const { access, asker, clock } = await withToken();
-  access.require(asker, 'anyUser', REQUEST);
-  throws(() => access.require(asker, 'operator', REQUEST), { code: 'forbidden' });
+  const { access, principal, clock } = await withToken();
+  access.require(principal, 'anyUser', REQUEST);
+  throws(() => access.require(principal, 'operator', REQUEST), { code: 'forbidden' });
   await clock.advance(1_000);
-  throws(() => access.require(asker, 'anyUser', REQUEST), /token expired/);
+  throws(() => access.require(principal, 'anyUser', REQUEST), /token expired/);
 });
 
 test('rotating a secret revokes tokens and open streams', async () => {
-  const { access, asker, serve, token } = await withToken();
-  const signed = access.askerOf(signatureOfSecret(ALICE), PEER);
+  const { access, principal, serve, token } = await withToken();
+  const signed = access.principalOf(signatureOfSecret(ALICE), PEER);
   await serve(
     { kind: 'userChange', mayCreate: false, user: 'alice', secret: 'another horse' },
     'user',
   );
-  for (const each of [asker, signed, access.askerOf(parseToken(token), PEER)]) {
+  for (const each of [principal, signed, access.principalOf(parseToken(token), PEER)]) {
     throws(() => access.require(each, 'anyUser', REQUEST), { code: 'unauthenticated' });
   }
 });
@@ -51,7 +51,7 @@ test('a token with a changed expiry or MAC identifies nobody', async () => {
     fc.property(position, fc.constantFrom(...'0123456789aZ_.é'), (at, character) => {
       fc.pre(token[at] !== character);
       const changed = token.slice(0, at) + character + token.slice(at + 1);
-      equal(access.askerOf(parseToken(changed), PEER).kind, 'nobody');
+      equal(access.principalOf(parseToken(changed), PEER).kind, 'nobody');
     }),
   );
 });
@@ -59,26 +59,26 @@ test('a token with a changed expiry or MAC identifies nobody', async () => {
 test('a certificate identifies an existing user, and does not rescue a wrong signature', async () => {
   const { access } = await withToken();
   const alice = { role: 'user', name: 'alice' } as const;
-  access.require(access.askerOf(null, PEER, alice), 'anyUser', REQUEST);
-  for (const asker of [
-    access.askerOf(null, PEER, { ...alice, name: 'bob' }),
-    access.askerOf(null, PEER, { ...alice, role: 'namesrv' }),
-    access.askerOf(signatureOfSecret({ ...ALICE, secret: 'wrong' }), PEER, alice),
+  access.require(access.principalOf(null, PEER, alice), 'anyUser', REQUEST);
+  for (const principal of [
+    access.principalOf(null, PEER, { ...alice, name: 'bob' }),
+    access.principalOf(null, PEER, { ...alice, role: 'namesrv' }),
+    access.principalOf(signatureOfSecret({ ...ALICE, secret: 'wrong' }), PEER, alice),
   ]) {
-    throws(() => access.require(asker, 'anyUser', REQUEST), { code: 'unauthenticated' });
+    throws(() => access.require(principal, 'anyUser', REQUEST), { code: 'unauthenticated' });
   }
 });
 
 test('with mutual TLS only a node certificate may replicate, in every mode', async () => {
   for (const accessMode of ['off', 'observe', 'enforce', 'local-admin'] as const) {
     const { access } = await openBroker({ accessMode, gate: { requiresNodeCertificate: true } });
-    access.requireNode(access.askerOf(null, PEER, { role: 'node', name: 'n2' }), REQUEST);
+    access.requireNode(access.principalOf(null, PEER, { role: 'node', name: 'n2' }), REQUEST);
     for (const proof of [
       null,
       ...[CLUSTER_KEYS.node, CLUSTER_KEYS.operator].map(signatureOfSecret),
     ]) {
       throws(
-        () => access.requireNode(access.askerOf(proof, '127.0.0.1:1'), REQUEST),
+        () => access.requireNode(access.principalOf(proof, '127.0.0.1:1'), REQUEST),
         /node certificate/,
       );
     }
@@ -87,8 +87,13 @@ test('with mutual TLS only a node certificate may replicate, in every mode', asy
 
 test('changes made with the cluster key are audited, without secrets', async () => {
   const { access, accessEvents } = await openBroker({ accessMode: 'enforce' });
-  const asker = access.askerOf(signatureOfSecret(CLUSTER_KEYS.operator), `::ffff:${PEER}`);
-  await access.judged(asker, 'operator', { kind: 'userChange', ...ALICE }, async () => null);
+  const principal = access.principalOf(signatureOfSecret(CLUSTER_KEYS.operator), `::ffff:${PEER}`);
+  await access.withAuthorization(
+    principal,
+    'operator',
+    { kind: 'userChange', ...ALICE },
+    async () => null,
+  );
   deepEqual(accessEvents, [
     {
       kind: 'operated',
@@ -104,7 +109,7 @@ test('changes made with the cluster key are audited, without secrets', async () 
 test('refusals that were not recorded are counted in the next record', async () => {
   const { access, accessEvents } = await openBroker({ accessMode: 'observe' });
   for (const kind of ['send', 'send', 'send', 'pull'])
-    access.require(access.askerOf(null, PEER), 'anyUser', { kind });
+    access.require(access.principalOf(null, PEER), 'anyUser', { kind });
   match(accessEvents[1]?.about ?? '', /^omittedBefore=2$/);
 });
 
@@ -128,11 +133,14 @@ for (const [accessMode, network, peer, isOnClientPort, isAllowed] of [
       accessMode,
       gate: { ownAddresses: ['10.0.0.9'], adminFrom: range === null ? [] : [range] },
     });
-    const asker = { ...access.askerOf(null, peer), ...(isOnClientPort && { isPortOpen: false }) };
-    const administer = () => access.require(asker, [onTopic('t', 'delete')], REQUEST);
+    const principal = {
+      ...access.principalOf(null, peer),
+      ...(isOnClientPort && { isPortOpen: false }),
+    };
+    const administer = () => access.require(principal, [onTopic('t', 'delete')], REQUEST);
     if (isAllowed) administer();
     else throws(administer, { name: 'BrokerError' });
-    if (accessMode !== 'enforce') access.require(asker, [onTopic('t', 'pub')], REQUEST);
+    if (accessMode !== 'enforce') access.require(principal, [onTopic('t', 'pub')], REQUEST);
   });
 }
 

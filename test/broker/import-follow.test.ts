@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LONG_POLLS_MAX } from '../../src/cli/import/copier.ts';
-import { IN_FLIGHT_MAX, SourceTrouble } from '../../src/client/rocketmq/classic-connection.ts';
+import { IN_FLIGHT_MAX, SourceError } from '../../src/client/rocketmq/classic-connection.ts';
 import { exportMarkOf, MIGRATION_PROPERTY } from '../../src/protocol/message/migration-marks.ts';
 import { MemoryRocketMq } from '../cli/memory-rocketmq.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
@@ -187,7 +187,7 @@ test('a message that RocketMQ will not give ends the import with the remedy', as
     there.addTopic(TOPIC, 2, config);
     there.send(TOPIC, 1);
     const error = await run.ended();
-    ok(error instanceof SourceTrouble);
+    ok(error instanceof SourceError);
     match(error.remedy ?? '', remedy);
   }
 });

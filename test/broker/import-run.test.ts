@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { SourceTrouble } from '../../src/client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../src/client/rocketmq/classic-connection.ts';
 import { MemoryRocketMq } from '../cli/memory-rocketmq.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { consumed, importOnce } from './import-scene.ts';
@@ -10,12 +10,12 @@ import { consumed, importOnce } from './import-scene.ts';
 /** One process: it runs until its RocketMQ is gone, or everything is here. */
 async function runOnce(fixture: Fixture, there: MemoryRocketMq): Promise<boolean> {
   const dead = new AbortController();
-  const note = () => dead.abort(new SourceTrouble('killed'));
+  const note = () => dead.abort(new SourceError('killed'));
   try {
     const state = await importOnce(fixture, there, { signal: dead.signal, note });
     return state.unknown.length === 0;
   } catch (error) {
-    if (!(error instanceof SourceTrouble)) throw error;
+    if (!(error instanceof SourceError)) throw error;
     return false;
   }
 }

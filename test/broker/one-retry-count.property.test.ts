@@ -20,7 +20,7 @@ const ATTEMPTS_MAX = 6;
 const PAUSE_MS = 4 * 60_000;
 const DEFAULT_RETRIES = 16;
 
-type Door = 'pull' | 'receive';
+type CallerTrust = 'pull' | 'receive';
 
 /** What a new member that pulls finds, in the queues of both topics. */
 async function pulled({ serve }: Fixture): Promise<readonly StoredMessage[]> {
@@ -56,12 +56,12 @@ async function pulled({ serve }: Fixture): Promise<readonly StoredMessage[]> {
 }
 
 test('members of both kinds have one count of attempts, and one dead letter in the end', async () => {
-  const doors = fc.array(fc.constantFrom<Door>('pull', 'receive'), {
+  const acceptors = fc.array(fc.constantFrom<CallerTrust>('pull', 'receive'), {
     minLength: ATTEMPTS_MAX,
     maxLength: ATTEMPTS_MAX,
   });
   await fc.assert(
-    fc.asyncProperty(doors, fc.boolean(), async (order, hasFall) => {
+    fc.asyncProperty(acceptors, fc.boolean(), async (order, hasFall) => {
       const fixture = await openBroker();
       const { clock, receive, replica, send, serve } = fixture;
       await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
@@ -70,8 +70,8 @@ test('members of both kinds have one count of attempts, and one dead letter in t
       await serve({ kind: 'topicPut', topic: RETRY_TOPIC, queueCount: 1 }, 'topicPut');
       await send({ messageId: 'poison' });
       const attempts: number[] = [];
-      for (const door of order) {
-        if (door === 'pull') {
+      for (const acceptor of order) {
+        if (acceptor === 'pull') {
           const found = await pulled(fixture);
           for (const { reconsumeTimes } of found) attempts.push(reconsumeTimes + 1);
         } else {

@@ -42,7 +42,7 @@ async function aGroup(t: TestContext, groupId: string) {
 type Group = Awaited<ReturnType<typeof aGroup>>;
 
 /** The door of a node, and what it knows of the other group. */
-function aDoor(here: Group, there: Group) {
+function aAcceptor(here: Group, there: Group) {
   const view = { isSilent: false, isRouteOld: false, isNameServerUp: true, isKnown: true };
   const others = {
     get names() {
@@ -80,7 +80,7 @@ for (const [kind, ordered] of KINDS) {
   /** Group b has the first message; then the topic was extended to a. */
   const extended = async (t: TestContext) => {
     const [a, b] = [await aGroup(t, 'broker-a'), await aGroup(t, 'broker-b')];
-    const [atA, atB] = [aDoor(a, b), aDoor(b, a)];
+    const [atA, atB] = [aAcceptor(a, b), aAcceptor(b, a)];
     await b.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
     await atA.send(ordered);
     await a.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');

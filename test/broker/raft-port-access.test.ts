@@ -4,7 +4,7 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AccessGate } from '../../src/broker/front/access/access-gate.ts';
 import { isOperation } from '../../src/broker/front/access/enforcement.ts';
-import { judgedReply } from '../../src/broker/front/access/grpc-asker.ts';
+import { authorizedReply } from '../../src/broker/front/access/grpc-principal.ts';
 import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
@@ -35,9 +35,9 @@ async function refusedKinds(gate: AccessGate, ip: string): Promise<readonly stri
   for (const form of FORMS) {
     const act = async () => ({ kind: 'answer', response: { kind: 'done' } }) as const;
     const asked = { form, request: emptyRequest(form) };
-    const reply = await judgedReply(
+    const reply = await authorizedReply(
       gate,
-      gate.askerOf(null, `${ip}:1`),
+      gate.principalOf(null, `${ip}:1`),
       { ...asked, purpose: 'any' },
       act,
       String,
@@ -70,7 +70,7 @@ for (const accessMode of ['off', 'observe'] as const) {
     });
     deepEqual(await refusedKinds(access, OUTSIDER), ALL);
     for (const ip of [BROKER, '10.9.0.7']) deepEqual(await refusedKinds(access, ip), []);
-    access.requireNode(access.askerOf(null, `${OUTSIDER}:1`), { kind: 'stream' });
+    access.requireNode(access.principalOf(null, `${OUTSIDER}:1`), { kind: 'stream' });
   });
 }
 

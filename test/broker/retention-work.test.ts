@@ -112,7 +112,7 @@ class Stage {
   /** Counts the leader's looks at messages during a pass. @returns the counts by turn of the event loop */
   async countedPass(): Promise<readonly number[]> {
     const { clock, replica } = this;
-    const { catalog, queues } = replica.state.tables;
+    const { messageList, queues } = replica.state.tables;
     const turns = [0];
     const counted =
       <Args extends unknown[], Result>(read: (...args: Args) => Result) =>
@@ -121,7 +121,7 @@ class Stage {
         return read(...args);
       };
     queues.unit = counted(queues.unit.bind(queues));
-    catalog.storeTimestampMs = counted(catalog.storeTimestampMs.bind(catalog));
+    messageList.storeTimestampMs = counted(messageList.storeTimestampMs.bind(messageList));
     const setTimer = clock.setTimer.bind(clock);
     clock.setTimer = (delayMs, onFire) =>
       setTimer(delayMs, () => {

@@ -1,7 +1,7 @@
 /** A rotation that keeps the old secret valid for a time. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Asker } from '../../src/broker/front/access/access-gate.ts';
+import type { Principal } from '../../src/broker/front/access/access-gate.ts';
 import { parseToken } from '../../src/protocol/security/access-token.ts';
 import { signatureOfHeaders, signedHeaders } from '../../src/protocol/security/signature.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
@@ -26,9 +26,9 @@ async function start(featureLevel?: number) {
       headers['authorization'] ?? '',
       headers['x-mq-date-time'] ?? '',
     );
-    return access.askerOf(signature, peer);
+    return access.principalOf(signature, peer);
   };
-  const isIn = (asker: Asker) => access.objectionTo(asker, 'anyUser') === null;
+  const isIn = (principal: Principal) => access.objectionTo(principal, 'anyUser') === null;
   const valid = () => [0, 1, 2, 3, 4, 5].filter((number) => isIn(signIn(number)));
   await rotate(0);
   return { ...fixture, change, rotate, signIn, isIn, valid };
@@ -41,7 +41,7 @@ test('the old secret, its tokens and its open streams last as long as was said',
     { kind: 'userToken', user: 'alice', validForMs: 9 * HOUR_MS },
     'userToken',
   );
-  const others = () => [isIn(stream), isIn(access.askerOf(parseToken(token), '10.0.0.1:1'))];
+  const others = () => [isIn(stream), isIn(access.principalOf(parseToken(token), '10.0.0.1:1'))];
   const { user } = await rotate(1, HOUR_MS);
   equal(user.oldSecretUntilMs, clock.wallMs() + HOUR_MS);
   clock.jump(HOUR_MS - 1);

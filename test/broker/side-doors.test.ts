@@ -131,7 +131,7 @@ async function unlessRefused<T>(work: Promise<T>): Promise<T | null> {
   }
 }
 
-type Door = (scene: TenantScene) => Pick<BrokerGateway, 'call'>;
+type CallerTrust = (scene: TenantScene) => Pick<BrokerGateway, 'call'>;
 
 interface Findings {
   /** `request: what it did` */
@@ -140,7 +140,7 @@ interface Findings {
 }
 
 async function explore(
-  door: Door,
+  acceptor: CallerTrust,
   runs: readonly { readonly forms: readonly Form[]; readonly rights: readonly Right[] }[],
 ): Promise<Findings> {
   const [breaches, answered] = [new Set<string>(), new Set<string>()];
@@ -159,7 +159,7 @@ async function explore(
     for (const form of shuffled(forms, random)) {
       const request = drawer.draw(form);
       const before = settings();
-      const answer = await unlessRefused(door(scene).call(request, scene.context));
+      const answer = await unlessRefused(acceptor(scene).call(request, scene.context));
       if (answer !== null) answered.add(form.kind);
       const records = stored();
       if (records.length > 0) unchanged.delete(rights);
@@ -213,10 +213,10 @@ test('whatever a user receives or causes to be stored, a rule allows', async () 
 });
 
 test('the property finds the side doors of a gate that judges only the names in a request', async () => {
-  const byNames: Door = ({ access, gateway }) => ({
+  const byNames: CallerTrust = ({ access, gateway }) => ({
     call: (request, context) => {
       const needs = BROKER_CALLS.formOf(request).needsOf(request);
-      return access.judged(ALICE, needs, request, () => gateway.call(request, context));
+      return access.withAuthorization(ALICE, needs, request, () => gateway.call(request, context));
     },
   });
   const forms = named('sendBack', 'groupChange', 'resetOffset');

@@ -11,7 +11,7 @@ import type {
   OutgoingMessage,
 } from '../../src/broker/common/broker-api.ts';
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
-import type { Asker } from '../../src/broker/front/access/access-gate.ts';
+import type { Principal } from '../../src/broker/front/access/access-gate.ts';
 import { checkedAnswer } from '../../src/protocol/requests/broker-requests.ts';
 import type { Action, ResourceKind } from '../../src/protocol/security/access.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
@@ -25,7 +25,7 @@ export type Tenant = (typeof TENANTS)[number];
 export type Right = readonly [resource: ResourceKind, name: string, action: Action];
 
 export const USER = { user: 'alice', secret: 'correct horse' };
-export const ALICE: Asker = { kind: 'user', name: USER.user, from: '10.0.0.1' };
+export const ALICE: Principal = { kind: 'user', name: USER.user, from: '10.0.0.1' };
 
 export interface Names {
   readonly offsets: PhysicalOffset[];

@@ -95,14 +95,14 @@ test('an offset that the log reaches only after the lookup is refused', async ()
   const scene = await openTenants(READER);
   const { access, context, gateway } = scene;
   const asked: string[] = [];
-  const door = access.behind(ALICE, {
+  const acceptor = access.behind(ALICE, {
     ...asAlice(scene),
     call: (request) => {
       asked.push(request.kind);
       return gateway.call(request, context);
     },
   });
-  await rejects(door.call(sendBack(2 ** 40), context), { code: 'badRequest' });
+  await rejects(acceptor.call(sendBack(2 ** 40), context), { code: 'badRequest' });
   deepEqual(asked, ['findByPlace']);
 });
 

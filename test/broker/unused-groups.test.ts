@@ -61,7 +61,7 @@ const USES: readonly ((fixture: Fixture) => Promise<unknown>)[] = [
   },
 ];
 
-test('across uses and fail-overs, a group is deleted never before its time, and at most a day after it', async () => {
+test('across uses and failovers, a group is deleted never before its time, and at most a day after it', async () => {
   const step = fc.oneof(
     fc.record({ use: fc.nat(USES.length - 1) }),
     fc.record({ leaderlessHours: fc.integer({ min: 1, max: 40 }) }),

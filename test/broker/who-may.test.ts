@@ -8,7 +8,7 @@ import { createHmac } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
-import type { AccessGate, Asker } from '../../src/broker/front/access/access-gate.ts';
+import type { AccessGate, Principal } from '../../src/broker/front/access/access-gate.ts';
 import { changeHandlers } from '../../src/broker/front/http/api/changes.ts';
 import { questionHandlers } from '../../src/broker/front/http/api/questions.ts';
 import { needsOfMessages, needsOfPage } from '../../src/broker/front/http/http-access.ts';
@@ -67,8 +67,8 @@ async function whoMay(
   ask: (name: (typeof ASKERS)[number]) => Promise<Outcome> | Outcome,
 ): Promise<string> {
   const allowed: string[] = [];
-  for (const asker of ASKERS) {
-    if ((await ask(asker)) === 'answered') allowed.push(asker ?? 'nobody');
+  for (const principal of ASKERS) {
+    if ((await ask(principal)) === 'answered') allowed.push(principal ?? 'nobody');
   }
   const key = allowed.join(', ');
   const words = WORDS[key];
@@ -79,12 +79,12 @@ async function whoMay(
 function judged(access: AccessGate, needs: Needs): Promise<string> {
   return whoMay((name) => {
     const from = '10.0.0.1';
-    const asker: Asker =
+    const principal: Principal =
       name === null
         ? { kind: 'nobody', from, why: { message: 'unsigned' } }
         : { kind: 'user', name, from };
     try {
-      access.require(asker, needs, { kind: 'any' });
+      access.require(principal, needs, { kind: 'any' });
       return 'answered';
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;

@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { judge } from '../../src/broker/common/judge.ts';
+import { authorize } from '../../src/broker/common/authorize.ts';
 import { ruleText } from '../../src/cli/definitions/model.ts';
 import { importRules } from '../../src/cli/import/rules.ts';
 import { importUsers } from '../../src/cli/import/users.ts';
@@ -149,7 +149,7 @@ test('the rules allow no more than the policies, and less only with a warning', 
     for (const name of ['ab', 'abc', 'a', 'b']) {
       for (const from of ['10.0.0.1', '10.0.0.2', '10.0.0.3']) {
         const need = { resource: 'topic', name, anyOf: ['pub'] } as const;
-        const { isAllowed } = judge({ isSuper: false, rules: rows }, need, from);
+        const { isAllowed } = authorize({ isSuper: false, rules: rows }, need, from);
         const there = decisionsThere([first, second], name, from);
         if (isAllowed) ok(there.includes('Allow'), `wider: ${name} from ${from}`);
         else ok(!there.includes('Allow') || notes.length > 0, `narrower: ${name} from ${from}`);

@@ -106,7 +106,7 @@ async function inCluster(
   const healMs = await healed(cluster, executor, plan, workloads, problems);
   stopping.abort();
   await running;
-  problems.push(...executor.troubles);
+  problems.push(...executor.errors);
   // Who does not come back cannot be read to the end either.
   if (problems.length === 0) {
     problems.push(...(await drainAll(workloads, context, patienceOf(plan, DRAIN_TIMEOUT_MS))));

@@ -1,4 +1,4 @@
-/** The workload `sites`: a slow link that is cut under the two-site rule, a fail-over, and `site reconcile`. */
+/** The workload `sites`: a slow link that is cut under the two-site rule, a failover, and `site reconcile`. */
 import { deepEqual, ok } from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import { anomaliesOf, cell } from './smoke-cell.ts';
 const programs = await keyedPrograms();
 const { namespaces } = await lookAtMachine();
 
-test('two sites lose nothing under the rule, and what a fail-over loses is listed and sent again', {
+test('two sites lose nothing under the rule, and what a failover loses is listed and sent again', {
   skip: typeof programs === 'string' ? programs : (namespaces ?? false),
   timeout: 280_000,
 }, async (t) => {

@@ -96,7 +96,7 @@ async function play(stage: Stage, script: Script, features: readonly Feature[]):
   const { groups, ledger, operator, timeline } = stage;
   const random = new Prng(script.seed, 'starts');
   // The nodes register, and the broker groups find each other.
-  await timeline.sleep((stage.cluster.hasSeveral ? OTHER_GROUPS.lookPeriodMs : 0) + 1_000);
+  await timeline.sleep((stage.cluster.hasSeveral ? OTHER_GROUPS.pollPeriodMs : 0) + 1_000);
   for (const topic of TOPICS) await operator.createTopic(topic);
   for (const group of groups) await operator.createGroup(group);
   for (const group of groups) {

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { checkTopicName } from '../../src/broker/common/names.ts';
-import { failureText, troubleText } from '../../src/page/format.ts';
+import { errorText, failureText } from '../../src/page/format.ts';
 import { WORDINGS } from '../../src/page/reasons/wordings.ts';
 import { en, zh } from '../../src/page/words.ts';
 import { BrokerError, errorOfFailure, failureReplyOf } from '../../src/protocol/broker-error.ts';
@@ -67,9 +67,9 @@ test('rewording a message does not change the Chinese', () => {
   // `staleRules` only quotes another failure.
   for (const code of CODES.filter((each) => each !== 'staleRules')) {
     const reworded = { ...sampleOf(code), message: 'Other words.' };
-    match(troubleText(reworded, zh), /\p{Script=Han}/u);
-    equal(troubleText(reworded, zh), troubleText(sampleOf(code), zh));
-    equal(troubleText(reworded, en), 'Other words.');
+    match(errorText(reworded, zh), /\p{Script=Han}/u);
+    equal(errorText(reworded, zh), errorText(sampleOf(code), zh));
+    equal(errorText(reworded, en), 'Other words.');
   }
 });
 
@@ -80,7 +80,7 @@ test('a quoted failure is worded by its own reason, also after forwarding', () =
   const reply = BROKER_CALLS.decodeReply(sent);
   ok(reply.kind === 'failure');
   match(reply.message, /^The catalogue .* By those that it has: Other words\.$/);
-  match(troubleText(errorOfFailure(reply), zh), /^目录没有应答.*：用户“shop”已禁用或不存在。$/);
+  match(errorText(errorOfFailure(reply), zh), /^目录没有应答.*：用户“shop”已禁用或不存在。$/);
 });
 
 test('the failures of 0.3.0, which have no reason, read as those with one', () => {
@@ -88,28 +88,28 @@ test('the failures of 0.3.0, which have no reason, read as those with one', () =
   const differing = lines.filter((line) => {
     const [name, message = ''] = line.split('\t');
     const sample = sampleOf(name as Declared);
-    return troubleText({ code: sample.code, message }, zh) !== troubleText(sample, zh);
+    return errorText({ code: sample.code, message }, zh) !== errorText(sample, zh);
   });
-  deepEqual(differing, [], 'add them to src/page/sentences/templates.ts');
+  deepEqual(differing, [], 'add them to src/page/messages/templates.ts');
 });
 
 test("a user's text stays whole, even if it has the words of the message", () => {
   const name = 'a" has 1 characters, the most is 2. Shorten it.';
-  match(troubleText(thrownBy(checkTopicName, name), zh), /^主题名称“a.*Shorten it\.”含有/);
+  match(errorText(thrownBy(checkTopicName, name), zh), /^主题名称“a.*Shorten it\.”含有/);
 });
 
 test("a user's text is neither filled in nor translated", () => {
   for (const user of ['{count}', '<count>', '$&', 'nobody']) {
     const error = brokerError('tooManyRules', { user, count: 9, countMax: 8 });
     ok(error.message.startsWith(`User "${user}" would have 9 rules`));
-    ok(troubleText(error, zh).startsWith(`用户“${user}”将有 9 条规则`));
+    ok(errorText(error, zh).startsWith(`用户“${user}”将有 9 条规则`));
   }
 });
 
 test('a reason that is unknown or lacks a value falls back to the message', () => {
   for (const code of ['ofTomorrow', 'constructor', 'quotaRate']) {
     const failure = { code: 'busy', message: 'Other words.', reason: { code, values: {} } };
-    match(troubleText(failure, zh), /^服务繁忙.*Other words\.$/);
+    match(errorText(failure, zh), /^服务繁忙.*Other words\.$/);
   }
 });
 
@@ -156,5 +156,5 @@ test('the phrases of 0.3.0, which have no reason, read as those with one', () =>
     const [name, message = ''] = line.split('\t');
     return failureText({ message }, zh) !== failureText(wordedSample(name as Code), zh);
   });
-  deepEqual(differing, [], 'add them to src/page/sentences/templates.ts');
+  deepEqual(differing, [], 'add them to src/page/messages/templates.ts');
 });

@@ -1,8 +1,8 @@
 /** The server gives the page no sentence without a reason code, and the text of released versions is still translated. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { toChinese } from '../../src/page/sentences/chinese.ts';
-import { CHINESE } from '../../src/page/sentences/templates.ts';
+import { toChinese } from '../../src/page/messages/chinese.ts';
+import { CHINESE } from '../../src/page/messages/templates.ts';
 import { codesEn, codesZh } from '../../src/page/words/codes.ts';
 import { CHECK_IDS } from '../../src/protocol/admin/admin-plan.ts';
 import { BROKER_ERROR_CODES } from '../../src/protocol/broker-error.ts';

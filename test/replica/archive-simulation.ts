@@ -9,7 +9,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { CorruptionError } from '../../src/base/errors.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
-import { ArchiveKeeper } from '../../src/broker/group/archive/archive-keeper.ts';
+import { ArchiveReconciler } from '../../src/broker/group/archive/archive-reconciler.ts';
 import { firstUnarchivedOf } from '../../src/broker/group/archive/archived-end.ts';
 import type { GroupContext } from '../../src/broker/group/context.ts';
 import { StoreError } from '../../src/io/object-store.ts';
@@ -62,7 +62,7 @@ export class ArchiveSimulation {
   readonly #random: Prng;
   readonly #bug: PlantedBug | null;
   readonly #store = new MemoryObjectStore();
-  readonly #keepers = new WeakMap<RunningNode, ArchiveKeeper>();
+  readonly #reconcilers = new WeakMap<RunningNode, ArchiveReconciler>();
   readonly #archivers: (Promise<Follower> | null)[] = [null, null];
   /** The store time of each message, by queue offset. */
   readonly #timesMs: number[] = [];
@@ -179,9 +179,10 @@ export class ArchiveSimulation {
   async #ask(request: ArchiveReportRequest): Promise<ArchiveStanding> {
     const leader = this.#it.group.serving;
     if (leader === null) throw new NoLeader();
-    const keeper = this.#keepers.get(leader) ?? new ArchiveKeeper(this.#contextOf(leader));
-    this.#keepers.set(leader, keeper);
-    return keeper
+    const reconciler =
+      this.#reconcilers.get(leader) ?? new ArchiveReconciler(this.#contextOf(leader));
+    this.#reconcilers.set(leader, reconciler);
+    return reconciler
       .handlers()
       .archiveReport.answer(request, { remainingMs: 1_000, signal: NEVER, isRetry: false });
   }

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LogIndex, NodeId } from '../../src/base/units.ts';
+import { CheckpointProposer } from '../../src/replica/consistency-check/checkpoint-proposer.ts';
 import {
   type CheckpointEvent,
-  CheckpointJudge,
-} from '../../src/replica/consistency-check/checkpoint-judge.ts';
-import { CheckpointProposer } from '../../src/replica/consistency-check/checkpoint-proposer.ts';
+  CheckpointVerifier,
+} from '../../src/replica/consistency-check/checkpoint-verifier.ts';
 import type { Divergence, Standing } from '../../src/replica/consistency-check/divergence.ts';
 import type { RecordsProposal } from '../../src/replica/replica.ts';
 import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
@@ -16,7 +16,7 @@ import { type GroupOptions, messageProposal, ReplicaGroup } from './replica-grou
 
 interface Watched {
   readonly proposer: CheckpointProposer;
-  readonly judge: CheckpointJudge;
+  readonly judge: CheckpointVerifier;
   readonly events: CheckpointEvent[];
   readonly wrong: Divergence[];
   readonly damages: LogDamage[];
@@ -47,7 +47,7 @@ class WatchedGroup {
     const [wrong, damages]: [Divergence[], LogDamage[]] = [[], []];
     const onFatal = (error: unknown): void => assert.fail(String(error));
     const common = { replica, clock, onFatal, onDamage: (each: LogDamage) => damages.push(each) };
-    const judge = new CheckpointJudge({
+    const judge = new CheckpointVerifier({
       ...common,
       witnesses: { standingAt: async (address, index) => this.#standingAt(address, index) },
       onEvent: (event) => events.push(event),

@@ -188,18 +188,18 @@ for (const { who, far, mbit, roundTripMs, isSending } of LINKS) {
 }
 
 /** More entries and more bytes than the window of a peer takes. */
-async function latenciesMs(trouble: ((sites: Sites) => unknown) | null): Promise<number[]> {
-  const sites = await Sites.start(3, trouble === null ? null : STANDBY);
+async function latenciesMs(error: ((sites: Sites) => unknown) | null): Promise<number[]> {
+  const sites = await Sites.start(3, error === null ? null : STANDBY);
   for (const nodeId of sites.group.nodeIds) {
     sites.link(nodeId, { delayMs: 1, bytesPerSecond: Number.POSITIVE_INFINITY });
   }
   await sites.send(1);
-  await trouble?.(sites);
+  await error?.(sites);
   const latencies: number[] = [];
   while (latencies.length < 1.1 * INFLIGHT_COUNT_MAX) {
     latencies.push(await sites.send(INFLIGHT_SIZE_BYTES_MAX / INFLIGHT_COUNT_MAX));
   }
-  if (trouble !== null) assert.ok(sites.farBytes < INFLIGHT_SIZE_BYTES_MAX, 'the standby lags');
+  if (error !== null) assert.ok(sites.farBytes < INFLIGHT_SIZE_BYTES_MAX, 'the standby lags');
   await sites.stop();
   return latencies;
 }
@@ -207,14 +207,14 @@ async function latenciesMs(trouble: ((sites: Sites) => unknown) | null): Promise
 test('each send takes as long with a slow, a stalled or a dead standby as with none', async () => {
   const want = await latenciesMs(null);
   assert.ok(Math.min(...want) >= 2, 'a send waits for a round trip to a voter');
-  const troubles: Record<string, (sites: Sites) => unknown> = {
+  const errors: Record<string, (sites: Sites) => unknown> = {
     'a slow link': (sites) => sites.link(FAR, { delayMs: 50, bytesPerSecond: 10 * MBIT }),
     'a silent link': (sites) => sites.link(FAR, { delayMs: HOUR_MS, bytesPerSecond: MBIT }),
     'a hung disk': (sites) => Object.assign(sites, { stalled: FAR }),
     'a dead process': (sites) => sites.group.kill(FAR),
   };
-  for (const [name, trouble] of Object.entries(troubles)) {
-    assert.deepEqual(await latenciesMs(trouble), want, name);
+  for (const [name, error] of Object.entries(errors)) {
+    assert.deepEqual(await latenciesMs(error), want, name);
   }
 });
 

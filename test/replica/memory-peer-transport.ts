@@ -8,8 +8,8 @@ import type { Clock, Timer } from '../../src/io/clock.ts';
 import type { LoggedMembership } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { LocalRosterOptions } from '../../src/replica/peers/handshake.ts';
-import { PeerBook } from '../../src/replica/peers/peer-book.ts';
 import type { ManagedLink } from '../../src/replica/peers/peer-links.ts';
+import { PeerRegistry } from '../../src/replica/peers/peer-registry.ts';
 import { InboundSession, OutboundSession } from '../../src/replica/peers/peer-session.ts';
 import type {
   PeerCounters,
@@ -166,7 +166,7 @@ class MemoryLink implements ManagedLink {
 export class MemoryPeers implements PeerTransport {
   readonly #options: MemoryPeersOptions;
   readonly #self: NodeId;
-  readonly #book: PeerBook<MemoryLink>;
+  readonly #book: PeerRegistry<MemoryLink>;
   readonly #counts = newPeerCounts();
   #receiver: PeerReceiver | null = null;
   #closed = false;
@@ -174,7 +174,7 @@ export class MemoryPeers implements PeerTransport {
   constructor(options: MemoryPeersOptions) {
     this.#options = options;
     this.#self = options.log.identity.nodeId;
-    this.#book = new PeerBook<MemoryLink>({
+    this.#book = new PeerRegistry<MemoryLink>({
       ...options,
       createLink: (peer) => {
         const link: MemoryLink = new MemoryLink(options.clock, () => this.#connect(peer, link));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
-import { firstTermOf, heirOf } from '../../src/raft/incarnation.ts';
+import { firstTermOf, successorOf } from '../../src/raft/incarnation.ts';
 import type { MembershipStep } from '../../src/raft/membership.ts';
 import { demoting, LIFT, promoting } from '../sim/site-operator.ts';
 import { raiseToLevel3 } from './group-views.ts';
@@ -136,7 +136,7 @@ test('a lone voter of the second site goes on with all that was acknowledged, in
   const fenced = await group.outcomeOf(group.node(far).replica.fence(7));
   assert.equal(fenced.kind, 'fenced');
   const survivors = [fenced.survivor];
-  assert.equal(heirOf(survivors)?.nodeId, far);
+  assert.equal(successorOf(survivors)?.nodeId, far);
   await group.kill(far);
   const { replica } = await group.start(far);
   const force = { number: 7, id: 'x', survivors };

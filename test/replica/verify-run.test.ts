@@ -39,7 +39,7 @@ async function verified(
   const parts = {
     replica,
     clock: group.clock,
-    snapshots: replica.snapshotKeeper?.files ?? null,
+    snapshots: replica.snapshotService?.files ?? null,
     standingAt: async () => null,
     withScratch: <T>(work: (store: MemoryKvStore) => Promise<T>) => work(new MemoryKvStore()),
     onDamage: (damage: LogDamage) => void damages.push(damage),
@@ -199,7 +199,7 @@ test('a run ends when whoever asked goes away', async () => {
   const parts = {
     replica,
     clock: group.clock,
-    snapshots: replica.snapshotKeeper?.files ?? null,
+    snapshots: replica.snapshotService?.files ?? null,
     standingAt: async () => null,
     withScratch: async () => 'not wanted',
     onDamage: () => {},

@@ -1,4 +1,4 @@
-/** Planted bugs of the two-site rule and of the forced fail-over. */
+/** Planted bugs of the two-site rule and of the forced failover. */
 import { type Canary, withRules } from './canary.ts';
 
 export const SITE_CASES: readonly Canary[] = [
@@ -18,9 +18,9 @@ export const SITE_CASES: readonly Canary[] = [
   },
   {
     id: 'any-heir',
-    bug: 'A fail-over continues the log of the survivor that answered first',
+    bug: 'A failover continues the log of the survivor that answered first',
     hazard: 'H13',
-    bugs: withRules({ heirOf: (survivors) => survivors[0] ?? null }),
+    bugs: withRules({ successorOf: (survivors) => survivors[0] ?? null }),
     witnesses: [{ muted: [], foundBy: ['S2'], profile: 'fail-over-3', seedCountMax: 100 }],
   },
   {

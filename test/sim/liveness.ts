@@ -4,7 +4,7 @@
  * - core: a random majority of voters is healed, everything else stays as it is for ever. A leader is
  *   there within five election timeouts, and every client of the core gets an answer.
  *   If it lacks a second site, the operator lifts the two-site rule.
- * - failingOver: instead of that, after a fence. All is healed, and the operator repeats an interrupted fail-over.
+ * - failingOver: instead of that, after a fence. All is healed, and the operator repeats an interrupted failover.
  * - healed: everybody is up and connected; all members hold and have applied the same.
  * - cold: all die at once and restart; the same digest comes back.
  *

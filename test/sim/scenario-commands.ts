@@ -57,7 +57,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   priority: (stage, [id, ...rest]) => change(stage, id, ['priority', ...rest]),
   /** change n1 promote n4 remove n2: several steps in one change. Also: demote n2, zone n2 a, rule zone, rule none. */
   change: (stage, [id, ...rest]) => change(stage, id, rest),
-  /** fence 1 n2 n3: the first phase of the fail-over to incarnation 1. */
+  /** fence 1 n2 n3: the first phase of the failover to incarnation 1. */
   fence: (stage, [word, ...ids]) => {
     const number = Number(word);
     for (const id of ids) stage.running(id).step({ kind: 'fence', tag: number, number });

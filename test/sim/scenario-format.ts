@@ -79,7 +79,7 @@ export function formatEffect(effect: Effect): string | null {
     case 'fenceResult':
     case 'forceResult': {
       const { outcome } = effect;
-      if (outcome.kind === 'refused') return `refuses the fail-over: ${outcome.why}`;
+      if (outcome.kind === 'refused') return `refuses the failover: ${outcome.why}`;
       return outcome.kind === 'forced'
         ? 'has forced its membership'
         : `is fenced at ${formatId(outcome.survivor.last)}`;

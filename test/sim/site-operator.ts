@@ -1,4 +1,4 @@
-/** An operator who moves roles between sites, sets and lifts the two-site rule, and forces fail-overs. */
+/** An operator who moves roles between sites, sets and lifts the two-site rule, and forces failovers. */
 import { Term } from '../../src/base/units.ts';
 import { incarnationOf } from '../../src/raft/incarnation.ts';
 import type { Member, Membership, MembershipStep } from '../../src/raft/membership.ts';
@@ -28,7 +28,7 @@ const ABANDONED_ONE_IN = 6;
 export class SiteOperator implements Checker {
   readonly #world: World;
   readonly #sites: SiteProfile;
-  readonly #heirOf: SafetyRules['heirOf'];
+  readonly #successorOf: SafetyRules['successorOf'];
   readonly #attempts: Attempt[] = [];
   /** A spare joins one history only. */
   readonly #spares: SimNode[];
@@ -39,7 +39,7 @@ export class SiteOperator implements Checker {
   constructor(world: World, sites: SiteProfile, voterCount: number, rules: SafetyRules) {
     this.#world = world;
     this.#sites = sites;
-    this.#heirOf = rules.heirOf;
+    this.#successorOf = rules.successorOf;
     this.#founders = world.nodes.slice(0, voterCount + sites.standbyCount);
     this.#spares = world.nodes.slice(this.#founders.length);
   }
@@ -120,9 +120,9 @@ export class SiteOperator implements Checker {
 
   #force({ tag, number, nodes }: Attempt): void {
     const survivors = nodes.flatMap(({ fenced }) => (fenced?.tag === tag ? fenced.survivor : []));
-    const heir = nodes.find(({ id }) => id === this.#heirOf(survivors)?.nodeId);
-    if (heir === undefined || !this.#runs(heir)) return;
-    heir.step({ kind: 'force', tag, number, id: `attempt-${tag}`, survivors });
+    const successor = nodes.find(({ id }) => id === this.#successorOf(survivors)?.nodeId);
+    if (successor === undefined || !this.#runs(successor)) return;
+    successor.step({ kind: 'force', tag, number, id: `attempt-${tag}`, survivors });
   }
 
   #stepsOf({ plan, pick }: SiteOp, membership: Membership): readonly MembershipStep[] {

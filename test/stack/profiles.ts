@@ -33,7 +33,7 @@ export interface StackProfile {
   readonly hasOldEntries: boolean;
   /** A node that has old entries to apply takes seconds for it, and may be elected meanwhile. */
   readonly buildsSlowly: boolean;
-  /** Roles and the two-site rule change all the time, and the run ends with a forced fail-over. */
+  /** Roles and the two-site rule change all the time, and the run ends with a forced failover. */
   readonly hasSites: boolean;
   /** Mean time between two commands of operators; null: there are none. */
   readonly loss: LossProfile | null;

@@ -2,7 +2,7 @@
  * An operator who puts three nodes in two zones and, all through the storm, demotes and promotes them, and sets and
  * lifts the two-site rule. Afterwards the group fails over to all of its nodes, which must lose nothing.
  */
-import { heirOf, type Survivor } from '../../src/raft/incarnation.ts';
+import { type Survivor, successorOf } from '../../src/raft/incarnation.ts';
 import type { Membership, MembershipStep } from '../../src/raft/membership.ts';
 import { Prng } from '../prng.ts';
 import { demoting, LIFT, promoting } from '../sim/site-operator.ts';
@@ -54,12 +54,14 @@ export class SiteChanges {
     const survivors: Survivor[] = answers.flatMap((one) =>
       one.kind === 'fenced' ? one.survivor : [],
     );
-    const heir = replicas.find((one) => one.status().nodeId === heirOf(survivors)?.nodeId);
-    const forcing = heir?.force({ number: INCARNATION, id: 'drill', survivors });
+    const successor = replicas.find(
+      (one) => one.status().nodeId === successorOf(survivors)?.nodeId,
+    );
+    const forcing = successor?.force({ number: INCARNATION, id: 'drill', survivors });
     const outcome = forcing && (await world.await(forcing, PHASE_MS));
     const voterCount = outcome?.kind === 'forced' ? outcome.membership.membership.voters.length : 0;
     if (voterCount === world.nodes.length) return;
-    world.observer.violation('L3', `the fail-over fails: ${JSON.stringify([answers, outcome])}`);
+    world.observer.violation('L3', `the failover fails: ${JSON.stringify([answers, outcome])}`);
   }
 
   #stepsFor({ members, voters, policy }: Membership): readonly MembershipStep[] {

@@ -16,9 +16,9 @@ import { liveRows } from '../../src/store/state/snapshot/live-rows.ts';
 import type { StateSnapshot } from '../../src/store/state/snapshot/state-snapshot.ts';
 import { outcomeOffset } from '../../src/store/state/tables/messages/key-index.ts';
 import {
-  CATALOG_UNITS_PER_CHUNK,
-  decodeCatalogMeta,
-} from '../../src/store/state/tables/messages/message-catalog.ts';
+  decodeMessageListMeta,
+  MESSAGE_LIST_UNITS_PER_CHUNK,
+} from '../../src/store/state/tables/messages/message-list.ts';
 import { UNITS_PER_CHUNK } from '../../src/store/state/tables/messages/queue-unit.ts';
 
 type Rows = Pick<KvView, 'get' | 'range'>;
@@ -48,8 +48,8 @@ export function liveDumpOf(store: Rows): readonly string[] {
   const exported = new Set(
     [...liveRows({ ...bound(store), close: () => {} })].map(({ key }) => key),
   );
-  const journal = store.get(TABLE.catalogMeta);
-  const first = journal === null ? 0 : decodeCatalogMeta(journal).first;
+  const journal = store.get(TABLE.messageListMeta);
+  const first = journal === null ? 0 : decodeMessageListMeta(journal).first;
   const windowMeta = store.get(TABLE.windowMeta);
   const head = windowMeta === null ? 0 : new RowReader(windowMeta).u64();
   const minOf = new Map<string, number>();
@@ -73,8 +73,10 @@ export function liveDumpOf(store: Rows): readonly string[] {
         const isLate = readU32Key(key, 13) >= Math.floor(min / UNITS_PER_CHUNK);
         return isLate && liveTopics.has(readU32Key(key, 1));
       }
-      if (table === TABLE.catalogChunk) {
-        return readU32Key(key, 5) >= Math.floor(Math.min(first, head) / CATALOG_UNITS_PER_CHUNK);
+      if (table === TABLE.messageListChunk) {
+        return (
+          readU32Key(key, 5) >= Math.floor(Math.min(first, head) / MESSAGE_LIST_UNITS_PER_CHUNK)
+        );
       }
       return exported.has(key);
     })

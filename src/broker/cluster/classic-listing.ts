@@ -24,8 +24,9 @@ export function classicListing(state: State, groupId: string, topics: readonly T
       const { queueCount, permission } = config;
       return isUsed(state, config) ? { queueCount, permission: permission & ~WRITE_BIT } : UNLISTED;
     }
-    // A retired group goes on listing, so that the topic has a route until its heir has registered.
-    if (!answersTo.has(home)) answersTo.set(home, [home, ...state.heirsOf(home)].includes(groupId));
+    // A retired group goes on listing, so that the topic has a route until its successor has registered.
+    if (!answersTo.has(home))
+      answersTo.set(home, [home, ...state.successorsOf(home)].includes(groupId));
     if (answersTo.get(home) === false) return UNLISTED;
     const positions = homes.get(home) ?? [];
     homes.set(home, positions);

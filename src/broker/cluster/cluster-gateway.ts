@@ -293,7 +293,7 @@ export class ClusterGateway implements Gateway {
     };
     const budgetMs = Math.min(call.remainingMs, GATEWAY_LIMITS.callMsMax);
     const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
-    const context = { deadlineAtMonotonicMs, signal, principals: call.principals };
+    const context = { deadlineAtMonotonicMs, signal, authorizedUsers: call.authorizedUsers };
     try {
       const response = await (isLoneSend(request)
         ? this.#send(request, context)

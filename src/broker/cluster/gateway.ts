@@ -144,7 +144,7 @@ class GroupGateway implements Gateway {
     const { clock, replica } = this.#options;
     const budgetMs = Math.min(call.remainingMs, GATEWAY_LIMITS.callMsMax);
     const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
-    const context = { deadlineAtMonotonicMs, signal, principals: call.principals };
+    const context = { deadlineAtMonotonicMs, signal, authorizedUsers: call.authorizedUsers };
     try {
       const response = await this.#calls.run(call.request, context, call);
       return { kind: 'answer', response };

@@ -4,6 +4,7 @@
  */
 
 import { InFlightMap } from '../../base/in-flight-map.ts';
+import { distinctAuthorizedUsers } from '../common/authorized-users.ts';
 import {
   type AckRequest,
   BrokerError,
@@ -12,7 +13,6 @@ import {
 } from '../common/broker-api.ts';
 import { NEVER } from '../common/call-scope.ts';
 import { JOINT_CALLS as LIMITS } from '../common/limits.ts';
-import { distinctPrincipals } from '../common/principals.ts';
 
 interface Waiting {
   readonly request: AckRequest;
@@ -75,8 +75,8 @@ export class JointAcks {
     const deadlineAtMonotonicMs = Math.min(
       ...calls.map(({ context }) => context.deadlineAtMonotonicMs),
     );
-    const principals = distinctPrincipals(calls.map(({ context }) => context));
-    const joint = { deadlineAtMonotonicMs, signal: NEVER, principals };
+    const authorizedUsers = distinctAuthorizedUsers(calls.map(({ context }) => context));
+    const joint = { deadlineAtMonotonicMs, signal: NEVER, authorizedUsers };
     const context = calls.length === 1 ? first.context : joint;
     try {
       const handles = calls.flatMap(({ request }) => request.handles);

@@ -210,12 +210,13 @@ export class LeaderCalls {
   async #serveHere(attempt: Attempt, term: Term | null): Promise<TryResult> {
     const { broker, replica } = this.#options;
     const isStillRight = () => term === null || replica.leadership()?.term === term;
-    const principals = term === null ? undefined : attempt.context.principals;
+    const authorizedUsers = term === null ? undefined : attempt.context.authorizedUsers;
     const asked = this.#currentRequest(attempt);
-    const request = principals === undefined ? asked : this.#versions.admit(asked, principals);
+    const request =
+      authorizedUsers === undefined ? asked : this.#versions.admit(asked, authorizedUsers);
     const scope = this.#openScope(attempt, isStillRight);
     const isPoll = BROKER_CALLS.formOf(attempt.request).stream === 'polls';
-    if (isPoll && principals !== undefined) this.#polls.set(scope, attempt);
+    if (isPoll && authorizedUsers !== undefined) this.#polls.set(scope, attempt);
     const serving = broker.serve(request, scope);
     try {
       const first = await scope.race(serving);
@@ -255,7 +256,7 @@ export class LeaderCalls {
         leaderTerm: replica.term(),
         retried: attempt.retried,
         request: this.#currentRequest(attempt),
-        principals: attempt.context.principals,
+        authorizedUsers: attempt.context.authorizedUsers,
       },
       scope.signal,
     );
@@ -340,8 +341,8 @@ export class LeaderCalls {
     for (const scope of this.#scopes.values()) scope.onLeadershipChange();
   }
 
-  #objectionTo({ context: { principals } }: Attempt): BrokerError | null {
-    return principals === undefined ? null : this.#versions.objectionTo(principals);
+  #objectionTo({ context: { authorizedUsers } }: Attempt): BrokerError | null {
+    return authorizedUsers === undefined ? null : this.#versions.objectionTo(authorizedUsers);
   }
 
   /** A write that was admitted before the change may still commit: the two are concurrent. */

@@ -71,9 +71,9 @@ export class OtherGroups {
 
   /** Resolves when the name servers were asked for the first time. */
   async start(): Promise<void> {
-    await this.#look();
+    await this.#poll();
     if (this.#isClosed) return;
-    this.#timer = this.#options.clock.setTimer(OTHER_GROUPS.lookPeriodMs, () => void this.start());
+    this.#timer = this.#options.clock.setTimer(OTHER_GROUPS.pollPeriodMs, () => void this.start());
   }
 
   /** Sorted. */
@@ -103,7 +103,7 @@ export class OtherGroups {
 
   /** Asks the name servers again. */
   async refresh(): Promise<void> {
-    if (!this.#isClosed) await this.#look();
+    if (!this.#isClosed) await this.#poll();
   }
 
   /** Asks the name servers again for the nodes of these groups. */
@@ -194,7 +194,7 @@ export class OtherGroups {
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { client, clusterId, groupId } = this.#options;
     client.directory.forget();
     let found: readonly KnownGroup[] = [];

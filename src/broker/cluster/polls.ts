@@ -89,12 +89,12 @@ async function pollOne(
   { ask, clock }: PollOptions,
   brokerGroup: string,
   request: ReceiveRequest,
-  { deadlineAtMonotonicMs, principals, signal }: CallContext,
+  { deadlineAtMonotonicMs, authorizedUsers, signal }: CallContext,
 ): Promise<Received | BrokerError> {
   const untilMs = clock.monotonicMs() + request.waitMs + OTHER_GROUPS.pollSlackMs;
   const context = {
     signal,
-    principals,
+    authorizedUsers,
     deadlineAtMonotonicMs: Math.min(deadlineAtMonotonicMs, untilMs),
   };
   try {

@@ -83,7 +83,7 @@ async function askSpan(
 }
 
 /**
- * Where a reset or a fail-over sends the member. A span that it has just read does not count: its offset there may be unsaved.
+ * Where a reset or a failover sends the member. A span that it has just read does not count: its offset there may be unsaved.
  * @returns null while the reset has not reached all earlier spans
  */
 async function resetTargetOf(
@@ -101,7 +101,7 @@ async function resetTargetOf(
   const { resetId, resetEpoch, resetTo } = pending;
   const missed = earlier.find((span) => !isLater(span) && span.resetId < resetId);
   if (missed !== undefined) {
-    // As the order gate does: the reset may have been interrupted, or lost in a fail-over.
+    // As the order gate does: the reset may have been interrupted, or lost in a failover.
     const { topic, topicId } = layout.placement;
     const queues = [{ queueId, resetId, resetEpoch, resetTo, isSkipping: false, isPulled: true }];
     await options.ask(
@@ -121,7 +121,7 @@ async function resetTargetOf(
     ({ consumerOffset, end, first, hasOffset }) =>
       hasOffset && consumerOffset < end && (first >= queueOffset || queueOffset > target),
   );
-  // A fail-over records no reset in the other broker groups. One that the member has never pulled from has no offset.
+  // A failover records no reset in the other broker groups. One that the member has never pulled from has no offset.
   const unread = chain.find(
     ({ end, hasOffset, min }) => !hasOffset && Math.max(min, queueOffset) < end,
   );

@@ -17,7 +17,7 @@ import {
   type QueueStats,
 } from '../common/broker-api.ts';
 import { layoutsOf } from '../common/drafts.ts';
-import { formerNameRefusal, hasFormerName, keeperOf } from '../common/former-names.ts';
+import { formerNameRefusal, hasFormerName, holderOf } from '../common/former-names.ts';
 import {
   groupNumbered,
   numberOf,
@@ -130,7 +130,7 @@ function routeInTopic(
   }
   if (request.kind === 'queueProgress') return progress(options, layout, request, context);
   if (request.kind === 'findByKey') return findByKey(options, layout, request, context);
-  if (request.kind === 'queueLock') return options.ask(keeperOf(options, layout), request, context);
+  if (request.kind === 'queueLock') return options.ask(holderOf(options, layout), request, context);
   const queue = 'queueId' in request ? layout.queues[request.queueId ?? -1] : undefined;
   if (queue === undefined) return null;
   if (request.kind === 'pull') return pullFixed(options, layout, queue, request, context);

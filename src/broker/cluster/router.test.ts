@@ -32,7 +32,7 @@ async function aCluster(holders: readonly string[] = NAMES) {
   const groupOf = (name: string): WatchedGateway => groups.get(name) as WatchedGateway;
   for (const name of holders) await groupOf(name).addTopic(TOPIC, 2);
   let turn = 0;
-  const doors = NAMES.map((groupId): Pick<BrokerGateway, 'call' | 'makeTopic'> => {
+  const acceptors = NAMES.map((groupId): Pick<BrokerGateway, 'call' | 'makeTopic'> => {
     const names = NAMES.filter((name) => name !== groupId);
     const routeOf = (group: string, topic: string): TopicRoute => {
       const { local } = groupOf(group);
@@ -61,7 +61,7 @@ async function aCluster(holders: readonly string[] = NAMES) {
       makeTopic: (topic) => router.makeTopic(topic, 2, CONTEXT),
     };
   });
-  const at = (node: number) => doors[node % doors.length] as (typeof doors)[number];
+  const at = (node: number) => acceptors[node % acceptors.length] as (typeof acceptors)[number];
   return { clock, groupOf, at };
 }
 
@@ -98,7 +98,7 @@ test('whatever node is asked, each message comes once and is acknowledged anywhe
   const nodes = fc.array(fc.nat(2), { minLength: 1, maxLength: 30 });
   const holders = fc.subarray(NAMES, { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(holders, nodes, nodes, async (having, senders, askers) => {
+    fc.asyncProperty(holders, nodes, nodes, async (having, senders, principals) => {
       const { at } = await aCluster(having);
       for (const [i, node] of senders.entries()) {
         await ask(at(node), { kind: 'send', messages: [aMessage(`m${i}`)] }, CONTEXT);
@@ -106,14 +106,14 @@ test('whatever node is asked, each message comes once and is acknowledged anywhe
       const received: string[] = [];
       const handles: string[] = [];
       for (let i = 0; received.length < senders.length; i++) {
-        const { messages } = await ask(at(askers[i % askers.length] ?? 0), poll, CONTEXT);
+        const { messages } = await ask(at(principals[i % principals.length] ?? 0), poll, CONTEXT);
         ok(messages.length > 0, 'a poll finds what is there, in whichever group');
         received.push(...messages.map(({ messageId }) => messageId));
         handles.push(...messages.map(({ handle }) => handle));
       }
       deepEqual(received.sort(), senders.map((_, i) => `m${i}`).sort());
       const request = { kind: 'ack', group: 'g', topic: TOPIC, handles } as const;
-      const { outcomes } = await ask(at(askers[0] ?? 0), request, CONTEXT);
+      const { outcomes } = await ask(at(principals[0] ?? 0), request, CONTEXT);
       deepEqual(new Set(outcomes), new Set(['ok']));
     }),
   );
@@ -168,13 +168,13 @@ test('a topic that is asked for everywhere is made in one group, and found by al
 test('a group in trouble does not hold up a poll; when all are, it fails', async () => {
   const { at, groupOf } = await aCluster();
   await ask(at(1), { kind: 'send', messages: [aMessage('m')] }, CONTEXT);
-  const trouble = new BrokerError('timeout', 'no leader');
-  groupOf('a').refusals.set('receive', trouble);
+  const failure = new BrokerError('timeout', 'no leader');
+  groupOf('a').refusals.set('receive', failure);
   equal((await ask(at(0), poll, CONTEXT)).messages.length, 1);
-  for (const name of NAMES) groupOf(name).refusals.set('receive', trouble);
+  for (const name of NAMES) groupOf(name).refusals.set('receive', failure);
   await ask(at(0), poll, CONTEXT).then(
     () => ok(false, 'no group could be asked'),
-    (error: unknown) => equal(error, trouble),
+    (error: unknown) => equal(error, failure),
   );
 });
 

@@ -6,9 +6,9 @@
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { worded } from '../../protocol/failures/reasons.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { BrokerError, BrokerRequest, Principal } from '../common/broker-api.ts';
+import { authorizedUserOf, keepsRights } from '../common/authorized-users.ts';
+import type { AuthorizedUser, BrokerError, BrokerRequest } from '../common/broker-api.ts';
 import { FRESHNESS } from '../common/freshness.ts';
-import { keepsRights, principalOf } from '../common/principals.ts';
 import type { User } from '../common/views.ts';
 
 interface History {
@@ -37,8 +37,8 @@ export class RuleVersions {
   }
 
   /** A temporary error: the caller's node gives the final refusal once it has the change. null: all decisions stand. */
-  objectionTo(principals: readonly Principal[]): BrokerError | null {
-    const outdated = principals.find((principal) => !this.#stands(principal));
+  objectionTo(authorizedUsers: readonly AuthorizedUser[]): BrokerError | null {
+    const outdated = authorizedUsers.find((authorizedUser) => !this.#stands(authorizedUser));
     return outdated === undefined ? null : rightsChanged(outdated);
   }
 
@@ -46,10 +46,10 @@ export class RuleVersions {
    * @returns the request to serve. Sends of several users share one, and only those of an outdated user are marked as refused.
    * @throws BrokerError if the whole request is refused
    */
-  admit(request: BrokerRequest, principals: readonly Principal[]): BrokerRequest {
-    const objection = this.objectionTo(principals);
+  admit(request: BrokerRequest, authorizedUsers: readonly AuthorizedUser[]): BrokerRequest {
+    const objection = this.objectionTo(authorizedUsers);
     if (objection === null) return request;
-    const outdated = principals.filter((principal) => !this.#stands(principal));
+    const outdated = authorizedUsers.filter((authorizedUser) => !this.#stands(authorizedUser));
     const named = request.kind === 'sendDrafts' ? request.quotaUsers.map(({ user }) => user) : [];
     if (named.length < 2 || !outdated.every(({ user }) => named.includes(user))) throw objection;
     const refusals = new Map(outdated.map((each) => [each.user, rightsChanged(each)]));
@@ -57,12 +57,13 @@ export class RuleVersions {
     return marked;
   }
 
-  #stands({ user: name, rules, secret }: Principal): boolean {
+  #stands({ user: name, rules, secret }: AuthorizedUser): boolean {
     const history = this.#note(name);
     if (history === null || !history.user.isEnabled || !history.accepted.includes(rules))
       return false;
     const { user } = history;
-    const isProved = (sealedSecret: string) => principalOf(user, sealedSecret).secret === secret;
+    const isProved = (sealedSecret: string) =>
+      authorizedUserOf(user, sealedSecret).secret === secret;
     if (isProved(user.sealedSecret) || isProved('')) return true;
     return user.oldSecrets?.some(({ sealedSecret }) => isProved(sealedSecret)) === true;
   }
@@ -75,12 +76,15 @@ export class RuleVersions {
     }
     if (before?.user === user) return before;
     const kept = before !== undefined && keepsRights(before.user, user) ? before.accepted : [];
-    const accepted = [...kept.slice(-FRESHNESS.formerVersionsMax), principalOf(user, '').rules];
+    const accepted = [
+      ...kept.slice(-FRESHNESS.formerVersionsMax),
+      authorizedUserOf(user, '').rules,
+    ];
     this.#histories.set(name, { user, accepted });
     return { user, accepted };
   }
 }
 
-function rightsChanged({ user }: Principal): BrokerError {
+function rightsChanged({ user }: AuthorizedUser): BrokerError {
   return brokerError('staleRules', { why: worded('rightsChanged', { user }) });
 }

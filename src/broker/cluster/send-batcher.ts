@@ -9,6 +9,7 @@
 import type { Clock } from '../../io/clock.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { fixedQueueOf, isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
+import { distinctAuthorizedUsers } from '../common/authorized-users.ts';
 import {
   BrokerError,
   type BrokerErrorCode,
@@ -23,7 +24,6 @@ import { queueKeysOf } from '../common/drafts.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
 import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits.ts';
 import { ENTRY_MARK_LENGTH_MAX } from '../common/message-identity.ts';
-import { distinctPrincipals } from '../common/principals.ts';
 import { endedEarly } from './gateway-errors.ts';
 import { type AskGroup, callWith } from './send-call.ts';
 import { type Lane, type QueuedSend, SendLanes, type SpreadKey } from './send-lanes.ts';
@@ -263,8 +263,8 @@ export class SendBatcher {
     let latestMs = 0;
     for (const each of contexts) latestMs = Math.max(latestMs, each.deadlineAtMonotonicMs);
     const limitMs = isOfQueues ? this.#options.clock.monotonicMs() + LIMITS.callMs : latestMs;
-    const principals = distinctPrincipals(contexts);
-    return { deadlineAtMonotonicMs: Math.min(latestMs, limitMs), signal: NEVER, principals };
+    const authorizedUsers = distinctAuthorizedUsers(contexts);
+    return { deadlineAtMonotonicMs: Math.min(latestMs, limitMs), signal: NEVER, authorizedUsers };
   }
 
   /** @param results null: declined */

@@ -61,10 +61,10 @@ function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsR
   const topics = new Set<string>();
   const quotaUsers: SendDraftsRequest['quotaUsers'][number][] = [];
   // The leader must tell the users of a mixed call apart, to refuse only those who have lost their rights.
-  const firstUser = principalIn(sends[0]!); // a call is made for a send
-  const isMixed = sends.some((send) => principalIn(send) !== firstUser);
+  const firstUser = authorizedUserIn(sends[0]!); // a call is made for a send
+  const isMixed = sends.some((send) => authorizedUserIn(send) !== firstUser);
   sends.forEach((send, from) => {
-    const { topic, quotaUser: user = isMixed ? principalIn(send) : undefined } = send;
+    const { topic, quotaUser: user = isMixed ? authorizedUserIn(send) : undefined } = send;
     if (topic !== sends[from - 1]?.topic) topics.add(topic);
     if (user !== quotaUsers.at(-1)?.user) quotaUsers.push({ from, user });
   });
@@ -84,8 +84,8 @@ function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsR
   return { ...request, sends: drafted };
 }
 
-function principalIn({ context }: EncodedSend): string | undefined {
-  return context.principals?.[0]?.user;
+function authorizedUserIn({ context }: EncodedSend): string | undefined {
+  return context.authorizedUsers?.[0]?.user;
 }
 
 /** The classic port writes its drafts one behind the other, so most calls need no copy. */

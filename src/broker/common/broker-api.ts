@@ -5,18 +5,18 @@
 
 import {
   type AnswerTo,
+  type AuthorizedUser,
   type BrokerRequest,
   type BrokerResponse,
   type DraftedSend,
   isAnswerTo,
   type LiveNode,
-  type Principal,
   type SendReceipt,
   type TopicRoute,
 } from '../../protocol/broker-api.ts';
 import type { SettingValues } from '../../protocol/cluster-settings.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
-import type { ByteSpan } from '../../protocol/message/message-index-fields.ts';
+import type { ByteRange } from '../../protocol/message/message-index-fields.ts';
 import type { ConsumerGroupView, TopicView } from './views.ts';
 
 export * from '../../protocol/broker-api.ts';
@@ -43,7 +43,7 @@ export interface CallContext {
   /** Aborted when the client has gone away. */
   readonly signal: AbortSignal;
   /** The users for whom the call is made. Absent: it needed no authorization. */
-  readonly principals?: readonly Principal[] | undefined;
+  readonly authorizedUsers?: readonly AuthorizedUser[] | undefined;
 }
 
 /** A receipt for each message, or why the send failed. Any error other than BrokerError is a bug. */
@@ -56,7 +56,7 @@ export interface EncodedSend {
   readonly drafted: DraftedSend;
   readonly quotaUser: string | undefined;
   /** Where the id lies, if the classic port wrote it straight from its frame and in ASCII. The receipt of a new message may then lack the id. */
-  readonly plainId: ByteSpan | null;
+  readonly plainId: ByteRange | null;
   readonly context: CallContext;
   /** Called once. */
   onResult(result: SendResult): void;

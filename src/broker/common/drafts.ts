@@ -87,7 +87,7 @@ export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
 
 /**
  * Whether the drafts of another process may share a call: they are the records of one send, which begins with the one
- * topic that access control has judged. @throws BrokerError when the bytes are not records
+ * topic that access control has authorized. @throws BrokerError when the bytes are not records
  */
 export function isOneSend({ topics, drafts, sends }: SendDraftsRequest): boolean {
   const layouts = layoutsOf(viewOf(drafts));

@@ -1,6 +1,6 @@
 /**
  * A classic consumer names a queue by broker name and id. When a spread topic becomes fixed, only the home's name stays.
- * When a home retires, its name leads to its heir, for all topics. Until its route is new, a member still comes with the
+ * When a home retires, its name leads to its successor, for all topics. Until its route is new, a member still comes with the
  * queues of the former names, and with their offsets. Taken for another queue, those would repeat or skip messages.
  */
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
@@ -14,7 +14,7 @@ interface NamedQueue {
 }
 
 /** The broker group that answers to the name of the topic's home. */
-export function keeperOf({ listed }: Numbering, { placement }: TopicLayout): string {
+export function holderOf({ listed }: Numbering, { placement }: TopicLayout): string {
   const seen = new Set<string>();
   let name = placement.home;
   for (; !seen.has(name); name = listed(name)?.heir || name) seen.add(name);
@@ -32,9 +32,9 @@ export function hasFormerName(
   const home = isFixed(layout) ? layout.placement.home : here.groupId;
   if (brokerName !== '' && brokerName !== home && here.listed(brokerName) !== null) return true;
   if (!isFixed(layout) || here.groupId === home) return false;
-  if (here.groupId !== keeperOf(here, layout)) return true;
+  if (here.groupId !== holderOf(here, layout)) return true;
   if (brokerName !== '') return false;
-  // An heir answers to its own name too. Old clients do not tell the two apart, so they wait until all routes are new.
+  // A successor answers to its own name too. Old clients do not tell the two apart, so they wait until all routes are new.
   const { stopped } = layout.placement;
   const fixedAtMs = stopped.find(({ brokerGroup }) => brokerGroup === home)?.atMs;
   return fixedAtMs !== undefined && nowMs < fixedAtMs + PULL_LIMITS.formerRouteMs;

@@ -173,7 +173,7 @@ export const QUEUE_LOCKS = {
   lockMs: 60_000,
   /** A lock with more time left than this is not renewed, which saves an entry. */
   renewBelowMs: 35_000,
-  /** Clients learn the heir of a broker name within 30 s, and a lock from just before that lasts its time. */
+  /** Clients learn the successor of a broker name within 30 s, and a lock from just before that lasts its time. */
   handOverMs: 90_000,
   /** For the retired group's answer. Members wait 1 s for a lock. */
   handOverCallMs: 500,
@@ -188,7 +188,7 @@ export const CLOCKS = {
   /** A jump that persists for this long is accepted as a correction. */
   jumpLastsMsMin: 60_000,
   /** How often a node checks its own clock, and the others' clocks while its own is wrong. */
-  lookPeriodMs: 1_000,
+  pollPeriodMs: 1_000,
   comparePeriodMs: 10_000,
   /** How long a leader that has never compared its clock delays requests and timers: two attempts. */
   firstComparisonMsMax: 2_500,
@@ -471,7 +471,7 @@ export const GATEWAY_LIMITS = {
 /** Limits for what a node caches about the other broker groups. */
 export const OTHER_GROUPS = {
   /** How often name servers are asked which groups there are. */
-  lookPeriodMs: 10_000,
+  pollPeriodMs: 10_000,
   /** A cached topic route of another group expires after this time. */
   routeAgeMsMax: 2_000,
   /** The same for a group that is closed for the topic and has never stored it. */
@@ -523,10 +523,10 @@ export const IMPORT_LIMITS = {
 
 /** The leader's watch over its standbys. */
 export const STANDBYS = {
-  lookPeriodMs: 250,
+  pollPeriodMs: 250,
   /** After an election, a send that the bound would refuse waits this long for the standbys to answer. */
   firstWordMsMax: 2_000,
-  firstWordLookMs: 20,
+  firstWordPollMs: 20,
   /** While messages flow, the positions are written to the log this often, and at once when a standby falls silent. */
   markPeriodMs: 5_000,
 } as const;

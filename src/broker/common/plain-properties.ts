@@ -10,7 +10,7 @@ import { unreachable } from '../../base/assert.ts';
 import type { ByteBuilder } from '../../base/byte-builder.ts';
 import { indexOfByte, KnownText, printableEnd, tokenEnd } from '../../base/byte-scan.ts';
 import { KIB } from '../../base/sizes.ts';
-import type { ByteSpan } from '../../protocol/message/message-index-fields.ts';
+import type { ByteRange } from '../../protocol/message/message-index-fields.ts';
 import {
   FIFO_TYPE,
   joinKeys,
@@ -55,7 +55,7 @@ const ADDED_SIZE_BYTES =
   NAME.sender.length + SENDER_LENGTH + NAME.region.length + REGION.length + 4;
 
 /** What the way of a plain message depends on. The span is that of its id. */
-export interface PlainProperties extends ByteSpan {
+export interface PlainProperties extends ByteRange {
   readonly messageGroup: string | undefined;
   /** Leaders below feature level 4 know only ASCII as plain. */
   readonly isAscii: boolean;
@@ -84,8 +84,8 @@ function scan(
   to: number,
   barredKinds: number,
 ): PlainProperties | null {
-  let id: ByteSpan | null = null;
-  let group: ByteSpan | null = null;
+  let id: ByteRange | null = null;
+  let group: ByteRange | null = null;
   let seen = 0;
   let isAscii = true;
   let sizeBytes = to - from;

@@ -4,14 +4,14 @@
  */
 import { TRAFFIC } from './limits.ts';
 
-/** A span moves on in steps, and includes the step that has begun. RocketMQ has the same steps. */
-const SPANS = {
+/** A period moves on in steps, and includes the step that has begun. RocketMQ has the same steps. */
+const PERIODS = {
   minute: { stepMs: 10_000, stepCount: 6 },
   hour: { stepMs: 600_000, stepCount: 6 },
   day: { stepMs: 3_600_000, stepCount: 24 },
 } as const;
-export type Span = keyof typeof SPANS;
-const SPAN_NAMES: readonly Span[] = ['minute', 'hour', 'day'];
+export type Period = keyof typeof PERIODS;
+const PERIOD_NAMES: readonly Period[] = ['minute', 'hour', 'day'];
 
 /** Without a topic: the total over all topics and consumer groups. */
 export interface Flow {
@@ -20,7 +20,7 @@ export interface Flow {
   readonly group?: string;
 }
 
-export interface SpanVolume {
+export interface PeriodVolume {
   readonly messageCount: number;
   readonly sizeBytes: number;
   readonly lengthMs: number;
@@ -33,7 +33,7 @@ interface Step {
 }
 
 /** Only the steps in which something happened, the oldest first. */
-type Steps = Record<Span, Step[]>;
+type Steps = Record<Period, Step[]>;
 
 /** All times are monotonic. */
 export class RecentTraffic {
@@ -54,11 +54,11 @@ export class RecentTraffic {
     addTo(steps, messageCount, sizeBytes, nowMs);
   }
 
-  volumeOf(flow: Flow, span: Span, nowMs: number): SpanVolume {
-    const { stepCount, stepMs } = SPANS[span];
+  volumeOf(flow: Flow, period: Period, nowMs: number): PeriodVolume {
+    const { stepCount, stepMs } = PERIODS[period];
     const first = Math.floor(nowMs / stepMs) - stepCount + 1;
     const steps = flow.topic === undefined ? this.#totals[flow.kind] : this.#flows.get(keyOf(flow));
-    const within = steps?.[span].filter(({ number }) => number >= first) ?? [];
+    const within = steps?.[period].filter(({ number }) => number >= first) ?? [];
     return {
       messageCount: within.reduce((sum, step) => sum + step.messageCount, 0),
       sizeBytes: within.reduce((sum, step) => sum + step.sizeBytes, 0),
@@ -77,14 +77,14 @@ function noSteps(): Steps {
 }
 
 function addTo(all: Steps, messageCount: number, sizeBytes: number, nowMs: number): void {
-  for (const span of SPAN_NAMES) {
-    const steps = all[span];
-    const number = Math.floor(nowMs / SPANS[span].stepMs);
+  for (const period of PERIOD_NAMES) {
+    const steps = all[period];
+    const number = Math.floor(nowMs / PERIODS[period].stepMs);
     const last = steps.at(-1);
     if (last?.number === number) {
       last.messageCount += messageCount;
       last.sizeBytes += sizeBytes;
-    } else if (steps.push({ number, messageCount, sizeBytes }) > SPANS[span].stepCount) {
+    } else if (steps.push({ number, messageCount, sizeBytes }) > PERIODS[period].stepCount) {
       steps.shift();
     }
   }

@@ -17,14 +17,14 @@ import {
   quotaExceeded,
   type Subjects,
 } from '../common/quota-meters.ts';
-import type { Asker } from './access/access-gate.ts';
+import type { Principal } from './access/access-gate.ts';
 
 /** Takes slots at the node, which counts the connections of all its front processes. @throws BrokerError */
 export type SlotLender = (subjects: Subjects, connection: AbortSignal) => Promise<void>;
 
 export interface Payer {
   /** null without access control. */
-  readonly asker: Asker | null;
+  readonly principal: Principal | null;
   /** Aborts when the client's connection closes. */
   readonly connection: AbortSignal;
 }
@@ -45,8 +45,12 @@ export class QuotaGate {
     return this.#meters.isOn;
   }
 
-  behind(asker: Asker | null, connection: AbortSignal, gateway: BrokerGateway): BrokerGateway {
-    const payer = { asker, connection };
+  behind(
+    principal: Principal | null,
+    connection: AbortSignal,
+    gateway: BrokerGateway,
+  ): BrokerGateway {
+    const payer = { principal, connection };
     return {
       call: (request, context) => this.call(payer, gateway, request, context),
       local: gateway.local,
@@ -57,13 +61,13 @@ export class QuotaGate {
 
   /** Takes the slots that the request needs, and calls the gateway in the payer's name. */
   call(
-    { asker, connection }: Payer,
+    { principal, connection }: Payer,
     gateway: BrokerGateway,
     request: BrokerRequest,
     context: CallContext,
   ): Promise<BrokerResponse> {
-    const subjects = subjectsOf(request, asker?.kind === 'user' ? asker.name : undefined);
-    const charged = asker === null ? request : chargedTo(asker, request);
+    const subjects = subjectsOf(request, principal?.kind === 'user' ? principal.name : undefined);
+    const charged = principal === null ? request : chargedTo(principal, request);
     const taking = subjects === null ? null : this.#take(subjects, connection);
     if (taking === null) return gateway.call(charged, context);
     const refuse = (refusal: unknown) =>
@@ -116,9 +120,9 @@ function hold(meters: readonly Meter[], connection: AbortSignal): void {
 }
 
 /** Replaces whatever user the caller has named. Only nodes pass a name on. */
-export function chargedTo(asker: Asker, request: BrokerRequest): BrokerRequest {
-  if (asker.kind === 'node') return request;
-  const quotaUser = asker.kind === 'user' ? asker.name : undefined;
+export function chargedTo(principal: Principal, request: BrokerRequest): BrokerRequest {
+  if (principal.kind === 'node') return request;
+  const quotaUser = principal.kind === 'user' ? principal.name : undefined;
   switch (request.kind) {
     case 'send':
     case 'receive':

@@ -12,7 +12,7 @@ import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront } from '../common/front-requests.ts';
 import { RETENTION } from '../common/limits.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
-import { DayKeeper } from './account/day-keeper.ts';
+import { DayReconciler } from './account/day-reconciler.ts';
 import type { ActivitySources } from './activity/handlers.ts';
 import type { IntegrityReport } from './admin/view/node-report.ts';
 import type { Surroundings } from './catalogue/head.ts';
@@ -187,7 +187,7 @@ export function ownTasks(
     new Founding(context),
     context.standbys,
     new TermRecorder(context),
-    new DayKeeper(context),
+    new DayReconciler(context),
     renewer,
     retentionOf(context, purger, options),
     holding,

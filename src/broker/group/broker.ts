@@ -23,7 +23,7 @@ import { activityHandlers } from './activity/handlers.ts';
 import { TrafficHistory } from './activity/traffic-history.ts';
 import { spreadHandlers } from './admin/spread/leader-standing.ts';
 import { nodeReport } from './admin/view/node-report.ts';
-import { ArchiveKeeper } from './archive/archive-keeper.ts';
+import { ArchiveReconciler } from './archive/archive-reconciler.ts';
 import { type BrokerOptions, boundsOf, openContext, ownTasks } from './broker-setup.ts';
 import { Catalogue } from './catalogue/catalogue.ts';
 import { Changes } from './catalogue/changes.ts';
@@ -118,7 +118,7 @@ export class Broker {
   readonly #receive: ReceiveMessage;
   readonly #pulling: Pulling;
   readonly #followerReads: FollowerReads;
-  readonly archive: ArchiveKeeper;
+  readonly archive: ArchiveReconciler;
   readonly #holding: Holding;
   readonly #tasks: readonly LeaderTask[];
   readonly #handlers: Handlers;
@@ -139,7 +139,7 @@ export class Broker {
     this.lags = new LagWatch(context);
     this.history = new TrafficHistory(context, this.lags);
     this.outlook = new RetentionOutlook(context, boundsOf(options), this.#pollers);
-    this.archive = new ArchiveKeeper(context);
+    this.archive = new ArchiveReconciler(context);
     this.capacity = context.capacity;
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;

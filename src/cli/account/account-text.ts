@@ -92,7 +92,7 @@ const GROUP_DAY_ROWS: readonly Row<GroupCounts>[] = [
 const TOPIC_NOTES: Readonly<Record<TopicNote, string>> = {
   upgrade: 'The topic is older than the counting, which began with an upgrade.',
   failOver:
-    'The log has been through a fail-over. What that lost is in no count: see `mq-raft site reconcile`.',
+    'The log has been through a failover. What that lost is in no count: see `mq-raft site reconcile`.',
   dayOpen: 'The day has not ended, so its closing balance can still change.',
 };
 

@@ -3,7 +3,7 @@ import { accountCsv, lossesCsv } from '../../client/account-csv.ts';
 import { dateOf, topicPeriodOf } from '../../client/account-figures.ts';
 import type { TopicDay } from '../../client/day-accounts.ts';
 import { closedDay, linesOfDay } from '../../store/archive/read/days.ts';
-import { archiveTrouble, type KeyOptions, openArchive } from '../archive/access.ts';
+import { explainArchiveError, type KeyOptions, openArchive } from '../archive/access.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, OutputForm } from '../invocation/invocation.ts';
@@ -30,7 +30,7 @@ export async function* archivedDay(
     // Its signature has been checked, so it is what an archiver wrote.
     for await (const line of linesOfDay(archive, closed)) yield JSON.parse(line) as TopicDay;
   } catch (error) {
-    throw archiveTrouble(error, url);
+    throw explainArchiveError(error, url);
   }
 }
 

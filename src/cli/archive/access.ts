@@ -168,7 +168,7 @@ export function masterKeyIn(invocation: Invocation, path: string | undefined): U
 }
 
 /** @returns the error to throw; unexpected errors are returned unchanged */
-export function archiveTrouble(error: unknown, url: string): unknown {
+export function explainArchiveError(error: unknown, url: string): unknown {
   const [name, options] = [printable(url), { cause: error }];
   if (error instanceof ArchiveRefusal)
     return new CliError(
@@ -205,5 +205,5 @@ export function archiveTrouble(error: unknown, url: string): unknown {
 }
 
 export function explained<T>(url: string, work: Promise<T>): Promise<T> {
-  return work.catch((error: unknown) => Promise.reject(archiveTrouble(error, url)));
+  return work.catch((error: unknown) => Promise.reject(explainArchiveError(error, url)));
 }

@@ -13,7 +13,7 @@ const KEY = 'k'.repeat(44);
 const PLANTED = 'PLAINTEXT';
 const RESTORE = ['restore', '/a', '--to', '/new', '--node', 'm1=h:1'];
 
-/** Of three messages one is consumed and one is a dead letter. A fourth is sent later, and then the topic is purged. */
+/** Archives three messages: one is consumed, one is a dead letter, one waits. A fourth is sent later, and then the topic is purged. */
 async function anArchive(isEncrypted = false) {
   const terminal = new MemoryTerminal((_, address) => reportOf(address));
   const broker = await openBroker();

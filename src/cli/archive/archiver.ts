@@ -11,12 +11,12 @@ import { ARCHIVE_LIMITS, ARCHIVE_POLL_MS } from '../../store/archive/limits.ts';
 import { isoOf } from '../../store/archive/read/moment.ts';
 import type { ArchiveWriter } from '../../store/archive/write/archive-writer.ts';
 import { Follower, type FollowerEvent } from '../../store/archive/write/follower.ts';
-import { CliError, troubleOf, usageError } from '../invocation/cli-error.ts';
+import { CliError, errorReportOf, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { jsonLine } from '../output/json.ts';
-import { archiveTrouble, beginWriter, type KeyOptions } from './access.ts';
+import { beginWriter, explainArchiveError, type KeyOptions } from './access.ts';
 import { closeDays } from './close-days.ts';
 
 /** Long enough for an election. */
@@ -199,18 +199,18 @@ class Archiver {
     const { doing, environment } = this.#invocation;
     do {
       try {
-        const sentence = await step();
-        if (sentence !== null) this.#say(subject, sentence);
+        const message = await step();
+        if (message !== null) this.#say(subject, message);
       } catch (error) {
         if (this.#signal.aborted) return;
-        const trouble = troubleOf(archiveTrouble(error, this.#url), doing());
+        const problem = errorReportOf(explainArchiveError(error, this.#url), doing());
         if (error instanceof BackupNodeFailure)
           this.#say(subject, `no node gives its log: ${error.message}`);
-        else if (trouble === null) this.#failed.abort(error);
+        else if (problem === null) this.#failed.abort(error);
         else
           this.#say(
             subject,
-            [trouble.what, trouble.why, trouble.todo].filter((part) => part !== null).join('; '),
+            [problem.what, problem.why, problem.todo].filter((part) => part !== null).join('; '),
           );
       }
     } while ((await pause(environment.clock, periodMs, this.#signal)) && isWanted());
@@ -290,12 +290,12 @@ class Archiver {
     }
   }
 
-  #say(subject: string, sentence: string): void {
+  #say(subject: string, message: string): void {
     const { environment, note } = this.#invocation;
     // Numbers change with each attempt.
-    const gist = sentence.replace(/\d+ (ms|attempts)/g, '');
+    const gist = message.replace(/\d+ (ms|attempts)/g, '');
     if (this.#said.get(subject) !== gist)
-      note(`${isoOf(environment.clock.wallMs())} ${subject}: ${sentence}`);
+      note(`${isoOf(environment.clock.wallMs())} ${subject}: ${message}`);
     this.#said.set(subject, gist);
   }
 

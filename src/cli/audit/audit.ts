@@ -12,7 +12,7 @@ import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
-import { directoryOf, readingTrouble } from '../log/log-directory.ts';
+import { directoryOf, explainReadError } from '../log/log-directory.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural, printable, wrap } from '../output/text.ts';
 
@@ -182,7 +182,7 @@ async function read(
       },
     });
   } catch (error) {
-    throw readingTrouble(error, directory);
+    throw explainReadError(error, directory);
   }
   if (isThere) return trail.last;
   throw new CliError({

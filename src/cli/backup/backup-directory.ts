@@ -35,7 +35,7 @@ export async function manifestIn(disk: BackupDisk, directory: string): Promise<M
 }
 
 /** @returns the error to throw; unexpected errors are returned unchanged */
-export function backupTrouble(error: unknown, directory: string): unknown {
+export function explainBackupError(error: unknown, directory: string): unknown {
   const options = { cause: error };
   if (error instanceof CorruptionError) {
     const what = `${directory} is damaged: do not rely on this backup`;

@@ -29,7 +29,7 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { jsonLine } from '../output/json.ts';
-import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
+import { explainBackupError, manifestIn, plainDirectory } from './backup-directory.ts';
 import { BackupNodes } from './backup-nodes.ts';
 import { CopyMeter, manifestJson, manifestText } from './backup-output.ts';
 import { beginClusterBackup, groupsOfBackup, requireOneDay } from './cluster-backup.ts';
@@ -144,7 +144,7 @@ async function takeAll(
     await requireOneDay(disk, directory, [...finished, ...missing]);
     return exit;
   } catch (error) {
-    throw backupTrouble(error, directory);
+    throw explainBackupError(error, directory);
   }
 }
 
@@ -187,7 +187,7 @@ async function take(
     else print(manifestText(manifest, { directory, tookMs, columns: stdout.columns }));
     return CLI_EXIT.ok;
   } catch (error) {
-    throw takeTrouble(error, directory);
+    throw takeError(error, directory);
   } finally {
     progress.stop();
     nodes.close();
@@ -227,7 +227,7 @@ function occupied(directory: string, state: 'finished' | 'other'): CliError {
   });
 }
 
-function takeTrouble(error: unknown, directory: string): unknown {
+function takeError(error: unknown, directory: string): unknown {
   if (error instanceof BackupStopped) {
     return new CliError(
       {
@@ -250,7 +250,7 @@ function takeTrouble(error: unknown, directory: string): unknown {
       { cause: error },
     );
   }
-  return backupTrouble(error, directory);
+  return explainBackupError(error, directory);
 }
 
 async function verifyAll(
@@ -264,7 +264,7 @@ async function verifyAll(
   }
   const { disk } = invocation.environment.stores;
   const names = await groupsOfBackup(disk, directory).catch((error: unknown) => {
-    throw backupTrouble(error, directory);
+    throw explainBackupError(error, directory);
   });
   if (names === null) return verify(invocation, directory);
   const exit = await inGroups(invocation, names, FEW_AT_ONCE, async (one) => {
@@ -306,7 +306,7 @@ async function verify(invocation: Invocation, directory: string): Promise<CliExi
     } else print(manifestText(manifest, { directory, tookMs, columns: stdout.columns }));
     return CLI_EXIT.ok;
   } catch (error) {
-    throw backupTrouble(error, directory);
+    throw explainBackupError(error, directory);
   } finally {
     progress.stop();
   }

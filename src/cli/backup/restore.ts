@@ -15,8 +15,8 @@ import {
 import type { RestorePlan, RestoreVerdict } from '../../store/offline/restore/restore-plan.ts';
 import { planRestore, rejoins } from '../../store/offline/restore/restore-plan.ts';
 import {
-  archiveTrouble,
   archiveUrlOf,
+  explainArchiveError,
   isArchive,
   KEY_FILE_OPTION,
   type KeyOptions,
@@ -37,7 +37,7 @@ import type { WrittenMachine } from '../production/production-directory.ts';
 import { restoredFolders } from '../production/restoring.ts';
 import { neededFiles, type Protection, protectionOfBackup } from '../production/security-flags.ts';
 import { ADD_NAME_SERVERS } from '../production/serving-flags.ts';
-import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
+import { explainBackupError, manifestIn, plainDirectory } from './backup-directory.ts';
 import { CopyMeter, restoreJson, restoreText, startLines } from './backup-output.ts';
 import { groupsOfBackup, requireWithinDay } from './cluster-backup.ts';
 
@@ -172,7 +172,7 @@ async function restore(
     printStart(invocation, { plan, configIndex, machines, protection, nameServers, adminFrom });
     return CLI_EXIT.ok;
   } catch (error) {
-    throw backupTrouble(url === null ? error : archiveTrouble(error, url), backup);
+    throw explainBackupError(url === null ? error : explainArchiveError(error, url), backup);
   } finally {
     progress.stop();
   }
@@ -346,7 +346,7 @@ async function groupDirectory(
   group = '',
 ): Promise<string> {
   const names = await groupsOfBackup(environment.stores.disk, backup).catch((error: unknown) => {
-    throw backupTrouble(error, backup);
+    throw explainBackupError(error, backup);
   });
   if (names === null) return backup;
   if (names.includes(group)) return `${backup}/${group}`;

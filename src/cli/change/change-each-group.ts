@@ -1,6 +1,6 @@
 /** A change that every broker group makes for itself. */
 import type { AdminChange } from '../../protocol/admin/admin.ts';
-import { IN_TURN, inEachGroup, type Manner } from '../invocation/each-group.ts';
+import { type EachGroupOptions, IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { type ChangeFlags, type ChangeKind, runChange } from './change.ts';
 
@@ -9,11 +9,11 @@ export function changeEachGroup(
   change: AdminChange,
   flags: ChangeFlags,
   kind: ChangeKind,
-  manner: Manner = {},
+  options: EachGroupOptions = {},
 ): Promise<number> {
   const run = (one: Invocation) => runChange(one, change, flags, kind);
   // A config entry or a plan belongs to one group, which must then be named.
   if (flags.ifConfig !== undefined || flags.ifPlan !== undefined) return run(invocation);
   const ofNode = 'nodeId' in change ? { nodeId: change.nodeId } : {};
-  return inEachGroup(invocation, { ...IN_TURN, ...ofNode, ...manner }, run);
+  return inEachGroup(invocation, { ...IN_TURN, ...ofNode, ...options }, run);
 }

@@ -132,10 +132,10 @@ export function progressText(wish: Wish, { topicCount, waits }: MoveProgress): s
     : `waiting for ${printable(waits[0].what)}`;
 }
 
-export function doneText({ action, topic, to, brokerGroup }: Wish, heir: string): string {
+export function doneText({ action, topic, to, brokerGroup }: Wish, successor: string): string {
   if (action === 'move') return `${topic} is at ${to.join(', ')}`;
   if (action === 'rebalance') return 'the load is as even as moves can make it';
-  return `${brokerGroup} has retired${heir === '' ? '' : `; ${heir} answers to its name`}`;
+  return `${brokerGroup} has retired${successor === '' ? '' : `; ${successor} answers to its name`}`;
 }
 
 export function afterRetirementText(brokerGroup: string): string {

@@ -60,7 +60,7 @@ function wideSteps(
   const body = steps.flatMap((step, i) => {
     if (isDeciding(step)) return [rows.shift() ?? ''];
     const label = `  ${String(i + 1).padStart(numberWidth)}  `;
-    return labelled(label, stepSentence(step), label.length, columns);
+    return labelled(label, stepMessage(step), label.length, columns);
   });
   return [titles, ...body];
 }
@@ -72,14 +72,14 @@ function stepCells(step: PlanStep, number: number): readonly Cell[] {
   const survives = toleranceOf(quorums);
   return [
     cell(number, step.status === 'done' ? 'dim' : 'plain'),
-    cell(stepSentence(step), step.status === 'done' ? 'dim' : 'plain'),
+    cell(stepMessage(step), step.status === 'done' ? 'dim' : 'plain'),
     cell(quorums.map(decidersText).join(' AND ')),
     cell(quorums.map(liveText).join(', ')),
     survives === null ? cell('') : cell(failuresText(survives), toleranceStyle(survives)),
   ];
 }
 
-function stepSentence({ sentence, status, bytes }: PlanStep): string {
+function stepMessage({ sentence, status, bytes }: PlanStep): string {
   const size = bytes === null ? '' : `, ${sizeText(bytes)}`;
   const mark = MARKS[status] === '' ? '' : ` [${MARKS[status]}]`;
   return `${printable(sentence)}${size}${mark}`;
@@ -88,7 +88,7 @@ function stepSentence({ sentence, status, bytes }: PlanStep): string {
 /** Layout for narrow terminals: the step, with its quorums below. */
 function narrowStep(step: PlanStep, number: number, columns: number, paint: Paint): string[] {
   const label = `  ${String(number).padStart(2)} `;
-  const lines = [...labelled(label, stepSentence(step), DETAILS_AT, columns)];
+  const lines = [...labelled(label, stepMessage(step), DETAILS_AT, columns)];
   const survives = toleranceOf(step.quorums);
   if (survives === null) return lines;
   const deciders = step.quorums.map((each) => `${decidersText(each)}, live ${liveText(each)}`);

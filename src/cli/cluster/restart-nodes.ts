@@ -35,7 +35,7 @@ import {
   type StartedAt,
 } from './restart-order.ts';
 
-const LOOK_INTERVAL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** Polls may fail during an election or after a lost connection. */
 const FAILURES_MAX = 30;
 /** Time for a restarted process to answer. Like the next one, it begins anew whenever a task of the node advances. */
@@ -169,13 +169,13 @@ export class RollingRestart {
     const words = command.for({ node: nodeId, host, group: this.#groupId });
     this.#doing = `${nodeId}: ${words.join(' ')}`;
     this.#progress.say(`${nodeId}: ${words.join(' ')}`);
-    const trouble = await environment.runCommand(words, signal);
+    const problem = await environment.runCommand(words, signal);
     signal.throwIfAborted();
-    if (trouble === null) return;
+    if (problem === null) return;
     throw new CliError({
       exit: CLI_EXIT.failure,
       what: `rolling-restart: ${nodeId} ${isStandby ? 'is a standby' : 'is drained'}, and its command failed`,
-      why: `${words.join(' ')}: ${trouble}`,
+      why: `${words.join(' ')}: ${problem}`,
       todo: `make sure that the process of ${nodeId} runs, then resume`,
     });
   }
@@ -236,7 +236,7 @@ export class RollingRestart {
           todo: 'find the cause, then resume',
         });
       }
-      await delay(environment.clock, LOOK_INTERVAL_MS, signal);
+      await delay(environment.clock, POLL_INTERVAL_MS, signal);
     }
   }
 
@@ -254,7 +254,7 @@ export class RollingRestart {
       }
       if (response.state !== 'pending') return response;
       this.#doing = response.sentence;
-      await delay(environment.clock, LOOK_INTERVAL_MS, signal);
+      await delay(environment.clock, POLL_INTERVAL_MS, signal);
     }
   }
 

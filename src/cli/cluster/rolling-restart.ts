@@ -57,8 +57,10 @@ Examples:
             isContinued: since !== null,
             resumeFlags: groupFlag(invocation),
           };
-          const manner = { ...IN_TURN, stopsAtFailure: true } as const;
-          return inEachGroup(invocation, manner, (one) => new RollingRestart(one, restart).run());
+          const groupOptions = { ...IN_TURN, stopsAtFailure: true } as const;
+          return inEachGroup(invocation, groupOptions, (one) =>
+            new RollingRestart(one, restart).run(),
+          );
         }),
       ),
 };

@@ -92,13 +92,13 @@ function groupLines(
     leader === null
       ? paint('no leader: nothing can be sent or received', 'bad')
       : `leader ${leader.nodeId} in term ${leader.term}`;
-  const troubles = [
+  const errors = [
     ...group.nodes.flatMap(activityLines),
     ...group.nodes.flatMap((node) => integrityLines(node, paint)),
   ];
   const parkedCount = leader?.transactions?.parkedCount ?? 0;
-  if (parkedCount > 0) troubles.push(paint(`  ${parkedText(parkedCount)}`, 'bad'));
-  troubles.push(
+  if (parkedCount > 0) errors.push(paint(`  ${parkedText(parkedCount)}`, 'bad'));
+  errors.push(
     ...exposureLines(group),
     ...historyLines(group, columns).map((line) => paint(line, 'bad')),
   );
@@ -117,7 +117,7 @@ function groupLines(
     ...archiveLines(leader?.archive, columns, paint),
     ...scrubLines(group, columns),
     ...requiredLines(group, columns),
-    ...(troubles.length > 0 ? ['', ...troubles] : []),
+    ...(errors.length > 0 ? ['', ...errors] : []),
   ];
 }
 
@@ -190,13 +190,13 @@ function historyLines({ nodes }: GroupStatus, columns: number): readonly string[
 
 /** Nodes with the same warning share a line. */
 function exposureLines({ nodes }: GroupStatus): readonly string[] {
-  const bySentence = new Map<string, string[]>();
+  const byMessage = new Map<string, string[]>();
   for (const { nodeId, report } of nodes) {
-    const sentence = report?.exposure;
-    if (sentence === undefined) continue;
-    bySentence.set(sentence, [...(bySentence.get(sentence) ?? []), nodeId]);
+    const message = report?.exposure;
+    if (message === undefined) continue;
+    byMessage.set(message, [...(byMessage.get(message) ?? []), nodeId]);
   }
-  return [...bySentence].map(([sentence, ids]) => `  ${ids.join(', ')}: ${sentence}`);
+  return [...byMessage].map(([message, ids]) => `  ${ids.join(', ')}: ${message}`);
 }
 
 /** Integrity problems that a node currently reports. */

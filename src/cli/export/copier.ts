@@ -4,7 +4,7 @@
  * Progress is saved after RocketMQ has answered, so it can be behind but never ahead. After a kill or a failed send, the
  * marks at RocketMQ tell what has arrived beyond it. They also tell when RocketMQ has lost the end of a queue.
  */
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { messagesThere, nameOf } from '../../client/rocketmq/queue-messages.ts';
 import type { SourceQueue } from '../../client/rocketmq/source-cluster.ts';
 import { saveOffset, sendBatch } from '../../client/rocketmq/writes.ts';
@@ -123,11 +123,11 @@ export class Copier {
       await pace(batch.offsets.length);
       repeatedCount += batch.offsets.filter((offset) => unanswered.has(offset)).length;
       const offset = await sendBatch(there.connection(to.broker), to, batch).catch((error) => {
-        if (error instanceof SourceTrouble && error.code === null)
+        if (error instanceof SourceError && error.code === null)
           for (const each of batch.offsets) unanswered.add(each);
         throw error;
       });
-      if (offset < thereNext) throw new SourceTrouble(`${nameOf(to)} has lost its last messages`);
+      if (offset < thereNext) throw new SourceError(`${nameOf(to)} has lost its last messages`);
       thereNext = offset + batch.offsets.length;
       this.copiedCount += batch.offsets.length;
     }

@@ -1,6 +1,6 @@
 /** Creates the topics and consumer groups that RocketMQ lacks, and gives each queue its destination there. */
 import { mapBounded } from '../../base/map-bounded.ts';
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { IMPORT_GROUP } from '../../client/rocketmq/refusals.ts';
 import type { SourceQueue } from '../../client/rocketmq/source-cluster.ts';
 import { createGroup, createTopic } from '../../client/rocketmq/writes.ts';
@@ -157,6 +157,6 @@ function chooseQueue(
   const chosen =
     queues.find(({ toQueueId }) => toQueueId === queueId) ?? queues[queueId % queues.length];
   if (chosen === undefined)
-    throw new SourceTrouble(`no queue of ${planned.topic} at RocketMQ can be written to`);
+    throw new SourceError(`no queue of ${planned.topic} at RocketMQ can be written to`);
   return { broker: chosen.broker, queueId: chosen.queueId };
 }

@@ -1,9 +1,9 @@
 /** `mq-raft export`: the way back to RocketMQ, without stopping the applications. */
 import { type Command, Option } from 'commander';
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { delay } from '../../io/pause.ts';
 import { isExportable } from '../../protocol/requests/exports.ts';
-import { collected, openSource, troubleWith } from '../import/source.ts';
+import { collected, explainSourceError, openSource } from '../import/source.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { printDryRun } from '../invocation/dry-run.ts';
 import { Interrupted } from '../invocation/environment.ts';
@@ -24,13 +24,13 @@ import type { ExportOptions } from './world.ts';
 
 /** The pause between rounds when all is copied, which a new message may have to wait. */
 const IDLE_MS = 250;
-const TROUBLE_PAUSE_MS = 1_000;
+const ERROR_PAUSE_MS = 1_000;
 /** How often offsets are set and changes are reported. */
-const LOOK_PERIOD_MS = 3_000;
+const POLL_PERIOD_MS = 3_000;
 /** With many queues and groups a look takes long. At most one part in so many of the time goes into looks. */
-const LOOK_SHARE = 3;
+const POLL_SHARE = 3;
 /** With --once, trouble that lasts this long ends the command. */
-const ONCE_TROUBLE_MS_MAX = 30_000;
+const ONCE_ERROR_MS_MAX = 30_000;
 const RATE_MAX = 1_000_000;
 
 interface Flags {
@@ -125,7 +125,7 @@ async function exportTo(invocation: Invocation, addresses: string, flags: Flags)
     return lostCount > 0 ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
   } catch (error) {
     if (error instanceof Interrupted) note('rerun the command to resume');
-    throw error instanceof SourceTrouble ? troubleWith('export', addresses, error) : error;
+    throw error instanceof SourceError ? explainSourceError('export', addresses, error) : error;
   } finally {
     progress.stop();
     there.close();
@@ -142,30 +142,30 @@ export async function follow(
   let [shown, said] = ['', new Set<string>()];
   let [lookAtMs, untroubledAtMs] = [0, clock.monotonicMs()];
   for (;;) {
-    let [isIdle, troubles]: [boolean, readonly Error[]] = [false, []];
+    let [isIdle, errors]: [boolean, readonly Error[]] = [false, []];
     try {
-      ({ isCaughtUp: isIdle, troubles } = await exporter.copy());
+      ({ isCaughtUp: isIdle, errors } = await exporter.copy());
       const startMs = clock.monotonicMs();
       if (isOnce ? isIdle : startMs >= lookAtMs) {
         const state = await exporter.look();
         const isFollowing = state.groups.some((each) => phaseOf(each) === 'following');
         const tookMs = clock.monotonicMs() - startMs;
-        lookAtMs = isFollowing ? 0 : startMs + Math.max(LOOK_PERIOD_MS, LOOK_SHARE * tookMs);
+        lookAtMs = isFollowing ? 0 : startMs + Math.max(POLL_PERIOD_MS, POLL_SHARE * tookMs);
         if (isOnce && !isFollowing) return shownLast(state, show);
         if (!isOnce && outlineOf(state) !== shown) show(state);
         shown = outlineOf(state);
       }
     } catch (error) {
       if (!isPassing(error)) throw error;
-      troubles = [...troubles, error];
+      errors = [...errors, error];
     }
-    const [trouble] = troubles;
-    if (trouble === undefined) untroubledAtMs = clock.monotonicMs();
-    else if (isOnce && clock.monotonicMs() - untroubledAtMs > ONCE_TROUBLE_MS_MAX) throw trouble;
-    const texts = new Set(troubles.map(({ message }) => message));
+    const [problem] = errors;
+    if (problem === undefined) untroubledAtMs = clock.monotonicMs();
+    else if (isOnce && clock.monotonicMs() - untroubledAtMs > ONCE_ERROR_MS_MAX) throw problem;
+    const texts = new Set(errors.map(({ message }) => message));
     for (const text of texts) if (!said.has(text)) note(`${text}; trying again`);
     said = texts;
-    await delay(clock, trouble !== undefined ? TROUBLE_PAUSE_MS : isIdle ? IDLE_MS : 0, signal);
+    await delay(clock, problem !== undefined ? ERROR_PAUSE_MS : isIdle ? IDLE_MS : 0, signal);
   }
 }
 

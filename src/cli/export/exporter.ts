@@ -34,7 +34,7 @@ export interface Round {
   /** Everything that its survey has shown is copied. */
   readonly isCaughtUp: boolean;
   /** What has kept it from a broker or a queue. */
-  readonly troubles: readonly Error[];
+  readonly errors: readonly Error[];
 }
 
 export class Exporter {
@@ -74,13 +74,13 @@ export class Exporter {
 
   /** One round. A broker that is down, here or there, holds up only the queues that need it. */
   async copy(): Promise<Round> {
-    const troubles: Error[] = [];
+    const errors: Error[] = [];
     const trying = async <T>(work: () => Promise<T>): Promise<T | null> => {
       try {
         return await work();
       } catch (error) {
         if (!isPassing(error)) throw error;
-        troubles.push(error);
+        errors.push(error);
         return null;
       }
     };
@@ -98,7 +98,7 @@ export class Exporter {
     const done = await mapBounded(lanes, QUEUES_AT_ONCE_MAX, ([key, parts]) =>
       trying(() => this.#copyLane(parts, Math.max(0, ranks?.get(key) ?? 0), untilMs)),
     );
-    return { isCaughtUp: troubles.length === 0 && done.every(Boolean), troubles };
+    return { isCaughtUp: errors.length === 0 && done.every(Boolean), errors };
   }
 
   /** Sets the offsets of the consumer groups. @throws BrokerError, SourceTrouble unless all brokers answer */

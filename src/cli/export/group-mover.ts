@@ -1,6 +1,6 @@
 /** Finds out where each consumer group runs, and has its offsets at RocketMQ set. */
 import { mapBounded } from '../../base/map-bounded.ts';
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { ConsumerCensus } from '../../client/rocketmq/consumers.ts';
 import { type GroupSurvey, partsByTopic, type QueuePart } from '../../client/stored-queues.ts';
 import type { ExportRow } from '../../protocol/requests/exports.ts';
@@ -165,7 +165,7 @@ function requireBrokers({ brokers }: ThereSurvey, parts: readonly QueuePart[]): 
   for (const part of parts) {
     const name = progressOf(part)?.to.broker;
     if (name !== undefined && brokers.every(({ broker }) => broker !== name))
-      throw new SourceTrouble(
+      throw new SourceError(
         `the name servers do not know ${name}, to which ${part.topic.topic} is exported`,
       );
   }

@@ -6,7 +6,7 @@
  */
 import { viewOf } from '../../base/bytes.ts';
 import { Permits } from '../../base/permits.ts';
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import {
   PULL_WAIT_MS,
   type Pulled,
@@ -128,7 +128,7 @@ export class Copier {
       return (await this.#longPolls.run(poll)).records.length > 0;
     } catch (error) {
       // No message is known to be left behind. If one is, the next look finds it, and its pull meets the trouble.
-      if (error instanceof SourceTrouble) return false;
+      if (error instanceof SourceError) return false;
       throw error;
     }
   }
@@ -162,7 +162,7 @@ export class Copier {
       note(`${place}: RocketMQ ${what} messages before they were imported; continuing at ${next}`);
       await this.skipTo(follower, next);
     } else if (end > before) {
-      throw new SourceTrouble(`${place}: RocketMQ does not give the message at ${before}`);
+      throw new SourceError(`${place}: RocketMQ does not give the message at ${before}`);
     }
     return follower.next >= end;
   }
@@ -321,8 +321,8 @@ function partsOf(records: Uint8Array): readonly Buffer[] {
 }
 
 /** Transient errors: RocketMQ is unreachable, or mq-raft has no leader, no space or a standby that is behind. */
-export function isPassing(error: unknown): error is BrokerError | SourceTrouble {
-  if (error instanceof SourceTrouble) return error.remedy === null;
+export function isPassing(error: unknown): error is BrokerError | SourceError {
+  if (error instanceof SourceError) return error.remedy === null;
   return (
     error instanceof BrokerError &&
     ['busy', 'timeout', 'diskFull', 'standbyBehind'].includes(error.code)

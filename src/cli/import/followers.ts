@@ -1,6 +1,6 @@
 /** Keeps the set of imported queues equal to what RocketMQ has now. */
 import { mapBounded } from '../../base/map-bounded.ts';
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import type { Copier, Follower } from './copier.ts';
 import { type Destination, type PlacedTopic, REQUESTS_AT_ONCE_MAX } from './destination.ts';
@@ -123,7 +123,7 @@ export class Followers {
       try {
         return await read();
       } catch (error) {
-        if (!(error instanceof SourceTrouble) || error.remedy !== null) throw error;
+        if (!(error instanceof SourceError) || error.remedy !== null) throw error;
         unseen.push(`${what} (${error.message})`);
         return otherwise;
       }
@@ -210,7 +210,7 @@ export class Followers {
     const ends = await mapBounded(spares, REQUESTS_AT_ONCE_MAX, (queue) =>
       this.#options.source.end(queue).catch((error: unknown) => {
         // The survey reports the broker that does not answer.
-        if (error instanceof SourceTrouble && error.code === null) return 0;
+        if (error instanceof SourceError && error.code === null) return 0;
         throw error;
       }),
     );

@@ -1,6 +1,6 @@
 /** `mq-raft import`: migrates a running RocketMQ cluster without stopping its applications. */
 import { type Command, Option } from 'commander';
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import { problemsError } from '../definitions/problems.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
@@ -28,7 +28,7 @@ import {
   settingFindings,
 } from './readiness.ts';
 import { outlineOf, showPlan, showState } from './report.ts';
-import { collected, openSource, survey, troubleWith } from './source.ts';
+import { collected, explainSourceError, openSource, survey } from './source.ts';
 import { importUsers } from './users.ts';
 import { writeUsers } from './users-file.ts';
 import { verifyImport } from './verify.ts';
@@ -114,8 +114,8 @@ export function addImportCommand(program: Command, run: Run): Command {
           if (options.verify) return await verifyImport(invocation, source, addresses, options);
           return await importFrom(invocation, source, options);
         } catch (error) {
-          if (!(error instanceof SourceTrouble)) throw error;
-          throw troubleWith('import', addresses, error);
+          if (!(error instanceof SourceError)) throw error;
+          throw explainSourceError('import', addresses, error);
         } finally {
           source.close();
         }

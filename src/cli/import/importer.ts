@@ -8,7 +8,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { mapBounded } from '../../base/map-bounded.ts';
-import { IN_FLIGHT_MAX, SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { IN_FLIGHT_MAX, SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { delay } from '../../io/pause.ts';
 import { plural } from '../output/text.ts';
 import { type Behind, type GroupState, type MigrationState, namesText } from './advice.ts';
@@ -19,7 +19,7 @@ import { Outlook, type Presence } from './outlook.ts';
 import { type PlannedGroup, type PlannedQueue, RETRY } from './plan.ts';
 
 /** Between looks. A large cluster gets longer pauses, so that looking takes at most a third of the time. */
-const PAUSE_MS = { min: 1_000, max: 5_000, perLookMs: 2 } as const;
+const PAUSE_MS = { min: 1_000, max: 5_000, perPollMs: 2 } as const;
 
 export interface ImporterOptions extends CopierOptions, DestinationOptions {
   readonly selection: Selection;
@@ -38,8 +38,8 @@ export class Importer {
   /** For each group that has stopped at RocketMQ, where the queues of its topics ended then. */
   readonly #stops = new Map<string, ReadonlyMap<Follower, number>>();
   /** Passing troubles that were reported, since the last look that had none. */
-  readonly #troubles = new Set<string>();
-  #troubleCount = 0;
+  readonly #errors = new Set<string>();
+  #errorCount = 0;
   #last: MigrationState | null = null;
 
   constructor(given: ImporterOptions) {
@@ -79,9 +79,9 @@ export class Importer {
     return this.#run(async (state) => {
       const owed = this.#followers.all.filter((each) => this.#isDue(each) && isOwed(each));
       if (state !== null && owed.length === 0) return state;
-      const troubleCount = this.#troubleCount;
+      const errorCount = this.#errorCount;
       await Promise.all(owed.map((each) => this.#wake(each, () => isOwed(each), false)));
-      if (state === null || this.#troubleCount > troubleCount) await this.#pause(0);
+      if (state === null || this.#errorCount > errorCount) await this.#pause(0);
       return null;
     });
   }
@@ -107,13 +107,13 @@ export class Importer {
     try {
       await this.#followers.refresh();
       for (;;) {
-        const [startMs, troubleCount] = [clock.monotonicMs(), this.#troubleCount];
-        this.#last = await this.#look().catch((error: unknown) => this.#meet(error));
+        const [startMs, errorCount] = [clock.monotonicMs(), this.#errorCount];
+        this.#last = await this.#poll().catch((error: unknown) => this.#meet(error));
         signal.throwIfAborted();
         const result = await after(this.#last, clock.monotonicMs() - startMs);
         signal.throwIfAborted();
         if (result !== null) return result;
-        if (this.#troubleCount === troubleCount) this.#troubles.clear();
+        if (this.#errorCount === errorCount) this.#errors.clear();
       }
     } finally {
       this.#ended.abort();
@@ -124,7 +124,7 @@ export class Importer {
 
   #pause(lookMs: number): Promise<void> {
     const { clock, signal } = this.#options;
-    const pauseMs = Math.max(PAUSE_MS.min, Math.min(PAUSE_MS.max, lookMs * PAUSE_MS.perLookMs));
+    const pauseMs = Math.max(PAUSE_MS.min, Math.min(PAUSE_MS.max, lookMs * PAUSE_MS.perPollMs));
     return delay(clock, pauseMs, signal);
   }
 
@@ -132,11 +132,11 @@ export class Importer {
   #meet(error: unknown): null {
     if (this.#options.signal.aborted) return null;
     if (!isPassing(error)) this.#ended.abort(error);
-    else if (!this.#troubles.has(error.message)) {
-      this.#troubles.add(error.message);
+    else if (!this.#errors.has(error.message)) {
+      this.#errors.add(error.message);
       this.#options.note(`${error.message}; trying again`);
     }
-    this.#troubleCount++;
+    this.#errorCount++;
     return null;
   }
 
@@ -172,7 +172,7 @@ export class Importer {
    * The order matters. A group that has no consumers has final offsets afterwards, and a message that has stopped
    * waiting is in a queue afterwards, perhaps of a new topic.
    */
-  async #look(): Promise<MigrationState> {
+  async #poll(): Promise<MigrationState> {
     const followers = this.#followers;
     const members = await this.#outlook.members(followers.brokers, followers.plan.groups);
     const outside = await this.#outlook.outside(followers.brokers);
@@ -222,7 +222,7 @@ export class Importer {
         if (isNoRetry(follower)) arrivedCount += Math.max(0, end - before);
         this.#ends.set(follower, end);
       } catch (error) {
-        if (!(error instanceof SourceTrouble) || error.remedy !== null) throw error;
+        if (!(error instanceof SourceError) || error.remedy !== null) throw error;
         unread.set(broker, `the queues of ${broker} (${error.message})`);
       }
     });

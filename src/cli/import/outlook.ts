@@ -1,5 +1,5 @@
 /** What goes on at RocketMQ outside its queues: who is connected, and which messages still wait. */
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { ConsumerCensus } from '../../client/rocketmq/consumers.ts';
 import { PROXY_CLIENT_ID, producersAt } from '../../client/rocketmq/producers.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
@@ -42,7 +42,7 @@ export class Outlook {
       const clients = await this.#census.take(brokers, groups);
       return new Map([...clients].map(([group, list]) => [group, list.length]));
     } catch (error) {
-      if (!(error instanceof SourceTrouble)) throw error;
+      if (!(error instanceof SourceError)) throw error;
       return error.message;
     }
   }
@@ -111,7 +111,7 @@ export class Outlook {
       );
       return { ...waiting, producerGroups, absentGroups };
     } catch (error) {
-      if (!(error instanceof SourceTrouble)) throw error;
+      if (!(error instanceof SourceError)) throw error;
       return `what waits at ${broker} (${error.message})`;
     }
   }

@@ -1,5 +1,5 @@
 /** What will not work here as it does at RocketMQ, and what to do about it. */
-import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import {
   ConsumerCensus,
   HEARTBEAT_TOPIC,
@@ -13,7 +13,7 @@ import type {
   SourceTopic,
 } from '../../client/rocketmq/source-cluster.ts';
 import { hiddenBy } from '../../client/rocketmq/waiting.ts';
-import { JUDGED_WORDS } from '../../config/rocketmq/judged-words.ts';
+import { FIXED_WORDS } from '../../config/rocketmq/fixed-words.ts';
 import type { Clock } from '../../io/clock.ts';
 import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
 import { CliError } from '../invocation/cli-error.ts';
@@ -187,10 +187,10 @@ function settingRemarks(settings: ReadonlyMap<string, string>): readonly Remark[
       todo: `if that is needed, run mq-raft cluster settings set ${setting} ${Math.min(value, max)}${beyond}${price}`,
     };
   });
-  const judged = ['messageDelayLevel', 'rejectTransactionMessage', 'rejectPullConsumerEnable']
+  const assessed = ['messageDelayLevel', 'rejectTransactionMessage', 'rejectPullConsumerEnable']
     .map((key) => ({ key, value: settings.get(key) }))
     .flatMap(({ key, value }) => {
-      const verdict = value === undefined ? undefined : JUDGED_WORDS[key]?.(value);
+      const verdict = value === undefined ? undefined : FIXED_WORDS[key]?.(value);
       if (verdict?.isWarning !== true) return [];
       return { problem: `${key} is ${value}`, todo: `note that here ${verdict.says}` };
     });
@@ -208,7 +208,7 @@ function settingRemarks(settings: ReadonlyMap<string, string>): readonly Remark[
     problem: `the import cannot count its ${what}, so it will not say that nothing is left`,
     todo: 'after the last client has moved, wait for the longest timer, transaction and invisible time',
   }));
-  return [...larger, ...judged, ...others, ...hidden];
+  return [...larger, ...assessed, ...others, ...hidden];
 }
 
 /** Those about the clients that are connected now. */
@@ -299,7 +299,7 @@ async function orUnknown<T>(
   try {
     return await read();
   } catch (error) {
-    if (!(error instanceof SourceTrouble)) throw error;
+    if (!(error instanceof SourceError)) throw error;
     return unknown(subject, what, error.message);
   }
 }

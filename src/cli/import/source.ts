@@ -1,5 +1,5 @@
 /** Opens and surveys the RocketMQ cluster that a command names. */
-import { type AccessKeys, SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
+import { type AccessKeys, SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
@@ -26,7 +26,7 @@ export async function survey(source: SourceCluster): Promise<readonly SourceBrok
   const brokers = await source.findBrokers();
   // Without one of them, the queues of the others would get the wrong numbers.
   if (source.masterless.length > 0)
-    throw new SourceTrouble(`${source.masterless.join(', ')} has no master`);
+    throw new SourceError(`${source.masterless.join(', ')} has no master`);
   return Promise.all(brokers.map((each) => surveyBroker(source, each)));
 }
 
@@ -38,7 +38,7 @@ export async function surveyBroker(source: SourceCluster, broker: string): Promi
     source.offsets(broker),
     source.settings(broker).catch((error: unknown) => {
       // Access control may hide them. The readiness report says so.
-      if (error instanceof SourceTrouble && error.remedy !== null) return null;
+      if (error instanceof SourceError && error.remedy !== null) return null;
       throw error;
     }),
   ]);
@@ -46,8 +46,12 @@ export async function surveyBroker(source: SourceCluster, broker: string): Promi
   return { broker, topics, groups, offsets, isClosed };
 }
 
-export function troubleWith(command: string, addresses: string, trouble: SourceTrouble): CliError {
-  const { code, message: why, remedy } = trouble;
+export function explainSourceError(
+  command: string,
+  addresses: string,
+  problem: SourceError,
+): CliError {
+  const { code, message: why, remedy } = problem;
   const where = `${command}: RocketMQ at ${addresses}`;
   if (code === null) {
     const todo = 'give the name servers of a running RocketMQ cluster';

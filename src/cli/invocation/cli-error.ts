@@ -11,7 +11,7 @@ import { wrap } from '../output/text.ts';
 import { UserFileError } from './environment.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 
-export interface Trouble {
+export interface ErrorReport {
   readonly exit: CliExit;
   readonly what: string;
   /** null if `what` is enough. */
@@ -19,19 +19,19 @@ export interface Trouble {
   readonly todo: string | null;
 }
 
-export class CliError extends Error implements Trouble {
+export class CliError extends Error implements ErrorReport {
   override readonly name = 'CliError';
   readonly exit: CliExit;
   readonly what: string;
   readonly why: string | null;
   readonly todo: string | null;
 
-  constructor(trouble: Trouble, options?: ErrorOptions) {
-    super(trouble.what, options);
-    this.exit = trouble.exit;
-    this.what = trouble.what;
-    this.why = trouble.why;
-    this.todo = trouble.todo;
+  constructor(problem: ErrorReport, options?: ErrorOptions) {
+    super(problem.what, options);
+    this.exit = problem.exit;
+    this.what = problem.what;
+    this.why = problem.why;
+    this.todo = problem.todo;
   }
 }
 
@@ -52,7 +52,7 @@ export interface Doing {
 }
 
 /** @returns null when the error is none of the expected ones. */
-export function troubleOf(error: unknown, doing: Doing): Trouble | null {
+export function errorReportOf(error: unknown, doing: Doing): ErrorReport | null {
   if (error instanceof CliError) return error;
   if (error instanceof NoNodesKnown) {
     return {
@@ -63,7 +63,7 @@ export function troubleOf(error: unknown, doing: Doing): Trouble | null {
       todo: doing.findTodo,
     };
   }
-  if (error instanceof BrokerError) return brokerTrouble(error, doing);
+  if (error instanceof BrokerError) return reportOfBrokerError(error, doing);
   if (error instanceof UserFileError) {
     return {
       exit: CLI_EXIT.failure,
@@ -72,7 +72,7 @@ export function troubleOf(error: unknown, doing: Doing): Trouble | null {
       todo: null,
     };
   }
-  return adminTroubleOf(error, doing);
+  return reportOfAdminError(error, doing);
 }
 
 const EXIT_OF: Readonly<Partial<Record<BrokerErrorCode, CliExit>>> = {
@@ -90,7 +90,7 @@ const EXIT_OF: Readonly<Partial<Record<BrokerErrorCode, CliExit>>> = {
   internal: CLI_EXIT.failure,
 };
 
-function brokerTrouble(error: BrokerError, doing: Doing): Trouble {
+function reportOfBrokerError(error: BrokerError, doing: Doing): ErrorReport {
   const { code, message } = error;
   const { program } = doing;
   // The remaining codes mean an invalid value, which is a usage error.
@@ -132,7 +132,7 @@ function brokerTrouble(error: BrokerError, doing: Doing): Trouble {
 }
 
 /** @param columns width to wrap at; null: no wrapping, for programs */
-export function troubleText({ what, why, todo }: Trouble, columns: number | null): string {
+export function errorText({ what, why, todo }: ErrorReport, columns: number | null): string {
   const parts = [
     ['error: ', what],
     ['  why:   ', why],
@@ -149,7 +149,7 @@ export function troubleText({ what, why, todo }: Trouble, columns: number | null
 }
 
 /** @returns null if it is not an admin error */
-function adminTroubleOf(error: unknown, doing: Doing): Trouble | null {
+function reportOfAdminError(error: unknown, doing: Doing): ErrorReport | null {
   if (error instanceof GroupUnclear) {
     const names = error.groups.join(', ');
     return {
@@ -161,7 +161,7 @@ function adminTroubleOf(error: unknown, doing: Doing): Trouble | null {
   }
   if (!(error instanceof AdminError)) return null;
   const { code, message } = error;
-  if (code === 'timeout') return timeoutTrouble(message, doing);
+  if (code === 'timeout') return reportOfTimeout(message, doing);
   return {
     exit: ADMIN_EXIT_OF[code],
     what: `${doing.what}: ${ADMIN_WHAT_OF[code]}`,
@@ -170,7 +170,7 @@ function adminTroubleOf(error: unknown, doing: Doing): Trouble | null {
   };
 }
 
-function timeoutTrouble(message: string, doing: Doing): Trouble {
+function reportOfTimeout(message: string, doing: Doing): ErrorReport {
   if (!doing.isWrite) {
     return {
       exit: CLI_EXIT.unknown,

@@ -7,7 +7,7 @@ import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { withBrokerGroup } from '../output/json.ts';
-import { CliError, troubleOf } from './cli-error.ts';
+import { CliError, errorReportOf } from './cli-error.ts';
 import type { Output } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 import type { Invocation, Run } from './invocation.ts';
@@ -15,7 +15,7 @@ import { Progress } from './progress.ts';
 
 type Work = (invocation: Invocation) => Promise<number>;
 
-export interface Manner {
+export interface EachGroupOptions {
   /** 1: the work may stream, show progress and ask the user. More: its output is shown when it has ended. */
   readonly atOnceMax?: number;
   /** No further group is begun after one has failed. */
@@ -28,24 +28,24 @@ export interface Manner {
   readonly beginsAtCatalogue?: true;
 }
 
-export const IN_TURN: Manner = { atOnceMax: 1 };
+export const IN_TURN: EachGroupOptions = { atOnceMax: 1 };
 /** For work that reads whole logs. Groups may share machines. */
-export const FEW_AT_ONCE: Manner = { atOnceMax: 4 };
+export const FEW_AT_ONCE: EachGroupOptions = { atOnceMax: 4 };
 
-export function forEachGroup(run: Run, manner: Manner = {}): Run {
+export function forEachGroup(run: Run, options: EachGroupOptions = {}): Run {
   return (command, work, effect) =>
-    run(command, (invocation) => inEachGroup(invocation, manner, work), effect);
+    run(command, (invocation) => inEachGroup(invocation, options, work), effect);
 }
 
 /** With a named group, or a cluster of one, it only runs the work. */
-export async function inEachGroup(invocation: Invocation, manner: Manner, work: Work) {
-  const groups = await severalGroups(invocation, manner);
+export async function inEachGroup(invocation: Invocation, options: EachGroupOptions, work: Work) {
+  const groups = await severalGroups(invocation, options);
   if (groups === null) {
-    const isForAll = manner.usesClient && invocation.brokerGroup.brokerGroup === undefined;
+    const isForAll = options.usesClient && invocation.brokerGroup.brokerGroup === undefined;
     if (isForAll && invocation.client().directory.isFixed) invocation.everywhere.onOneGroup?.();
     return work(invocation);
   }
-  const { nodeId: wanted } = manner;
+  const { nodeId: wanted } = options;
   const fitting = groups.filter(
     ({ nodes }) =>
       wanted === undefined || nodes.length === 0 || nodes.some(({ nodeId }) => nodeId === wanted),
@@ -55,9 +55,9 @@ export async function inEachGroup(invocation: Invocation, manner: Manner, work: 
     throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo: null });
   }
   const names = fitting.map(({ group }) => group);
-  const home = manner.beginsAtCatalogue ? await catalogueHomeOf(invocation, names) : null;
+  const home = options.beginsAtCatalogue ? await catalogueHomeOf(invocation, names) : null;
   names.sort((a, b) => Number(b === home) - Number(a === home));
-  return inGroups(invocation, names, manner, work);
+  return inGroups(invocation, names, options, work);
 }
 
 /** Any group may be the one that was restored to a time before the catalogue, so all are asked until one knows. */
@@ -77,7 +77,7 @@ async function catalogueHomeOf({ client, signal }: Invocation, names: readonly s
 /** null: the command is about one group. If no name server answers, the command's own request says so. */
 export async function severalGroups(
   invocation: Invocation,
-  { usesClient }: Manner = {},
+  { usesClient }: EachGroupOptions = {},
 ): Promise<readonly KnownGroup[] | null> {
   if (invocation.brokerGroup.brokerGroup !== undefined) return null;
   try {
@@ -96,7 +96,7 @@ export async function severalGroups(
 export async function inGroups(
   invocation: Invocation,
   names: readonly string[],
-  { atOnceMax = GROUPS_AT_ONCE_MAX, stopsAtFailure }: Manner,
+  { atOnceMax = GROUPS_AT_ONCE_MAX, stopsAtFailure }: EachGroupOptions,
   work: Work,
 ): Promise<number> {
   const { doing, environment, silentGroups } = invocation;
@@ -114,11 +114,11 @@ export async function inGroups(
     try {
       return await work(sections.open(at));
     } catch (error) {
-      const trouble = troubleOf(error, doing());
-      if (trouble === null || trouble.exit === CLI_EXIT.usage) throw error;
-      const why = [trouble.what, trouble.why, trouble.todo].filter((part) => part !== null);
-      if (trouble.exit === CLI_EXIT.notFound) absences.push(error);
-      else silentGroups.set(name, { exit: trouble.exit, why: why.join('\n  ') });
+      const problem = errorReportOf(error, doing());
+      if (problem === null || problem.exit === CLI_EXIT.usage) throw error;
+      const why = [problem.what, problem.why, problem.todo].filter((part) => part !== null);
+      if (problem.exit === CLI_EXIT.notFound) absences.push(error);
+      else silentGroups.set(name, { exit: problem.exit, why: why.join('\n  ') });
       return CLI_EXIT.ok;
     } finally {
       sections.close(at);

@@ -12,7 +12,7 @@ import type { AdminClient } from '../../client/admin-client.ts';
 import type { OnSilentGroup } from '../../client/every-group.ts';
 import type { CallOptions, MqClient } from '../../client/mq-client.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
-import { type Doing, troubleOf, usageError } from './cli-error.ts';
+import { type Doing, errorReportOf, usageError } from './cli-error.ts';
 import { shellWord } from './command-words.ts';
 import type { Context } from './contexts.ts';
 import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
@@ -193,7 +193,7 @@ function gapsOf(
   const onSilentGroup: OnSilentGroup = (brokerGroup, error) => {
     // A group of an older version has answered. The command decides whether it can do without that part.
     if (error.code === 'unsupported') throw error;
-    const exit = troubleOf(error, doing())?.exit ?? CLI_EXIT.failure;
+    const exit = errorReportOf(error, doing())?.exit ?? CLI_EXIT.failure;
     silentGroups.set(brokerGroup, { exit, why: error.message });
   };
   return {

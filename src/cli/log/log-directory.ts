@@ -35,7 +35,7 @@ export async function openStoreDirectory(
     note(`${whoText(holder)} uses ${directory}: its newest entries may be half written`);
     return { directory, stillUnused: async () => {} };
   } catch (error) {
-    throw readingTrouble(error, directory);
+    throw explainReadError(error, directory);
   }
 
   async function stillUnused(): Promise<void> {
@@ -102,7 +102,7 @@ function whoText({ pid }: LockHolder): string {
 }
 
 /** Turns a read failure into a CliError; returns other errors unchanged. */
-export function readingTrouble(error: unknown, directory: string): unknown {
+export function explainReadError(error: unknown, directory: string): unknown {
   if (!(error instanceof DiskError)) return error;
   const isDenied = error.code === 'EACCES' || error.code === 'EPERM';
   return new CliError(

@@ -9,7 +9,7 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { jsonLine } from '../output/json.ts';
 import { damageJson, damageText } from '../output/log-words.ts';
-import { openStoreDirectory, readingTrouble } from './log-directory.ts';
+import { explainReadError, openStoreDirectory } from './log-directory.ts';
 import { dumpTitle, entryJson, entryText } from './log-dump-output.ts';
 import { type BodyForm, decodedRecords, topicOf } from './log-records.ts';
 
@@ -83,7 +83,7 @@ async function dump(invocation: Invocation, name: string, options: DumpOptions):
     if (damageCount > 0) return CLI_EXIT.unhealthy;
     return last === null || last < from ? CLI_EXIT.notFound : CLI_EXIT.ok;
   } catch (error) {
-    throw readingTrouble(error, directory);
+    throw explainReadError(error, directory);
   }
 }
 

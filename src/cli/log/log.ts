@@ -11,7 +11,7 @@ import type { Invocation, Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { jsonLine } from '../output/json.ts';
 import { damageJson, damageText } from '../output/log-words.ts';
-import { openStoreDirectory, readingTrouble } from './log-directory.ts';
+import { explainReadError, openStoreDirectory } from './log-directory.ts';
 import { addDumpOptions } from './log-dump.ts';
 import { infoJson, infoText } from './log-info-output.ts';
 import { progressText, verifyJson, verifyText } from './log-verify-output.ts';
@@ -118,7 +118,7 @@ async function inspected(
     await stillUnused();
     return { inspection, directory };
   } catch (error) {
-    throw readingTrouble(error, directory);
+    throw explainReadError(error, directory);
   } finally {
     progress.stop();
   }

@@ -156,8 +156,8 @@ function progressText(
   count: number | null,
   reasons: ReadonlyMap<string, number>,
 ): string {
-  const troubles = reasons.size > 0 ? `, ${refusedCount + unknownCount} failed` : '';
-  if (count === null) return `sent ${sentCount}${troubles}`;
+  const errors = reasons.size > 0 ? `, ${refusedCount + unknownCount} failed` : '';
+  if (count === null) return `sent ${sentCount}${errors}`;
   const percent = Math.floor((100 * (sentCount + refusedCount + unknownCount)) / count);
-  return `sent ${sentCount} of ${count} (${percent}%)${troubles}`;
+  return `sent ${sentCount} of ${count} (${percent}%)${errors}`;
 }

@@ -30,31 +30,31 @@ export function sitesLines(
       sites.members.some(isLocated) ? survivalPhrase(sites.survival).message : unrecorded,
     ),
     ...(declared === '' ? [] : lines('declared', declared)),
-    ...troublesOf(sites, group).flatMap(([label, text]) =>
+    ...errorsOf(sites, group).flatMap(([label, text]) =>
       lines(label, text).map((line) => paint(line, 'bad')),
     ),
   ];
 }
 
-function troublesOf({ members, policy, stall, survival }: SitesStatus, group: string) {
+function errorsOf({ members, policy, stall, survival }: SitesStatus, group: string) {
   const { lifted, survives = null } = policy;
-  const troubles: (readonly [label: string, text: string])[] = [];
-  if (stall !== undefined) troubles.push(['stopped', stall]);
+  const errors: (readonly [label: string, text: string])[] = [];
+  if (stall !== undefined) errors.push(['stopped', stall]);
   if (lifted !== undefined) {
     const again = `mq-raft site set --commit-in-two ${lifted.rule} --group ${group}`;
-    troubles.push(['lifted', `${liftPhrase(lifted).message}. To set it again: ${again}`]);
+    errors.push(['lifted', `${liftPhrase(lifted).message}. To set it again: ${again}`]);
   }
   if (!covers(survival.survives, survives)) {
-    troubles.push(['broken', `these voters do not survive the loss of any one ${survives}`]);
+    errors.push(['broken', `these voters do not survive the loss of any one ${survives}`]);
   }
   for (const { claims, ...member } of members) {
     if (claims === null) continue;
     const { nodeId } = member;
     const facts = `${nodeId} is recorded in ${locationPhrase(member).message}, but its settings say ${locationPhrase(claims).message}`;
     const locate = `mq-raft site locate ${nodeId} ${locationFlags(claims)} --group ${group}`;
-    troubles.push(['differs', `${facts}. Correct them, or: ${locate}`]);
+    errors.push(['differs', `${facts}. Correct them, or: ${locate}`]);
   }
-  return troubles;
+  return errors;
 }
 
 export function sitesJson(sites: SitesStatus | null): object | null {

@@ -51,7 +51,7 @@ export async function acceptLoss(
     await locks.get(winner.survivor.directory)?.release();
     return await carryOut(invocation, task);
   } catch (error) {
-    throw recoverTrouble(error, directory);
+    throw explainRecoverError(error, directory);
   } finally {
     for (const lock of locks.values()) await lock.release();
   }
@@ -112,7 +112,7 @@ export async function finishAcceptance(
   try {
     return await carryOut(invocation, task);
   } catch (error) {
-    throw recoverTrouble(error, directory);
+    throw explainRecoverError(error, directory);
   }
 }
 
@@ -132,7 +132,7 @@ async function carryOut(invocation: Invocation, task: AcceptTask): Promise<CliEx
   return CLI_EXIT.ok;
 }
 
-export function recoverTrouble(error: unknown, directory: string): unknown {
+export function explainRecoverError(error: unknown, directory: string): unknown {
   const isKnown =
     error instanceof FatalError || error instanceof DiskError || error instanceof CorruptionError;
   if (!isKnown) return error;

@@ -5,7 +5,7 @@ import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.t
 import { aGroupLog, aGroupStore, RECOVERED_GROUP } from '../../../test/store/recovery-fixture.ts';
 import { LogIndex, NodeId } from '../../base/units.ts';
 import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
-import { judgeLoss } from '../../store/offline/disaster-recovery/lost-range.ts';
+import { assessLoss } from '../../store/offline/disaster-recovery/lost-range.ts';
 import type { Survivor } from '../../store/offline/disaster-recovery/survivor.ts';
 
 /** Entries whose bodies are damaged, by node: what a disk does to 21 messages behind three other entries. */
@@ -87,12 +87,12 @@ test('lost is exactly what every directory lacks', () => {
         missing: rangesOf(missing),
       }));
       const all = ['n1', 'n2', 'n3'].map(NodeId);
-      const verdict = judgeLoss(holdings, all);
+      const verdict = assessLoss(holdings, all);
       const [first = []] = lacks;
       const want = rangesOf(first.filter((entry) => lacks.every((one) => one.includes(entry))));
       if (want.length === 0) equal(verdict.kind, 'held');
       else deepEqual(verdict.kind === 'lost' && verdict.ranges, want);
-      const alone = judgeLoss(holdings, []);
+      const alone = assessLoss(holdings, []);
       equal(alone.kind === 'unasked', want.length > 0 && lacks.length < 3);
     }),
     {

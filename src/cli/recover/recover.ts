@@ -17,8 +17,8 @@ import { newestSnapshotFrom } from '../../store/offline/disaster-recovery/found-
 import { deriveAcceptedLoss } from '../../store/offline/disaster-recovery/loss-derivation.ts';
 import { type LossPlan, planLoss } from '../../store/offline/disaster-recovery/loss-plan.ts';
 import {
+  assessLoss,
   holdingOf,
-  judgeLoss,
   type LossVerdict,
 } from '../../store/offline/disaster-recovery/lost-range.ts';
 import { surveySurvivor } from '../../store/offline/disaster-recovery/survivor.ts';
@@ -29,11 +29,11 @@ import { Progress } from '../invocation/progress.ts';
 import { chosenClusterId, REJOIN_OPTION } from '../invocation/rejoin.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import { confirmLoss } from '../invocation/typed-confirmation.ts';
-import { directoryOf, openStoreDirectory, readingTrouble } from '../log/log-directory.ts';
+import { directoryOf, explainReadError, openStoreDirectory } from '../log/log-directory.ts';
 import { nodeIdOf } from '../member/member.ts';
 import { goneCountOf, lossPlanJson, lossPlanText } from './accepted-loss-output.ts';
 import { holdingsText, lossJsonLine, lossText, rangesText } from './lost-range-output.ts';
-import { acceptLoss, finishAcceptance, recoverTrouble } from './recover-execute.ts';
+import { acceptLoss, explainRecoverError, finishAcceptance } from './recover-execute.ts';
 
 interface RecoverOptions {
   readonly acceptLoss: EntryRange;
@@ -122,7 +122,7 @@ async function recover(
   const { output, print, paint } = invocation;
   const holdings = logs.map((log) => holdingOf(log, range));
   const declaredLost = lost.map(nodeIdOf);
-  const verdict = judgeLoss(holdings, declaredLost);
+  const verdict = assessLoss(holdings, declaredLost);
   if (output === 'table') print(holdingsText(holdings, paint));
   if (verdict.kind !== 'lost') {
     if (output === 'json') print(lossJsonLine(holdings, verdict, null));
@@ -142,7 +142,7 @@ async function unfinishedIn({ environment }: Invocation, directory: string) {
   try {
     return await unfinishedAcceptance(environment.stores.disk, directory);
   } catch (error) {
-    throw recoverTrouble(error, directory);
+    throw explainRecoverError(error, directory);
   }
 }
 
@@ -163,7 +163,7 @@ async function logIn(
     await stillUnused();
     return log;
   } catch (error) {
-    throw readingTrouble(error, directory);
+    throw explainReadError(error, directory);
   } finally {
     progress.stop();
   }
@@ -225,7 +225,7 @@ async function goOn(
     const atMs = clock.wallMs();
     const derived = await deriveAcceptedLoss({ plan, disk, store, atMs, signal, onEntry })
       .catch((error: unknown) => {
-        throw derivationTrouble(error, plan);
+        throw explainDerivationError(error, plan);
       })
       .finally(() => progress.stop());
     try {
@@ -245,7 +245,7 @@ async function goOn(
   });
 }
 
-function derivationTrouble(error: unknown, plan: LossPlan): unknown {
+function explainDerivationError(error: unknown, plan: LossPlan): unknown {
   if (error instanceof FatalError || isOutOfSpace(error)) {
     return new CliError(
       {
@@ -257,7 +257,7 @@ function derivationTrouble(error: unknown, plan: LossPlan): unknown {
       { cause: error },
     );
   }
-  if (!(error instanceof CorruptionError)) return readingTrouble(error, plan.snapshot.path);
+  if (!(error instanceof CorruptionError)) return explainReadError(error, plan.snapshot.path);
   return refused(
     `the state cannot be rebuilt from ${plan.snapshot.path}: ${error.message}`,
     WAY_ON,

@@ -26,7 +26,7 @@ import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation
 import { Progress } from '../invocation/progress.ts';
 import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION } from '../invocation/rejoin.ts';
 import { confirmLoss } from '../invocation/typed-confirmation.ts';
-import { openStoreDirectory, readingTrouble } from '../log/log-directory.ts';
+import { explainReadError, openStoreDirectory } from '../log/log-directory.ts';
 import { jsonLine } from '../output/json.ts';
 import { recoveryJson, recoveryText, survivorJson, survivorsText } from './recovery-output.ts';
 
@@ -127,7 +127,7 @@ async function surveyed(
       if (typeof found === 'string') throw unusable(found);
       survivors.push(found);
     } catch (error) {
-      throw readingTrouble(error, directory);
+      throw explainReadError(error, directory);
     } finally {
       progress.stop();
     }
@@ -179,7 +179,7 @@ async function unfinishedIn(
   try {
     return await unfinishedTask(environment.stores.disk, directory);
   } catch (error) {
-    throw asTrouble(error, directory);
+    throw explainError(error, directory);
   }
 }
 
@@ -214,11 +214,11 @@ async function execute(invocation: Invocation, task: RecoveryTask): Promise<CliE
     if (hasSuffix(newClusterId)) note(REJOIN_NOTE);
     return CLI_EXIT.ok;
   } catch (error) {
-    throw asTrouble(error, directory);
+    throw explainError(error, directory);
   }
 }
 
-function asTrouble(error: unknown, directory: string): unknown {
+function explainError(error: unknown, directory: string): unknown {
   if (!(error instanceof FatalError) && !(error instanceof DiskError)) return error;
   return new CliError(
     {

@@ -5,7 +5,7 @@ import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { type AdminChange, AdminError, NO_OPTIONS } from '../../protocol/admin/admin.ts';
 import { type ChangeFlags, type ChangeKind, runChange } from '../change/change.ts';
 import { checksText, type PlanOutcome, planText } from '../change/plan-output.ts';
-import { CliError, troubleOf } from '../invocation/cli-error.ts';
+import { CliError, errorReportOf } from '../invocation/cli-error.ts';
 import { IN_TURN, inGroups } from '../invocation/each-group.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -47,9 +47,9 @@ export async function changeAllGroups(
   );
   if (isAllOrNone) requireAllAble(looks, kind);
   const isConfirmed = await confirmAll(invocation, looks, kind, flags);
-  const manner = { ...IN_TURN, ...(isAllOrNone && { stopsAtFailure: true as const }) };
+  const options = { ...IN_TURN, ...(isAllOrNone && { stopsAtFailure: true as const }) };
   const each = { ...kind, confirm: isConfirmed ? null : confirm };
-  return inGroups(invocation, names, manner, (one) => runChange(one, change, flags, each));
+  return inGroups(invocation, names, options, (one) => runChange(one, change, flags, each));
 }
 
 async function lookAt(
@@ -66,16 +66,16 @@ async function lookAt(
     if (response.kind === 'planned') return { name, ...response };
     throw new AdminError('internal', `${name} answered ${response.kind} to a dry run`);
   } catch (error) {
-    const trouble = troubleOf(error, doing());
-    if (trouble === null || signal.aborted) throw error;
+    const problem = errorReportOf(error, doing());
+    if (problem === null || signal.aborted) throw error;
     // It is asked again in its turn, which reports the trouble.
     if (!isAllOrNone) return { name, kind: 'silent' };
-    const exit = trouble.exit === CLI_EXIT.unknown ? CLI_EXIT.unavailable : trouble.exit;
+    const exit = problem.exit === CLI_EXIT.unknown ? CLI_EXIT.unavailable : problem.exit;
     const words = {
       what: `${what}: nothing was changed`,
-      why: `${name}: ${trouble.why ?? trouble.what}`,
+      why: `${name}: ${problem.why ?? problem.what}`,
     };
-    throw new CliError({ ...trouble, ...words, exit }, { cause: error });
+    throw new CliError({ ...problem, ...words, exit }, { cause: error });
   }
 }
 

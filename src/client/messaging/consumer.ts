@@ -89,7 +89,7 @@ export class Consumer {
     let renewing: Promise<void> = Promise.resolve();
     let timer = clock.setTimer(RENEW_MS, renew);
     function renew(): void {
-      renewing = ignoringTrouble(message.comeAgainAfter(INVISIBLE_MS));
+      renewing = ignoringErrors(message.comeAgainAfter(INVISIBLE_MS));
       timer = clock.setTimer(RENEW_MS, renew);
     }
     let isDone = false;
@@ -102,11 +102,11 @@ export class Consumer {
     timer.cancel();
     await renewing;
     const retryMs = RETRY_MS[Math.min(message.attempt, RETRY_MS.length) - 1] ?? RETRY_MS[0];
-    await ignoringTrouble(isDone ? message.ack() : message.comeAgainAfter(retryMs));
+    await ignoringErrors(isDone ? message.ack() : message.comeAgainAfter(retryMs));
   }
 }
 
-async function ignoringTrouble(call: Promise<void>): Promise<void> {
+async function ignoringErrors(call: Promise<void>): Promise<void> {
   try {
     await call;
   } catch (error) {

@@ -25,7 +25,7 @@ export function failureOf(status: Status | null): MessagingError | null {
 }
 
 /** Converts the error of a call that got no answer. @throws any other error unchanged */
-export function troubleOf(error: unknown): MessagingError {
+export function messagingErrorOf(error: unknown): MessagingError {
   const isOfCall = error instanceof Error && 'code' in error && typeof error.code === 'number';
   if (!isOfCall) throw error;
   const message = error.code === GRPC.DEADLINE_EXCEEDED ? 'No answer in time' : error.message;

@@ -5,7 +5,7 @@
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
 import type { MessageQueue } from '../../protocol/grpc-v2/types.ts';
-import { failureOf, isTransient, MessagingError, troubleOf } from './messaging-error.ts';
+import { failureOf, isTransient, MessagingError, messagingErrorOf } from './messaging-error.ts';
 import { type Answer, type CallLimits, type ChannelOptions, NodeChannel } from './node-channel.ts';
 
 /** As official clients do. */
@@ -163,7 +163,7 @@ export class Routes {
       // The list is never empty.
       const outcome = await attempt(targets[at]!, { deadlineAtMs: attemptAtMs, signal }).then(
         (answer) => failureOf(answer.status) ?? answer,
-        troubleOf,
+        messagingErrorOf,
       );
       if (!(outcome instanceof MessagingError)) return outcome;
       signal.throwIfAborted();

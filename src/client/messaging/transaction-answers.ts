@@ -3,7 +3,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
 import { contentOf, type MessageContent } from './messages.ts';
-import { isTransient, MessagingError, troubleOf } from './messaging-error.ts';
+import { isTransient, MessagingError, messagingErrorOf } from './messaging-error.ts';
 import type { Routes } from './routes.ts';
 
 /** `later`: the outcome is not known yet; the broker will check again. */
@@ -29,7 +29,7 @@ type Conversation = ClientDuplexStream<object, Question>;
 const DECISIONS: readonly Decision[] = ['commit', 'rollback', 'later'];
 const PRODUCER = 1;
 /** How often to discover nodes, reopen broken streams and send heartbeats. Brokers forget silent clients. */
-const LOOK_PERIOD_MS = 10_000;
+const POLL_PERIOD_MS = 10_000;
 
 export interface TransactionAnswersOptions {
   readonly routes: Pick<Routes, 'placesOf' | 'channelTo'>;
@@ -53,9 +53,9 @@ export class TransactionAnswers {
   }
 
   begin(topics: readonly string[], decide: Decide): void {
-    void this.#look(topics, decide).finally(() => {
+    void this.#poll(topics, decide).finally(() => {
       if (this.#isClosed) return;
-      this.#timer = this.#options.clock.setTimer(LOOK_PERIOD_MS, () => this.begin(topics, decide));
+      this.#timer = this.#options.clock.setTimer(POLL_PERIOD_MS, () => this.begin(topics, decide));
     });
   }
 
@@ -65,15 +65,17 @@ export class TransactionAnswers {
     for (const conversation of this.#conversations.values()) conversation.cancel();
   }
 
-  async #look(topics: readonly string[], decide: Decide): Promise<void> {
+  async #poll(topics: readonly string[], decide: Decide): Promise<void> {
     const { clock, routes } = this.#options;
     for (const topic of topics) {
       for (const address of await this.#nodesOf(topic)) {
         if (this.#isClosed) return;
         const channel = routes.channelTo(address);
-        const deadlineAtMs = clock.wallMs() + LOOK_PERIOD_MS;
+        const deadlineAtMs = clock.wallMs() + POLL_PERIOD_MS;
         // The node's telemetry stream reports its failures.
-        void channel.call('heartbeat', { clientType: PRODUCER }, { deadlineAtMs }).catch(troubleOf);
+        void channel
+          .call('heartbeat', { clientType: PRODUCER }, { deadlineAtMs })
+          .catch(messagingErrorOf);
         if (this.#conversations.has(address)) continue;
         const conversation = channel.converse<object, Question>();
         this.#conversations.set(address, conversation);

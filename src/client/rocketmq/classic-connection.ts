@@ -11,7 +11,7 @@ import { PROTOCOL_VERSION } from '../../protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../protocol/remoting/frame.ts';
 
 /** The server is unreachable, or has refused the request. */
-export class SourceTrouble extends Error {
+export class SourceError extends Error {
   override readonly name = 'SourceTrouble';
   /** Response code of RocketMQ; null: there was no answer. */
   readonly code: number | null;
@@ -55,7 +55,7 @@ const NOTHING = new Uint8Array(0);
 
 interface Waiting {
   readonly answer: (frame: Frame) => void;
-  readonly fail: (trouble: SourceTrouble) => void;
+  readonly fail: (problem: SourceError) => void;
 }
 
 export class ClassicConnection {
@@ -63,7 +63,7 @@ export class ClassicConnection {
   readonly #world: SourceWorld;
   readonly #waiting = new Map<number, Waiting>();
   readonly #turns = new Permits(IN_FLIGHT_MAX);
-  #lastBreak: SourceTrouble | null = null;
+  #lastBreak: SourceError | null = null;
   #isClosed = false;
   #stream: Duplex | null = null;
   #lastOpaque = 0;
@@ -78,7 +78,7 @@ export class ClassicConnection {
   ask(code: number, fields: Fields, options: AskOptions = {}): Promise<Frame> {
     const breakBefore = this.#lastBreak;
     const send = async (): Promise<Frame> => {
-      if (this.#isClosed) throw new SourceTrouble(`the connection to ${this.address} is closed`);
+      if (this.#isClosed) throw new SourceError(`the connection to ${this.address} is closed`);
       // Otherwise each request that waited for its turn would wait for a dead server again.
       if (this.#lastBreak !== breakBefore) throw this.#lastBreak;
       return this.#send(code, fields, options);
@@ -107,7 +107,7 @@ export class ClassicConnection {
     return new Promise((resolve, reject) => {
       const timer = this.#world.clock.setTimer(timeoutMs, () => {
         this.#waiting.delete(opaque);
-        reject(new SourceTrouble(`${this.address} has not answered within ${timeoutMs} ms`));
+        reject(new SourceError(`${this.address} has not answered within ${timeoutMs} ms`));
         // The other end may be gone without a word. The next request connects anew.
         if (this.#heardCount === heardBefore) stream.destroy();
       });
@@ -160,7 +160,7 @@ export class ClassicConnection {
       this.#stream = null;
       const open = [...this.#waiting.values()];
       this.#waiting.clear();
-      this.#lastBreak = new SourceTrouble(`${this.address}: ${why}`);
+      this.#lastBreak = new SourceError(`${this.address}: ${why}`);
       for (const { fail } of open) fail(this.#lastBreak);
     });
     this.#stream = stream;

@@ -1,5 +1,5 @@
 /** JSON as RocketMQ's servers write it: keys of maps that are numbers stand without quotes. */
-import { SourceTrouble } from './classic-connection.ts';
+import { SourceError } from './classic-connection.ts';
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -7,14 +7,14 @@ export type Json = Readonly<Record<string, unknown>>;
 export function parseJavaJson(body: Uint8Array, from: string): Json {
   const json = decoded(body);
   if (isMap(json)) return json;
-  throw new SourceTrouble(`${from} did not answer with a JSON object`);
+  throw new SourceError(`${from} did not answer with a JSON object`);
 }
 
 /** For an empty list RocketMQ sends no body. @throws SourceTrouble */
 export function parseJavaList(body: Uint8Array, from: string): readonly Json[] {
   const json = body.length === 0 ? [] : decoded(body);
   if (Array.isArray(json) && json.every(isMap)) return json;
-  throw new SourceTrouble(`${from} did not answer with a list of JSON objects`);
+  throw new SourceError(`${from} did not answer with a list of JSON objects`);
 }
 
 /** undefined if the body is not JSON. */

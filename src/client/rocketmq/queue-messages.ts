@@ -1,6 +1,6 @@
 /** Reads a range of a RocketMQ queue, one pull at a time. */
 import { decodeMessageRecords, type StoredMessage } from '../../protocol/message/message-record.ts';
-import { SourceTrouble } from './classic-connection.ts';
+import { SourceError } from './classic-connection.ts';
 import type { SourceCluster, SourceQueue } from './source-cluster.ts';
 
 export function nameOf({ broker, topic, queueId }: SourceQueue): string {
@@ -19,7 +19,7 @@ export async function* messagesThere(
     for (const message of decodeMessageRecords(records))
       if (message.queueOffset < to) yield message;
     if (at >= end || next >= end) return;
-    if (next <= at) throw new SourceTrouble(`RocketMQ cannot read ${nameOf(queue)} at ${at}`);
+    if (next <= at) throw new SourceError(`RocketMQ cannot read ${nameOf(queue)} at ${at}`);
     at = next;
   }
 }

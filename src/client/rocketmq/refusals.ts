@@ -1,7 +1,7 @@
 /** Tells the refusals of RocketMQ that pass from those that need an operator, and words the remedies. */
 import { RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
-import { SourceTrouble } from './classic-connection.ts';
+import { SourceError } from './classic-connection.ts';
 
 /** RocketMQ requires a consumer group for pulls. It saves no offsets: the import stores its progress with the messages. */
 export const IMPORT_GROUP = 'mq-raft-import';
@@ -29,10 +29,10 @@ function remedyOf({ code, remark }: Frame, topic: string): string | null {
 }
 
 /** @param topic the topic that the request named */
-export function refusalOf(address: string, answer: Frame, topic = 'TOPIC'): SourceTrouble {
+export function refusalOf(address: string, answer: Frame, topic = 'TOPIC'): SourceError {
   const { code, remark } = answer;
   // A link to RocketMQ's FAQ or a stack trace may follow the first line.
   const reason = remark?.split('\n')[0]?.trim() ?? 'no reason';
   const message = `${address} refuses with code ${code}: ${reason}`;
-  return new SourceTrouble(message, code, remedyOf(answer, topic));
+  return new SourceError(message, code, remedyOf(answer, topic));
 }

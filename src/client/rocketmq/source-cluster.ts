@@ -8,7 +8,7 @@ import { PULL_FLAG } from '../../protocol/remoting/requests.ts';
 import {
   type AskOptions,
   ClassicConnection,
-  SourceTrouble,
+  SourceError,
   type SourceWorld,
 } from './classic-connection.ts';
 import {
@@ -108,7 +108,7 @@ export class SourceCluster {
 
   /** Asks the name servers which brokers there are. @returns their names, in order. @throws SourceTrouble */
   async findBrokers(): Promise<readonly string[]> {
-    const troubles: string[] = [];
+    const errors: string[] = [];
     for (const server of this.#nameServers) {
       try {
         const json = await jsonOf(server, REQUEST_CODE.getClusterInfo, {});
@@ -121,13 +121,13 @@ export class SourceCluster {
         this.masterless = listed.filter((name) => !this.#brokers.has(name));
         this.clusterNames = Object.keys(mapIn(json, 'clusterAddrTable'));
         if (brokers.length > 0) return [...this.#brokers.keys()].sort();
-        troubles.push(`${server.address} knows no broker that can be written to`);
+        errors.push(`${server.address} knows no broker that can be written to`);
       } catch (error) {
-        if (!(error instanceof SourceTrouble)) throw error;
-        troubles.push(error.message);
+        if (!(error instanceof SourceError)) throw error;
+        errors.push(error.message);
       }
     }
-    throw new SourceTrouble(troubles.join('; '));
+    throw new SourceError(errors.join('; '));
   }
 
   async topics(broker: string): Promise<readonly SourceTopic[]> {
@@ -253,7 +253,7 @@ export class SourceCluster {
   /** To the broker's master, as `findBrokers` last saw it. @throws SourceTrouble */
   connection(name: string): ClassicConnection {
     const address = this.#brokers.get(name);
-    if (address === undefined) throw new SourceTrouble(`no broker ${name} can be written to`);
+    if (address === undefined) throw new SourceError(`no broker ${name} can be written to`);
     const known = this.#connections.get(address);
     if (known !== undefined) return known;
     const made = new ClassicConnection(address, this.#world);
@@ -327,5 +327,5 @@ export async function jsonOf(
 function fieldOf({ address }: ClassicConnection, { fields }: Frame, name: string): number {
   const value = Number(fields.get(name) ?? Number.NaN);
   if (Number.isSafeInteger(value)) return value;
-  throw new SourceTrouble(`${address} has answered without ${name}`);
+  throw new SourceError(`${address} has answered without ${name}`);
 }

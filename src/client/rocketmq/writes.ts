@@ -3,7 +3,7 @@ import { formatProperties } from '../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
-import { type ClassicConnection, SourceTrouble } from './classic-connection.ts';
+import { type ClassicConnection, SourceError } from './classic-connection.ts';
 import { refusalOf } from './refusals.ts';
 import type { SourceQueue } from './source-cluster.ts';
 
@@ -73,7 +73,7 @@ export async function sendBatch(
   const refusal = refusalOf(connection.address, answer, topic);
   if (answer.code !== RESPONSE_CODE.messageIllegal) throw refusal;
   const which = `message ${first.properties.get('UNIQ_KEY')} of ${topic}`;
-  throw new SourceTrouble(`${which}: ${refusal.message}`, answer.code, SIZE_REMEDY);
+  throw new SourceError(`${which}: ${refusal.message}`, answer.code, SIZE_REMEDY);
 }
 
 /** RocketMQ MessageDecoder.encodeMessage: size, two unused words, flag, body and properties with their lengths. */
@@ -139,7 +139,7 @@ export async function saveOffset(
   // With success and a remark, RocketMQ 5 keeps the offset of a reset that no consumer has taken up.
   if (/previously reset/.test(answer.remark ?? '')) {
     const what = `RocketMQ keeps the offset of ${group} in ${topic} to which it was reset there`;
-    throw new SourceTrouble(what, answer.code);
+    throw new SourceError(what, answer.code);
   }
 }
 
@@ -148,5 +148,5 @@ function requireSuccess({ address }: ClassicConnection, answer: Frame, command: 
   if (answer.code === RESPONSE_CODE.success) return;
   const refusal = refusalOf(address, answer);
   if (refusal.remedy !== null || answer.code === RESPONSE_CODE.systemBusy) throw refusal;
-  throw new SourceTrouble(refusal.message, answer.code, `create it there yourself: ${command}`);
+  throw new SourceError(refusal.message, answer.code, `create it there yourself: ${command}`);
 }

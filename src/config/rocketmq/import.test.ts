@@ -7,8 +7,8 @@ import { BROKER_SETTINGS, brokerProblems } from '../broker-settings.ts';
 import { parseConfigFile } from '../config-file.ts';
 import { NAMESRV_SETTINGS } from '../namesrv-settings.ts';
 import { settle } from '../settle.ts';
+import { FIXED_WORDS } from './fixed-words.ts';
 import { type Imported, importBroker, importNamesrv } from './import.ts';
-import { JUDGED_WORDS } from './judged-words.ts';
 import { ROCKETMQ_WORDS } from './words.ts';
 
 const CHOICE = { nodeId: null, dataDirectory: '/data' };
@@ -91,7 +91,7 @@ const anyProperty = fc.tuple(
     'autoCreateTopicEnable',
     'namesrvAddr',
     'tls.server.mode',
-    ...Object.keys(JUDGED_WORDS),
+    ...Object.keys(FIXED_WORDS),
     ...ROCKETMQ_WORDS.keys(),
   ),
   fc.constantFrom(

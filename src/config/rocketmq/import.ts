@@ -9,7 +9,7 @@ import { NAMESRV_SETTINGS } from '../namesrv-settings.ts';
 import { nearestWord } from '../nearest.ts';
 import { REMOTING_PORT } from '../remoting-settings.ts';
 import { type ServerSettings, settingText } from '../setting.ts';
-import { JUDGED_WORDS } from './judged-words.ts';
+import { FIXED_WORDS } from './fixed-words.ts';
 import { ROCKETMQ_WORDS, type WordVerdict } from './words.ts';
 
 export interface ImportedWord {
@@ -273,12 +273,12 @@ class GivenFile {
     const setting = { key, value, from };
     const schema = this.#server.table[key]?.schema;
     // Members are a map in YAML but a list in the schema; they are validated later, with the whole file.
-    const judged = key === 'members' ? undefined : schema?.safeParse(value);
-    if (judged?.success === false && given.length > 0) {
+    const assessed = key === 'members' ? undefined : schema?.safeParse(value);
+    if (assessed?.success === false && given.length > 0) {
       for (const word of given) {
         this.#invalid.set(
           word,
-          `${key} ${judged.error.issues[0]?.message ?? 'takes another value'}`,
+          `${key} ${assessed.error.issues[0]?.message ?? 'takes another value'}`,
         );
       }
       return;
@@ -324,7 +324,7 @@ class GivenFile {
       const isUnread = word.verdict === 'unknown' || word.verdict === 'invalid';
       const odd = isUnread ? oddCharacterIn(each.word + each.value) : null;
       // How a value was read matters only where it has an effect.
-      const hasEffect = word.verdict === 'taken' || each.word in JUDGED_WORDS;
+      const hasEffect = word.verdict === 'taken' || each.word in FIXED_WORDS;
       const warnings = hasEffect ? (this.#warnings.get(each.word) ?? []) : [];
       const more = odd === null ? warnings : [`the line has ${odd}`];
       if (more.length === 0) return word;
@@ -346,17 +346,17 @@ class GivenFile {
       const text = isMap ? JSON.stringify(value) : settingText(value);
       return { ...at, verdict: 'taken', setting: key, says: `${key}: ${text}` };
     }
-    const judged = Object.hasOwn(JUDGED_WORDS, word)
-      ? JUDGED_WORDS[word]?.(this.text(word) ?? '')
+    const assessed = Object.hasOwn(FIXED_WORDS, word)
+      ? FIXED_WORDS[word]?.(this.text(word) ?? '')
       : undefined;
-    if (judged !== undefined) return { ...at, verdict: 'pointless', ...judged };
+    if (assessed !== undefined) return { ...at, verdict: 'pointless', ...assessed };
     const meaning = ROCKETMQ_WORDS.get(word);
     if (meaning !== undefined) return { ...at, ...meaning };
     if (SETTING_WORDS.includes(word)) {
       const says = `${this.#server.program} does not use it`;
       return { ...at, verdict: 'pointless', says };
     }
-    const known = [...ROCKETMQ_WORDS.keys(), ...Object.keys(JUDGED_WORDS), ...SETTING_WORDS];
+    const known = [...ROCKETMQ_WORDS.keys(), ...Object.keys(FIXED_WORDS), ...SETTING_WORDS];
     const near = nearestWord(word, known);
     const says = near === null ? 'RocketMQ has no such key' : `did you mean ${near}?`;
     return { ...at, verdict: 'unknown', says, isWarning: true };

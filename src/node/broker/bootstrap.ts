@@ -254,8 +254,8 @@ async function withDisk<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-function identity(sentence: string): FatalError {
-  return new FatalError('identityRefused', `Cannot start: ${sentence}`);
+function identity(message: string): FatalError {
+  return new FatalError('identityRefused', `Cannot start: ${message}`);
 }
 
 /** Never resolves: the process is stopping, and the stop handler exits. */

@@ -98,7 +98,8 @@ export async function runBroker(): Promise<void> {
   await requireNoDivergence(new NodeDisk(), options.directory);
   const copy = new StateCopy();
   const gate = access.gate(copy);
-  const stage = new StartStage(options, { clock, logger, door: tls.door, access: gate, security });
+  const { acceptor } = tls;
+  const stage = new StartStage(options, { clock, logger, acceptor, access: gate, security });
   const endpoint = await stage.begin();
   const tools = { clock, logger, care, tasks: stage.tasks };
   const log = await openLog(options, tools).catch((error: unknown) => {
@@ -271,8 +272,8 @@ function onDerivedEvent(logger: Logger, event: DerivedEvent): void {
   logDerivedEvent(logger, event);
   if (event.kind === 'databaseDamaged') exitWith(condemned(event.error, event.markPath));
   if (event.kind !== 'commitFailed') return;
-  const sentence = 'The database of derived state cannot be written';
-  exitWith(new FatalError('diskFailed', sentence, { cause: event.error }));
+  const message = 'The database of derived state cannot be written';
+  exitWith(new FatalError('diskFailed', message, { cause: event.error }));
 }
 
 /**

@@ -92,15 +92,15 @@ function logClock(logger: Logger, aheadMs: number): void {
 }
 
 export function nodeTasks(
-  { snapshotKeeper }: Pick<RunningReplica, 'snapshotKeeper'>,
+  { snapshotService }: Pick<RunningReplica, 'snapshotService'>,
   { scrubNow }: Pick<Integrity, 'scrubNow'>,
 ): Omit<NodeTasks, 'rejoin'> {
   return {
     takeSnapshot: async () => {
-      if (snapshotKeeper === null) {
+      if (snapshotService === null) {
         throw adminError('snapshotsOff');
       }
-      const outcome = await snapshotKeeper.take();
+      const outcome = await snapshotService.take();
       if (outcome.kind === 'failed') {
         throw adminError('snapshotFailed', { why: outcome.why });
       }
@@ -108,8 +108,8 @@ export function nodeTasks(
       return `The snapshot after entry ${appliedIndex} is durable, in ${chunkCount} chunks.`;
     },
     scrub: async () => {
-      const sentence = scrubNow();
-      if (sentence !== null) return sentence;
+      const message = scrubNow();
+      if (message !== null) return message;
       throw adminError('scrubbingOff');
     },
   };

@@ -21,7 +21,7 @@ import type { Logger } from '../process/logger.ts';
 import type { BrokerOptions } from './broker-options.ts';
 
 export type NodeReplica = Replica &
-  Pick<RunningReplica, 'fence' | 'force' | 'logExtent' | 'snapshotKeeper'>;
+  Pick<RunningReplica, 'fence' | 'force' | 'logExtent' | 'snapshotService'>;
 
 export interface NodePorts {
   readonly options: BrokerOptions;

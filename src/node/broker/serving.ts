@@ -76,16 +76,16 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   };
   const { node, fronts, integrity, diskRoom, ownProcess } = await openNode(options, tools, late);
   const { admin, broker, client, cluster, gateway, linked } = node;
-  const doors = { clock, logger, door: tls.door, access, security };
+  const acceptors = { clock, logger, acceptor: tls.acceptor, access, security };
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
   await tools.stage.end();
   const raftServer = await listenForPeers(options.raft, transport, node.peerGateway, peers, {
-    ...doors,
+    ...acceptors,
     admin,
   });
   const wholeCopy = () => wholeCopyOf(replica.state, gateway);
-  const endpointParts = { ...doors, ...node.endpoints, fronts, replica, tls, wholeCopy };
+  const endpointParts = { ...acceptors, ...node.endpoints, fronts, replica, tls, wholeCopy };
   const { messaging, remoting } = await openEndpoints(options, {
     ...endpointParts,
     gateway: linked,

@@ -14,7 +14,7 @@ import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
 import { adminService } from '../../broker/front/native/admin-service.ts';
 import { brokerService } from '../../broker/front/native/broker-service.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
-import { type ConnectionDoor, createGrpcServer } from '../../io/grpc-server.ts';
+import { type ConnectionAcceptor, createGrpcServer } from '../../io/grpc-server.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { because } from '../../protocol/failures/reasons.ts';
 import { FLOW_WINDOW_SIZE_BYTES } from '../../replica/limits.ts';
@@ -37,7 +37,7 @@ const SLOW_START_MS = 2_000;
 export interface StartStageTools {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly door: ConnectionDoor | null;
+  readonly acceptor: ConnectionAcceptor | null;
   readonly access: AccessGate;
   readonly security: Pick<NodeSecurity, 'inForce'>;
 }
@@ -83,11 +83,11 @@ export class StartStage {
   }
 
   #listenForHttp(): Promise<HttpEndpoint> {
-    const { access, door, logger, security } = this.#tools;
+    const { access, acceptor, logger, security } = this.#tools;
     return startHttpEndpoint({
       listenAddress: this.#options.http,
       access,
-      door,
+      acceptor,
       logger,
       tasks: this.tasks.reports,
       repair: () => this.repair,
@@ -102,7 +102,7 @@ export class StartStage {
     const server = createGrpcServer({
       ...PEER_SERVER_OPTIONS,
       flowWindowSizeBytes: FLOW_WINDOW_SIZE_BYTES,
-      door: this.#tools.door,
+      acceptor: this.#tools.acceptor,
     });
     const calls = brokerService({ answer: async () => ({ ...this.#refusal(), code: 'busy' }) });
     const administration = adminService({

@@ -192,8 +192,8 @@ function nameServerName(i: number): string {
 
 /** The message of a final fatal line, or else the whole tail of the log. */
 export function failureLines(tail: readonly string[]): readonly string[] {
-  const sentence = /^\{"level":"fatal".*"msg":("(?:[^"\\]|\\.)*")/.exec(tail.at(-1) ?? '')?.[1];
-  return sentence === undefined ? tail : String(JSON.parse(sentence)).split('\n');
+  const message = /^\{"level":"fatal".*"msg":("(?:[^"\\]|\\.)*")/.exec(tail.at(-1) ?? '')?.[1];
+  return message === undefined ? tail : String(JSON.parse(message)).split('\n');
 }
 
 /** Another version of the broker may omit the field. */

@@ -269,7 +269,7 @@ test('a task is in the metrics and beside the checks, and changes no verdict', a
   ]);
 });
 
-const TROUBLES: readonly {
+const ERRORS: readonly {
   readonly what: string;
   readonly cause: (node: ScriptedNode) => void;
   readonly live: number;
@@ -353,7 +353,7 @@ const TROUBLES: readonly {
     reason: /serving: the node is stopping/,
   },
 ];
-for (const { what, cause, live, reason } of TROUBLES) {
+for (const { what, cause, live, reason } of ERRORS) {
   test(`a node with ${what} is not ready, says why, and is live: ${live === 200}`, async (t) => {
     const { node, get } = await setUp(t);
     cause(node);

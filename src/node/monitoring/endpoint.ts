@@ -15,13 +15,13 @@ import { parseHostPort } from '../../broker/front/grpc/addresses.ts';
 import { API_PREFIX, PageApi } from '../../broker/front/http/api/page-api.ts';
 import type { PageFile, PageSources } from '../../broker/front/http/api/page-sources.ts';
 import {
-  askerOfRequest,
   HEALTH_PATHS,
   isEncrypted,
   needsOfPage,
+  principalOfRequest,
   purposeOfPage,
 } from '../../broker/front/http/http-access.ts';
-import { type ConnectionDoor, putInFront } from '../../io/grpc-server.ts';
+import { type ConnectionAcceptor, putInFront } from '../../io/grpc-server.ts';
 import { isLoopback } from '../../protocol/security/address-range.ts';
 import {
   type Check,
@@ -59,7 +59,7 @@ export interface HttpEndpointOptions {
   readonly logger?: EndpointLogger;
   readonly access: AccessGate;
   /** Adds HTTPS on the same port. */
-  readonly door?: ConnectionDoor | null;
+  readonly acceptor?: ConnectionAcceptor | null;
   /** Other machines get the page only over HTTPS. Read for each request. */
   readonly requiresTls?: boolean;
 }
@@ -96,7 +96,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
     );
   }
   const logger = options.logger ?? SILENT_LOGGER;
-  const { access, door = null } = options;
+  const { access, acceptor = null } = options;
   let served: Served | null = null;
   const server = createServer(
     {
@@ -115,7 +115,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
       });
     },
   );
-  if (door !== null) putInFront(server, door, 'http/1.1');
+  if (acceptor !== null) putInFront(server, acceptor, 'http/1.1');
   server.maxConnections = CONNECTION_COUNT_MAX;
   server.maxRequestsPerSocket = REQUESTS_PER_CONNECTION_MAX;
   server.on('clientError', (_error: Error, socket: Socket) => refuseGarbage(socket));
@@ -188,7 +188,7 @@ function startingPage(request: IncomingMessage, url: URL, options: HttpEndpointO
       // No user is known yet, so only the cluster key passes. The refusal of a valid user must not be audited.
       const needs = needsOfPage('GET', url.pathname);
       const isOpen = access.mode !== 'enforce';
-      if (isOpen || access.objectionTo(askerOfRequest(access, request), needs) === null)
+      if (isOpen || access.objectionTo(principalOfRequest(access, request), needs) === null)
         return metricsPage(startingMetrics(tasks(), repair()));
       return textPage(503, 'The node is starting, and knows no users yet. Try /readyz\n');
     }
@@ -260,8 +260,13 @@ async function refusalPage(
 ): Promise<Page | null> {
   const { method = '' } = request;
   try {
-    const [asker, named] = [askerOfRequest(access, request), { kind: `${method} ${path}` }];
-    await access.authorize(asker, needsOfPage(method, path), named, purposeOfPage(method, path));
+    const [principal, named] = [principalOfRequest(access, request), { kind: `${method} ${path}` }];
+    await access.authorize(
+      principal,
+      needsOfPage(method, path),
+      named,
+      purposeOfPage(method, path),
+    );
     return null;
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;

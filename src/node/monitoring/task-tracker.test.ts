@@ -95,9 +95,9 @@ test('a long task is logged ever more rarely, down to once a minute, and at its 
 
 test('tasks of a source run side by side, and nothing is sampled after the close', () => {
   const { clock, tracker } = setUp();
-  let lookCount = 0;
+  let pollCount = 0;
   tracker.follow(() => {
-    lookCount++;
+    pollCount++;
     return [replay(1, null), { kind: 'log-scan', unit: 'bytes', done: 1024, total: 4096 }];
   });
   deepEqual(tracker.reports().map(taskText), [
@@ -105,7 +105,7 @@ test('tasks of a source run side by side, and nothing is sampled after the close
     'log-scan: 1.00 KiB of 4.00 KiB (25 %)',
   ]);
   tracker.close();
-  const before = lookCount;
+  const before = pollCount;
   clock.advance(10_000);
-  ok(lookCount === before);
+  ok(pollCount === before);
 });

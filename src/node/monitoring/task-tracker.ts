@@ -14,7 +14,7 @@ import {
 const MS_PER_SECOND = 1_000;
 
 interface TaskLogger {
-  info(fields: object, sentence: string): void;
+  info(fields: object, message: string): void;
 }
 
 interface Sample {

@@ -10,7 +10,7 @@ import { LineOutput, STDOUT } from '../../io/node/process/line-output.ts';
 import type { MemberProofs } from '../../namesrv/member-check.ts';
 import { type NameServerEvent, startNameServer } from '../../namesrv/namesrv-server.ts';
 import { historyRefusalText } from '../../protocol/nodes/name-server.ts';
-import { withProxyProtocol } from '../../rpc/proxy-door.ts';
+import { withProxyProtocol } from '../../rpc/proxy-acceptor.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
 import { exitOnUncaught, exitWith, onStopSignal } from '../process/exit.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
@@ -109,8 +109,9 @@ export async function runNameServer(): Promise<void> {
   });
   const server = await startNameServer({
     listenAddress: listen,
-    door: tls.door,
-    around: (door) => withProxyProtocol(door, { proxyFrom: values['proxy-from'], clock, logger }),
+    acceptor: tls.acceptor,
+    around: (acceptor) =>
+      withProxyProtocol(acceptor, { proxyFrom: values['proxy-from'], clock, logger }),
     hasRelay: values['classic-relay'],
     serveOnly: new Map(values['serve-only'].map(groupAndCluster)),
     proofs: proofsOf(values, logger),

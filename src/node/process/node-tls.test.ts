@@ -13,7 +13,7 @@ import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { Company, type Issued } from '../../../test/tls/company.ts';
 import { trustIn } from '../../io/certificate-chain.ts';
 import { verifiedIdentityOf } from '../../io/certificate-identity.ts';
-import { REREAD_PERIOD_MS } from '../../io/node/tls/certificate-keeper.ts';
+import { REREAD_PERIOD_MS } from '../../io/node/tls/certificate-watcher.ts';
 import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
 import { openNodeTls, type TlsOptions } from './node-tls.ts';
 
@@ -59,13 +59,13 @@ async function aNode(
     clock,
     logger: pino({}, { write: log }),
   });
-  const door = tls.door?.open((connection) => {
+  const acceptor = tls.acceptor?.open((connection) => {
     connection.write(verifiedIdentityOf(connection)?.name ?? 'nobody');
     connection.resume();
   });
-  const server = createServer((socket) => door?.receive(socket)).listen(0, '127.0.0.1');
+  const server = createServer((socket) => acceptor?.receive(socket)).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  t.after(() => [server, tls, door].forEach((each) => void each?.close()));
+  t.after(() => [server, tls, acceptor].forEach((each) => void each?.close()));
   const { port } = server.address() as AddressInfo;
   /** Lets it read its files again. @returns the next log line of this event */
   const reload = async (event: string) => {

@@ -10,22 +10,22 @@ import { hostOf } from '../../config/broker-settings.ts';
 import type { TlsValues } from '../../config/common-settings.ts';
 import { identityInAltNames } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { ConnectionDoor } from '../../io/grpc-server.ts';
-import { AuthorityKeeper } from '../../io/node/tls/authority-keeper.ts';
+import type { ConnectionAcceptor } from '../../io/grpc-server.ts';
+import { AuthorityWatcher } from '../../io/node/tls/authority-watcher.ts';
+import { CertificateProblem } from '../../io/node/tls/certificate-pair.ts';
 import {
   type CertificateEvent,
-  CertificateKeeper,
   type CertificateOrigin,
+  CertificateWatcher,
   EXPIRY_WARNING_MS,
-} from '../../io/node/tls/certificate-keeper.ts';
-import { CertificateProblem } from '../../io/node/tls/certificate-pair.ts';
+} from '../../io/node/tls/certificate-watcher.ts';
 import { peerTrust } from '../../io/node/tls/peer-check.ts';
-import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
 import {
   type AuthoritySource,
   type CertificateSource,
-  createTlsDoor,
-} from '../../io/node/tls/tls-door.ts';
+  createTlsAcceptor,
+} from '../../io/node/tls/tls-acceptor.ts';
+import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
 import { setNodeCredentials } from '../../io/node-channel.ts';
 import type { CertificatePair } from '../../io/x509.ts';
 import type { CertificateReport } from '../../protocol/broker-api.ts';
@@ -67,7 +67,7 @@ export interface NodeTlsOptions {
 
 export interface NodeTls {
   /** For the ports; null if TLS is off. */
-  readonly door: ConnectionDoor | null;
+  readonly acceptor: ConnectionAcceptor | null;
   /** null: there is none. */
   certificate(): CertificateReport | null;
   /** Call it once the data directory exists, to save a self-signed certificate there. */
@@ -89,7 +89,7 @@ export interface TlsMaterial {
   readonly authorities: readonly string[] | null;
 }
 
-export type ClientDoor = ConnectionDoor & Pick<NodeTls, 'endPlainText'>;
+export type ClientAcceptor = ConnectionAcceptor & Pick<NodeTls, 'endPlainText'>;
 
 type TlsModes = Pick<Security, 'tlsMode' | 'tlsClientAuth'>;
 
@@ -103,7 +103,7 @@ interface Live {
 }
 
 const NO_TLS: NodeTls = {
-  door: null,
+  acceptor: null,
   certificate: () => null,
   keep: () => {},
   means: () => ({ hasCertificate: false, isNodeCertificate: false, plainTo: [] }),
@@ -141,7 +141,7 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
   });
   if (tls.files !== null) speakTls(options, certificate, authorities, live);
   const clientAuthorities = tls.clientAuth === 'off' ? null : authorities;
-  const door = openClientDoor(certificate, clientAuthorities, () => live.modes, logger);
+  const acceptor = openClientAcceptor(certificate, clientAuthorities, () => live.modes, logger);
   const report = (): CertificateReport => {
     const { expiry } = certificate;
     const isEnding = expiry.expiresAtMs - clock.wallMs() < EXPIRY_WARNING_MS;
@@ -150,7 +150,7 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
     return { ...expiry, isEnding, ...(problem !== undefined && { problem }) };
   };
   return {
-    door,
+    acceptor,
     material: () => ({
       pair: certificate.current,
       authorities: clientAuthorities?.current ?? null,
@@ -169,7 +169,7 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
     require: (modes) => {
       live.modes = modes;
     },
-    endPlainText: door.endPlainText,
+    endPlainText: acceptor.endPlainText,
     close: () => {
       certificate.close();
       authorities?.close();
@@ -180,13 +180,13 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
 /** Verifies the certificate now, and whenever it or the authorities change. @throws CertificateProblem */
 async function openCertificate(
   options: NodeTlsOptions,
-  authorities: AuthorityKeeper | null,
+  authorities: AuthorityWatcher | null,
   live: Live,
-): Promise<CertificateKeeper> {
+): Promise<CertificateWatcher> {
   const { tls, clock, logger, hasPeers = false } = options;
   const [origin, isBroker] = [originOf(options), options.directory !== null];
   const onEvent = (event: CertificateEvent) => logCertificateEvent(logger, event);
-  if (origin.kind !== 'files') return new CertificateKeeper({ origin, clock, onEvent });
+  if (origin.kind !== 'files') return new CertificateWatcher({ origin, clock, onEvent });
   const rules = new CertificateRules({
     authorities: () => authorities?.current ?? null,
     modes: () => live.modes,
@@ -195,7 +195,7 @@ async function openCertificate(
     hasPeers,
     clock,
   });
-  const certificate = new CertificateKeeper({
+  const certificate = new CertificateWatcher({
     origin,
     clock,
     onEvent,
@@ -230,15 +230,15 @@ async function openCertificate(
 }
 
 /** @param modes those in force, read for each connection */
-export function openClientDoor(
+export function openClientAcceptor(
   certificate: CertificateSource,
   clientAuthorities: AuthoritySource | null,
   modes: () => TlsModes,
   logger: Logger,
-): ClientDoor {
+): ClientAcceptor {
   const plainConnections = new Set<Socket>();
   const untrusted = new Set<string>();
-  const door = createTlsDoor({
+  const acceptor = createTlsAcceptor({
     certificate,
     clientAuthorities,
     get takesPlainText() {
@@ -263,7 +263,7 @@ export function openClientDoor(
     if (modes().tlsMode !== 'required') return;
     for (const connection of plainConnections) connection.destroy();
   };
-  return { ...door, endPlainText };
+  return { ...acceptor, endPlainText };
 }
 
 function hostsOf({ addresses }: NodeTlsOptions): readonly string[] {
@@ -277,28 +277,28 @@ function originOf(options: NodeTlsOptions): CertificateOrigin {
   return { kind: 'selfMade', folder, hosts: hostsOf(options) };
 }
 
-function namesNode({ current }: CertificateKeeper): boolean {
+function namesNode({ current }: CertificateWatcher): boolean {
   return identityInAltNames(new X509Certificate(current.cert).subjectAltName)?.role === 'node';
 }
 
 /** Fails at the start, because otherwise every peer would refuse this node. */
-function requireNodeIdentity(certificate: CertificateKeeper): void {
+function requireNodeIdentity(certificate: CertificateWatcher): void {
   if (namesNode(certificate)) return;
   throw new CertificateProblem(
     'tls-client-auth is nodes, but tls-cert is not a node certificate (no URI name mq-raft:node:NAME). Create one with: mq-raft cert issue NAME --host HOST',
   );
 }
 
-function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityKeeper | null {
+function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityWatcher | null {
   if (tls.caPath === null) return null;
   const onRefused = (why: string): void =>
     logger.error(
       { event: 'tls.authorities_refused', why },
       'Cannot use the changed tls-ca: the previous authorities stay trusted',
     );
-  const keeper = new AuthorityKeeper({ path: tls.caPath, clock, onRefused });
+  const watcher = new AuthorityWatcher({ path: tls.caPath, clock, onRefused });
   const warnOfWider = (): void => {
-    const authorities = widerAuthorities(keeper.current);
+    const authorities = widerAuthorities(watcher.current);
     if (authorities.length === 0 || tls.clientAuth === 'off') return;
     logger.warn(
       { event: 'tls.authorities_wide', authorities },
@@ -306,19 +306,19 @@ function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityKeepe
     );
   };
   warnOfWider();
-  keeper.onChange(() => {
+  watcher.onChange(() => {
     warnOfWider();
-    const authorities = keeper.current.map((pem) => new X509Certificate(pem).subject);
+    const authorities = watcher.current.map((pem) => new X509Certificate(pem).subject);
     logger.info({ event: 'tls.authorities_changed', authorities }, 'Reloaded tls-ca');
   });
-  return keeper;
+  return watcher;
 }
 
 /** Outgoing connections. During a migration they fall back to plain text for nodes that have no TLS yet. */
 function speakTls(
   { logger }: NodeTlsOptions,
-  certificate: CertificateKeeper,
-  authorities: AuthorityKeeper | null,
+  certificate: CertificateWatcher,
+  authorities: AuthorityWatcher | null,
   live: Live,
 ): void {
   const plain = live.plainTo;

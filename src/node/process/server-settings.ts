@@ -67,8 +67,8 @@ function readConfigFile(path: string): ConfigFile | Problem {
 export function readClusterKeys(path: string): ClusterKeys {
   const text = readKey(path).trim();
   if (text.length >= CLUSTER_KEY_LENGTH_MIN) return clusterKeysOf(text);
-  const sentence = `The cluster key in ${path} has ${text.length} characters, at least ${CLUSTER_KEY_LENGTH_MIN} are needed. Make one with: openssl rand -hex 32`;
-  throw new FatalError('badConfiguration', sentence);
+  const message = `The cluster key in ${path} has ${text.length} characters, at least ${CLUSTER_KEY_LENGTH_MIN} are needed. Make one with: openssl rand -hex 32`;
+  throw new FatalError('badConfiguration', message);
 }
 
 function readKey(path: string): string {
@@ -76,7 +76,7 @@ function readKey(path: string): string {
     return readText(path);
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error;
-    const sentence = `Cannot read the cluster key: ${error.message}`;
-    throw new FatalError('badConfiguration', sentence, { cause: error });
+    const message = `Cannot read the cluster key: ${error.message}`;
+    throw new FatalError('badConfiguration', message, { cause: error });
   }
 }

@@ -34,12 +34,12 @@ import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { lockHolder } from '../../io/node/lock/lock-probe.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { LineOutput, STDERR, STDOUT } from '../../io/node/process/line-output.ts';
-import { readPem } from '../../io/node/tls/certificate-keeper.ts';
 import {
   CertificateProblem,
   readAuthorities,
   readCertificatePair,
 } from '../../io/node/tls/certificate-pair.ts';
+import { readPem } from '../../io/node/tls/certificate-watcher.ts';
 import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
 import { setNodeCredentials, setNodeSigner } from '../../io/node-channel.ts';
 import { signedHeaders } from '../../protocol/security/signature.ts';
@@ -341,9 +341,9 @@ function runCommand(words: readonly string[], signal: AbortSignal): Promise<stri
     const child = spawn(program, args, { stdio: ['ignore', 2, 2] });
     const end = () => void child.kill('SIGTERM');
     signal.addEventListener('abort', end, { once: true });
-    const settle = (trouble: string | null): void => {
+    const settle = (error: string | null): void => {
       signal.removeEventListener('abort', end);
-      resolve(trouble);
+      resolve(error);
     };
     child.once('error', ({ message }) => settle(message));
     child.once('exit', (code, by) => {

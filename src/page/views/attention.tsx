@@ -31,7 +31,7 @@ export function Attention({
   const words = useWords();
   const live = useAnswer('outlook', topic === undefined ? {} : { topic }, PERIOD_MS);
   // During an upgrade, an older leader has no outlook.
-  const isFailed = live.trouble !== null && live.trouble.code !== 'unsupported';
+  const isFailed = live.error !== null && live.error.code !== 'unsupported';
   const items = [
     ...(live.answer === null ? [] : outlookItems(live.answer, group, words)),
     ...totalItems(messaging, words),
@@ -62,7 +62,7 @@ function counted(count: number, textOf: (count: number) => string, href: string)
 }
 
 function outlookItems(outlook: Outlook, group: string | undefined, words: Words): readonly Item[] {
-  const { books, common } = words;
+  const { accounting, common } = words;
   const isOwn = (each: Backlog): boolean => group === undefined || each.group === group;
   const hrefOf = (each: Backlog): string =>
     each.of === 'deadLetters' && each.group !== ''
@@ -75,11 +75,15 @@ function outlookItems(outlook: Outlook, group: string | undefined, words: Words)
     ...expiring.slice(0, ITEMS_MAX).map((each) => {
       const leftMs = each.firstAtMs - Date.now();
       const when = leftMs > 0 ? common.in(durationText(leftMs, words)) : null;
-      return { text: books.expiring(each, when), href: hrefOf(each) };
+      return { text: accounting.expiring(each, when), href: hrefOf(each) };
     }),
-    ...counted(count - ITEMS_MAX, books.moreExpiring, linkTo('groups', '', { sort: 'oldest' })),
+    ...counted(
+      count - ITEMS_MAX,
+      accounting.moreExpiring,
+      linkTo('groups', '', { sort: 'oldest' }),
+    ),
     ...holders.slice(0, ITEMS_MAX).map((each) => {
-      return { text: books.holding(each, sizeText(each.heldBytes)), href: hrefOf(each) };
+      return { text: accounting.holding(each, sizeText(each.heldBytes)), href: hrefOf(each) };
     }),
     ...counted(holders.length - ITEMS_MAX, common.more, linkTo('operations')),
   ];

@@ -1,4 +1,4 @@
-/** What was checked about a broker group, and what to do about it. */
+/** Lists the checks of a broker group, with their remedies. */
 import type { VNode } from 'preact';
 import type { Check } from '../../protocol/admin/admin-plan.ts';
 import { useWords } from '../language.ts';

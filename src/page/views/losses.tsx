@@ -13,33 +13,33 @@ const PERIOD_MS = 15_000;
 
 export function Losses({ asks }: { readonly asks: AccountAsked }): VNode {
   const words = useWords();
-  const { books } = words;
+  const { accounting } = words;
   const live = useAnswer('losses', asks, PERIOD_MS);
   return (
     <section class="card">
-      <h2>{books.losses}</h2>
+      <h2>{accounting.losses}</h2>
       <Answered live={live} silent={live.answer?.silent ?? []}>
         {({ droppedUntilMs, losses, omittedCount, silent }) => (
           <>
             {losses.length > 0 && (
               <Table
-                label={books.losses}
+                label={accounting.losses}
                 columns={lossColumns(words)}
                 rows={losses.toReversed()}
                 keyOf={(loss) => JSON.stringify(loss)}
               />
             )}
             {losses.length + silent.length === 0 && droppedUntilMs === null && (
-              <p class="quiet">{books.noLosses}</p>
+              <p class="quiet">{accounting.noLosses}</p>
             )}
             {omittedCount > 0 && (
               <p class="note">
-                {books.omitted(omittedCount)} <code>mq-raft account TOPIC --losses</code>
+                {accounting.omitted(omittedCount)} <code>mq-raft account TOPIC --losses</code>
               </p>
             )}
             {droppedUntilMs !== null && (
               <p class="note">
-                {books.dropped} <Time atMs={droppedUntilMs} />
+                {accounting.dropped} <Time atMs={droppedUntilMs} />
               </p>
             )}
           </>
@@ -50,14 +50,14 @@ export function Losses({ asks }: { readonly asks: AccountAsked }): VNode {
 }
 
 function lossColumns(words: Words): readonly Column<ClusterLoss>[] {
-  const { books, common, groups, messages, topics } = words;
+  const { accounting, common, groups, messages, topics } = words;
   return [
     { title: common.time, isExtra: true, cell: ({ firstAtMs }) => <Time atMs={firstAtMs} /> },
     {
       title: groups.group,
       cell: ({ firstAtMs, group }) => (
         <>
-          <Foreign text={group || books.noGroup} />
+          <Foreign text={group || accounting.noGroup} />
           <span class="detail instead">
             <Time atMs={firstAtMs} />
           </span>
@@ -70,11 +70,11 @@ function lossColumns(words: Words): readonly Column<ClusterLoss>[] {
       cell: ({ messageCount }) => countText(messageCount, words),
     },
     {
-      title: books.cause,
+      title: accounting.cause,
       cell: ({ actor, cause }) => (
         <>
-          {books.causes[cause]}
-          <span class="detail">{actor !== '' && <Foreign text={books.by(actor)} />}</span>
+          {accounting.causes[cause]}
+          <span class="detail">{actor !== '' && <Foreign text={accounting.by(actor)} />}</span>
         </>
       ),
     },
@@ -84,10 +84,10 @@ function lossColumns(words: Words): readonly Column<ClusterLoss>[] {
       cell: ({ brokerGroup, fromOffset, isLite, queueId, toOffset }) => (
         <>
           {queueId === null
-            ? books.held
+            ? accounting.held
             : isLite
-              ? books.lite
-              : books.range(queueId, fromOffset, toOffset - 1)}
+              ? accounting.lite
+              : accounting.range(queueId, fromOffset, toOffset - 1)}
           <span class="detail">{brokerGroup}</span>
         </>
       ),

@@ -40,7 +40,7 @@ function Seen({
   const { safety } = useWords();
   const { groups, nameServers } = overview;
   const messaging = totals.answer?.messaging ?? null;
-  const rate = history.trouble === null ? history.answer?.points.at(-1)?.stored : null;
+  const rate = history.error === null ? history.answer?.points.at(-1)?.stored : null;
   return (
     <>
       {groups.some(({ leader }) => leader !== null) && <Attention messaging={messaging} />}

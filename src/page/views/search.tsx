@@ -19,16 +19,16 @@ interface Searched extends SearchStep {
 export function Search({ query }: { readonly query: SearchQuery }): VNode {
   const { search } = useWords().messages;
   const [answer, setAnswer] = useState<Searched | null>(null);
-  const [trouble, setTrouble] = useState<AskFailed | null>(null);
+  const [error, setError] = useState<AskFailed | null>(null);
   const [isBusy, setBusy] = useState(false);
   const step = async (): Promise<void> => {
     setBusy(true);
     try {
       setAnswer(added(answer, await ask('search', { ...query, cursor: answer?.cursor ?? '' })));
-      setTrouble(null);
+      setError(null);
     } catch (error) {
       if (!(error instanceof AskFailed)) throw error;
-      setTrouble(error);
+      setError(error);
     } finally {
       setBusy(false);
     }
@@ -41,7 +41,7 @@ export function Search({ query }: { readonly query: SearchQuery }): VNode {
   );
   return (
     <>
-      <Answered live={{ answer, trouble }} silent={answer?.silent ?? []}>
+      <Answered live={{ answer, error }} silent={answer?.silent ?? []}>
         {({ cursor, doneQueueCount, foundCount, messages, queueCount, readBytes, readCount }) => (
           <>
             <div class="card head">
@@ -70,7 +70,7 @@ export function Search({ query }: { readonly query: SearchQuery }): VNode {
           </>
         )}
       </Answered>
-      {answer === null && trouble !== null && <div>{further}</div>}
+      {answer === null && error !== null && <div>{further}</div>}
     </>
   );
 }

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { AskFailed, signIn, signOut, Unauthenticated } from '../ask.ts';
-import { troubleText } from '../format.ts';
+import { errorText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Dialog, Foreign } from '../parts.tsx';
 import { useSession } from '../session.ts';
@@ -108,7 +108,7 @@ function useAttempt() {
   const notice = failure !== null && (
     <p class="notice bad" role="alert">
       {failure instanceof Unauthenticated && `${account.failed} `}
-      {troubleText(failure, words) || common.noAnswer}
+      {errorText(failure, words) || common.noAnswer}
     </p>
   );
   return { attempt, notice };

@@ -90,17 +90,17 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
   );
 }
 
-type Plan = Pick<Live<readonly GroupPurgePlan[]>, 'answer' | 'trouble'>;
+type Plan = Pick<Live<readonly GroupPurgePlan[]>, 'answer' | 'error'>;
 
 /** Asks once: what is removed is what the operator has seen. */
 function usePurgePlan(topic: string): Plan {
-  const [plan, setPlan] = useState<Plan>({ answer: null, trouble: null });
+  const [plan, setPlan] = useState<Plan>({ answer: null, error: null });
   useEffect(() => {
     void ask('purgePlan', { topic }).then(
-      ({ plans }) => setPlan({ answer: plans, trouble: null }),
+      ({ plans }) => setPlan({ answer: plans, error: null }),
       (error: unknown) => {
         if (!(error instanceof AskFailed)) throw error;
-        setPlan({ answer: null, trouble: error });
+        setPlan({ answer: null, error: error });
       },
     );
   }, [topic]);

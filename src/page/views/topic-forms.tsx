@@ -64,14 +64,14 @@ export function KeepUnconsumed({
   readonly isKept: boolean;
   readonly onClose: () => void;
 }): VNode {
-  const { books } = useWords();
+  const { accounting } = useWords();
   const act = useAct();
   // What the dialog offered stays, whatever a later answer says.
   const [keepsUnconsumed] = useState(!isKept);
   const run = async (): Promise<void> => {
     if ((await act.make('topicKeep', { topic, keepsUnconsumed })) !== null) onClose();
   };
-  const title = keepsUnconsumed ? books.keep : books.release;
+  const title = keepsUnconsumed ? accounting.keep : accounting.release;
   return (
     <Confirmation
       title={`${title}: ${topic}`}
@@ -82,7 +82,7 @@ export function KeepUnconsumed({
       onRun={() => void run()}
       onClose={onClose}
     >
-      <p>{keepsUnconsumed ? books.keepPlan : books.releasePlan}</p>
+      <p>{keepsUnconsumed ? accounting.keepPlan : accounting.releasePlan}</p>
     </Confirmation>
   );
 }

@@ -21,7 +21,7 @@ const QUEUES_MAX = 256;
 
 export function Topic({ name }: { readonly name: string }): VNode {
   const live = useAnswer('topic', { name });
-  const { books, topics } = useWords();
+  const { accounting, topics } = useWords();
   const topic = live.answer?.topic;
   return (
     <>
@@ -29,7 +29,7 @@ export function Topic({ name }: { readonly name: string }): VNode {
         <a href={linkTo('topics')}>{topics.title}</a>
       </p>
       <Head title={name}>
-        <a href={linkTo('account', name)}>{books.link}</a>
+        <a href={linkTo('account', name)}>{accounting.link}</a>
         <a href={linkTo('messages', '', { topic: name })}>{topics.look}</a>
         {topic !== undefined && (
           <>
@@ -82,7 +82,7 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
           [topics.layout, <Layout key="layout" topic={topic} />],
           [topics.accepts, acceptsText(topic, words)],
           [topics.retention, retention.join(', ') || topics.keptAsGroup],
-          [words.books.unconsumed, <Keeping key="keeping" topic={topic} />],
+          [words.accounting.unconsumed, <Keeping key="keeping" topic={topic} />],
           [topics.created, <Time key="created" atMs={topic.createdAtMs} />],
           ...(nextDeliveryAtMs === undefined
             ? []
@@ -122,11 +122,11 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
 }
 
 function Keeping({ topic }: Pick<TopicView, 'topic'>): VNode {
-  const { books, common } = useWords();
+  const { accounting, common } = useWords();
   const isKept = topic.keepsUnconsumed === true;
   return (
     <>
-      {isKept ? books.kept : books.expire}{' '}
+      {isKept ? accounting.kept : accounting.expire}{' '}
       <Action text={common.change} look="plain">
         {(close) => <KeepUnconsumed topic={topic.topic} isKept={isKept} onClose={close} />}
       </Action>

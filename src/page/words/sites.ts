@@ -39,13 +39,13 @@ export const sitesEn = {
   bound: 'The standby may lack',
   unbounded: 'any number of messages',
   messages: (count: number) => plural(count, 'message'),
-  incarnation: 'Incarnation since the fail-over',
+  incarnation: 'Incarnation since the failover',
   standbyWhole: 'has every message',
   standbyLacks: (count: number, duration: string, isExact: boolean) =>
     `lacks ${isExact ? '' : 'at most '}${plural(count, 'message')}, the oldest for ${duration}`,
   standbySilent: (nodes: string) => `Standby does not answer: ${nodes}.`,
   standby: (region: string, count: number) =>
-    `A fail-over to region ${region} would now lose ${count === 0 ? 'no message' : `up to ${plural(count, 'acknowledged message')}`}.`,
+    `A failover to region ${region} would now lose ${count === 0 ? 'no message' : `up to ${plural(count, 'acknowledged message')}`}.`,
 };
 
 const DOMAINS_ZH = { node: '节点', zone: '可用区', region: '地域' } as const;

@@ -172,7 +172,7 @@ export const checkFields = {
   verdict: field(2, word(CHECK_VERDICTS)),
   /** The member it is about; null: the group. */
   subject: field(3, orNull(nodeId)),
-  /** What was seen, with numbers. */
+  /** The observation, with numbers. */
   observed: field(4, text),
   /** What it must be. */
   limit: field(5, text),

@@ -41,9 +41,9 @@ const LAYOUTS = [
   ['a1 b1 ', undefined, 'survives the loss of any one node; the location of n3 is incomplete'],
 ] as const;
 
-for (const [zones, rule, sentence] of LAYOUTS) {
-  test(`voters in ${zones}${rule ? `, committing in two ${rule}s` : ''}: ${sentence}`, () => {
-    equal(survivalPhrase(survivalOf(placed(zones.split(' '), rule))).message, sentence);
+for (const [zones, rule, message] of LAYOUTS) {
+  test(`voters in ${zones}${rule ? `, committing in two ${rule}s` : ''}: ${message}`, () => {
+    equal(survivalPhrase(survivalOf(placed(zones.split(' '), rule))).message, message);
   });
 }
 

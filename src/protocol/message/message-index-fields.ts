@@ -27,7 +27,7 @@ import {
   SYS_FLAG_AT,
 } from './message-record.ts';
 
-export interface ByteSpan {
+export interface ByteRange {
   readonly from: number;
   readonly to: number;
 }
@@ -43,8 +43,8 @@ export interface MessageIndexFields {
   readonly storeTimestampMs: number;
   readonly tagsCode: number;
   /** Where the value of the property lies in the bytes; null without it. */
-  readonly id: ByteSpan | null;
-  readonly keys: ByteSpan | null;
+  readonly id: ByteRange | null;
+  readonly keys: ByteRange | null;
   /** The key of its message group, or the number of its lite topic; 0 if it has neither. */
   readonly orderKey: number;
 }
@@ -86,7 +86,7 @@ const tags = new RepeatedText();
 
 type IndexedProperties = Record<
   'id' | 'tag' | 'keys' | 'messageGroup' | 'type' | 'liteOrderKey',
-  ByteSpan | null
+  ByteRange | null
 >;
 
 /** The separators are below 0x80, so UTF-8 cannot contain them by accident. */
@@ -127,6 +127,6 @@ function orderKeyIn(
 }
 
 /** Empty without a span. */
-export function textAt(bytes: Buffer, span: ByteSpan | null): string {
+export function textAt(bytes: Buffer, span: ByteRange | null): string {
   return span === null ? '' : bytes.toString('utf8', span.from, span.to);
 }

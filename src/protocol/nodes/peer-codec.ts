@@ -88,7 +88,7 @@ const COPIED_SIZE_BYTES_MAX = 8_192;
 const STORE_UUID_LENGTH_MAX = 36;
 const BOOT_ID_COUNT_MAX = 64;
 const VOTER_COUNT_MAX = 64;
-const SENTENCE_LENGTH_MAX = 4096;
+const MESSAGE_LENGTH_MAX = 4096;
 
 /** The fields of `mqraft.PeerFrame`. */
 const FRAME_TAG = {
@@ -243,7 +243,7 @@ function contentOf(wire: Exclude<WireContent, { kind: 'appendRequest' }>): PeerC
     return { kind, from: identityOf(identity) };
   }
   if (wire.kind !== 'refused') return { kind: 'message', message: wire };
-  return { ...wire, sentence: wire.sentence.slice(0, SENTENCE_LENGTH_MAX) };
+  return { ...wire, sentence: wire.sentence.slice(0, MESSAGE_LENGTH_MAX) };
 }
 
 function wireIdentity({ addresses, ...identity }: PeerIdentity): WireIdentity {

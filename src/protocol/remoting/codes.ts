@@ -107,7 +107,7 @@ export const RESPONSE_CODE = {
   invalidParameter: 29,
   consumerNotOnline: 206,
   consumerTimeout: 207,
-  /** What was popped is not there any more. */
+  /** The popped message no longer exists. */
   noMessage: 208,
   /** A POP request ended without messages. */
   popNotFound: 210,

@@ -9,7 +9,7 @@
 import { fail } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { type FrameSpan, FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
+import { type FrameRange, FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB } from '../../base/sizes.ts';
 import { decodeBinaryHeader, encodeBinaryHeader } from './binary-header.ts';
 import type { FrameHeader } from './header-flags.ts';
@@ -89,7 +89,7 @@ export class FrameReader {
   }
 
   /** As `push`, without decoding. */
-  split(bytes: Buffer): readonly FrameSpan[] {
+  split(bytes: Buffer): readonly FrameRange[] {
     return this.#splitter.spans(bytes);
   }
 }

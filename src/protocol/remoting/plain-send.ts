@@ -11,7 +11,7 @@
 import { isBinaryAt } from '../../base/binary-string.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { KnownText } from '../../base/byte-scan.ts';
-import { bytesOfSpan, type FrameSpan } from '../../base/frame-splitter.ts';
+import { bytesOfRange, type FrameRange } from '../../base/frame-splitter.ts';
 import { REQUEST_CODE } from './codes.ts';
 import { decodeFrame, HEADER_AT } from './frame.ts';
 import { flagOf } from './header-flags.ts';
@@ -118,7 +118,7 @@ export class PlainSendReader {
   }
 
   /** @param view of the span's bytes, to which all places refer @returns whether the frame is an ordinary send */
-  read({ bytes, from, to }: FrameSpan, view: DataView): boolean {
+  read({ bytes, from, to }: FrameRange, view: DataView): boolean {
     this.#headerAt = from + HEADER_AT;
     // The first byte of the word is 0 for JSON.
     const headerSizeBytes = view.getUint32(this.#headerAt - 4);
@@ -133,9 +133,9 @@ export class PlainSendReader {
   }
 
   /** The fields of the frame that was just read, for its signature. Call it before changing `properties`. */
-  sortedFields(frame: FrameSpan): SortedFields {
+  sortedFields(frame: FrameRange): SortedFields {
     const pattern = this.#isMatch ? this.#pattern : null;
-    if (pattern === null) return sortedFieldsOf(decodeFrame(bytesOfSpan(frame)).fields);
+    if (pattern === null) return sortedFieldsOf(decodeFrame(bytesOfRange(frame)).fields);
     pattern.sorted ??= sortedPatternOf(pattern, frame);
     const headerAt = this.#headerAt;
     const header = frame.bytes.toString('latin1', headerAt, this.bodyAt);
@@ -297,8 +297,8 @@ export class PlainSendReader {
 }
 
 /** @param frame one that matches the pattern */
-function sortedPatternOf({ gaps, code }: HeaderPattern, frame: FrameSpan) {
-  const { names, values } = sortedFieldsOf(decodeFrame(bytesOfSpan(frame)).fields);
+function sortedPatternOf({ gaps, code }: HeaderPattern, frame: FrameRange) {
+  const { names, values } = sortedFieldsOf(decodeFrame(bytesOfRange(frame)).fields);
   const hasLetters = code === REQUEST_CODE.sendMessageV2;
   const valueOrGap = (value: string, at: number): string | number => {
     const name = Buffer.from(names[at]!); // one for each value

@@ -139,7 +139,7 @@ const refusal = {
   /** Empty: the request was not signed. */
   user: field(1, text),
   from: field(2, text),
-  /** What was asked for: a request, or a page. */
+  /** The name of the request or page. */
   request: field(3, text),
   /** The reason for the refusal. */
   sentence: field(4, text),

@@ -15,7 +15,7 @@ import { listOf, optional, orNull, word } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 
 export const ACCOUNT_LEVEL = 3;
-/** From here on a retiring broker group leaves its account to its heir. */
+/** From here on a retiring broker group leaves its account to its successor. */
 export const INHERITANCE_LEVEL = 4;
 
 /** From here on a day has a time zone. */
@@ -122,7 +122,7 @@ export const GROUP_NOTES = [
 
 /**
  * `upgrade`: the topic is older than the counting.
- * `failOver`: the log has been through a forced fail-over. What that lost is in no count.
+ * `failOver`: the log has been through a forced failover. What that lost is in no count.
  * `dayOpen`: the day has not ended, so its closing counts are the present ones.
  */
 export const TOPIC_NOTES = ['upgrade', 'failOver', 'dayOpen'] as const;
@@ -138,7 +138,7 @@ const groupAccount = {
   notes: field(5, listOf(word(GROUP_NOTES))),
 };
 
-/** A retired broker group, for which its heir answers. Refused with `unsupported` if it has left no account. */
+/** A retired broker group, for which its successor answers. Refused with `unsupported` if it has left no account. */
 const ofRetired = field(5, optional(text), { since: INHERITANCE_LEVEL });
 
 /** Refused with `topicNotFound`, and with `badRequest` for a day that is no longer kept or has not begun. */
@@ -169,7 +169,7 @@ export const topicAccount = defineRequest('topicAccount', 1022, {
     groups: field(8, list(groupAccount)),
     /** More groups follow the last one. */
     hasMore: field(9, flag),
-    /** Retired broker groups whose heir this one is. Ask for each with `of`. */
+    /** Retired broker groups whose successor this one is. Ask for each with `of`. */
     retired: field(10, listOf(text)),
     /** The zone of the day that was asked for; absent: UTC. */
     timeZone: field(11, optional(text)),
@@ -275,7 +275,7 @@ const exportPlace = {
   loss: field(3, orNull(u64)),
 };
 
-/** The heir reads a page of all that a retiring broker group has counted. */
+/** The successor reads a page of all that a retiring broker group has counted. */
 export const accountExport = defineRequest('accountExport', 2010, {
   needs: 'operator',
   since: INHERITANCE_LEVEL,

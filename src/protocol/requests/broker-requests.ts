@@ -255,14 +255,14 @@ export type BrokerForms = { readonly [F in Form as F['kind']]: F };
 export type AnswerTo<R extends BrokerRequest> = AnswerOf<BrokerForms[R['kind']]>;
 
 /** A user, in the version that a node has authorized a request by. */
-const principal = {
+const authorizedUser = {
   user: field(1, text),
   /** A checksum of its rules. */
   rules: field(2, u32),
   /** A checksum of the sealed secret that the caller has proved. */
   secret: field(3, u32),
 };
-export type Principal = ValueOf<typeof principal>;
+export type AuthorizedUser = ValueOf<typeof authorizedUser>;
 
 /** What a call says besides its request. */
 const envelope = {
@@ -279,7 +279,7 @@ const envelope = {
   /** Set by a node of another broker group (node/broker/ports/former-callers.ts). */
   caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
   /** The leader refuses the call if one of them has lost a right since (broker/cluster/rule-versions.ts). */
-  principals: field(7, optional(list(principal))),
+  authorizedUsers: field(7, optional(list(authorizedUser))),
 };
 
 /** A request on its way to another node. */

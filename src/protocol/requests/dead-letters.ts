@@ -55,7 +55,7 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
     group: field(1, text),
     from: field(2, queueOffset),
     countMax: field(3, u32),
-    /** Begins so many places before `from`. A caller cannot subtract them, because numbers jump at a fail-over. */
+    /** Begins so many places before `from`. A caller cannot subtract them, because numbers jump at a failover. */
     backCount: field(4, optional(u64)),
     ...followerOption,
   },

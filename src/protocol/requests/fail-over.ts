@@ -1,6 +1,6 @@
 /** The steps of `mq-raft site fail-over` (ADR-26). All but the last go to single nodes, and need no leader. */
 
-import { LOSS_SENTENCE_LENGTH_MAX } from '../../raft/sites.ts';
+import { LOSS_MESSAGE_LENGTH_MAX } from '../../raft/sites.ts';
 import {
   field,
   flag,
@@ -19,7 +19,7 @@ import { settingRow } from './settings.ts';
 import { SITES_LEVEL, sitesReport } from './sites.ts';
 
 /** Bounds the actor, the incarnation's id and the statement of the loss. */
-export const FAIL_OVER_TEXT_LENGTH_MAX = LOSS_SENTENCE_LENGTH_MAX;
+export const FAIL_OVER_TEXT_LENGTH_MAX = LOSS_MESSAGE_LENGTH_MAX;
 
 const entryId = { term: field(1, term), index: field(2, logIndex) };
 
@@ -31,7 +31,7 @@ const survivor = {
   termEnds: field(4, list(entryId)),
 };
 
-/** The most that a fail-over can lose. */
+/** The most that a failover can lose. */
 const loss = {
   /** Absent: there is no bound. */
   messagesMax: field(1, optional(u64)),
@@ -65,13 +65,13 @@ const standing = {
   incarnationMax: field(10, u64),
   /** The broker groups of the cluster that have not retired. */
   brokerGroups: field(11, listOf(text)),
-  /** As stated for the fail-over that its membership records. */
+  /** As stated for the failover that its membership records. */
   loss: field(12, optional(message(loss))),
-  /** The term of its last entry. A restored log has the terms of a fail-over, and no incarnation in its membership. */
+  /** The term of its last entry. A restored log has the terms of a failover, and no incarnation in its membership. */
   lastTerm: field(13, term),
   /** Its values of the settings that the cluster has not recorded. */
   unrecorded: field(20, optional(list(settingRow))),
-  /** The incarnation numbers that it can give a fail-over (features/forks/seats.ts); 0 if it has no region. */
+  /** The incarnation numbers that it can give a failover (features/forks/seats.ts); 0 if it has no region. */
   seat: field(14, u32),
 };
 
@@ -104,7 +104,7 @@ export const failOverFence = defineRequest('failOverFence', 1090, {
   answer: answerWith('failOverFenced', 1090, 'survivor', survivor),
 });
 
-/** The heir of the survivors makes them the voters. */
+/** The successor of the survivors makes them the voters. */
 export const failOverForce = defineRequest('failOverForce', 1091, {
   ...ASKED_NODE,
   repeat: 'never',
@@ -117,7 +117,7 @@ export const failOverForce = defineRequest('failOverForce', 1091, {
   answer: answer('failOverForced', 1091, {}),
 });
 
-/** The new leader records the fail-over, and takes its place among the other broker groups. */
+/** The new leader records the failover, and takes its place among the other broker groups. */
 export const failOverFinish = defineRequest('failOverFinish', 1092, {
   needs: 'operator',
   since: SITES_LEVEL,

@@ -74,7 +74,7 @@ export const messageBrowse = defineRequest('messageBrowse', 91, {
     queueId: field(2, u32),
     queueOffset: field(3, queueOffset),
     countMax: field(4, u32),
-    /** Begins so many places before the offset, within its span. A caller cannot subtract them after a fail-over. */
+    /** Begins so many places before the offset, within its span. A caller cannot subtract them after a failover. */
     backCount: field(5, optional(u64)),
     ...followerOption,
   },

@@ -45,7 +45,7 @@ export const topic = {
       /** Priority of all messages in this queue; absent if they have none. */
       priority: field(4, optional(u32)),
       fixed: field(5, fixedRow),
-      /** Present after a fail-over, which makes the offsets jump. */
+      /** Present after a failover, which makes the offsets jump. */
       messageCount: field(6, optional(u64)),
     }),
   ),

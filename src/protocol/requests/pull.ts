@@ -176,7 +176,7 @@ export const queueLock = defineRequest('queueLock', 66, {
     clientId: field(4, text),
     /** false unlocks. */
     isLocked: field(5, flag),
-    /** The heir of this broker group asks, during the hand-over of a fixed topic's locks. */
+    /** The successor of this broker group asks, during the hand-over of a fixed topic's locks. */
     isForHeir: field(6, optional(flag), { since: 3 }),
     ...named,
   },

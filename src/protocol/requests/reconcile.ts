@@ -1,4 +1,4 @@
-/** What `mq-raft site reconcile` asks the broker group that survived a fail-over. */
+/** What `mq-raft site reconcile` asks the broker group that survived a failover. */
 import { MIB } from '../../base/sizes.ts';
 import {
   field,
@@ -18,7 +18,7 @@ import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-r
 export const RECONCILE_LEVEL = 3;
 
 export const RECONCILE_LIMITS = {
-  /** Terms before a fail-over whose extent is recorded. An old directory parts from the survivors in one of the last. */
+  /** Terms before a failover whose extent is recorded. An old directory parts from the survivors in one of the last. */
   termsMax: 64,
   messagesMax: 256,
   /** For the records of one request together, unless it has only one. */

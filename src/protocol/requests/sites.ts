@@ -65,7 +65,7 @@ export const sitesReport = {
   outgoing: field(3, listOf(nodeId)),
   members: field(4, list(member)),
   policy: field(5, message(policy)),
-  /** Absent until the first fail-over. */
+  /** Absent until the first failover. */
   incarnation: field(6, optional(message(incarnation))),
   /** The settings of the node that answers. */
   own: field(7, message(location)),

@@ -65,7 +65,7 @@ export class ByteWriter {
     return bytes;
   }
 
-  /** What was written since `begin`. */
+  /** Returns the bytes written since `begin`. */
   take(): Buffer {
     if (this.#at <= KEPT_SIZE_BYTES_MAX) return this.finish(0);
     const bytes = this.#bytes.subarray(0, this.#at);

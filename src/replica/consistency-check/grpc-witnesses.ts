@@ -5,7 +5,7 @@ import { VERIFY_METHODS } from '../../protocol/nodes/verify.ts';
 import { call } from '../../rpc/client.ts';
 import { RpcError } from '../../rpc/rpc-error.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
-import type { Witnesses } from './checkpoint-judge.ts';
+import type { Witnesses } from './checkpoint-verifier.ts';
 import type { Standing } from './divergence.ts';
 import { WITNESS_ASK_MS_MAX } from './limits.ts';
 

@@ -10,12 +10,12 @@ import type { NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
-import type { InboundStream } from '../../rpc/framed/framed-door.ts';
+import type { InboundStream } from '../../rpc/framed/framed-acceptor.ts';
 import { HANDSHAKE_MS_MAX } from '../limits.ts';
 import { GrpcPeerLink } from './grpc-peer-link.ts';
 import { peerServiceDefinition } from './grpc-peer-method.ts';
 import type { LocalRosterOptions, PeerRoster } from './handshake.ts';
-import { PeerBook } from './peer-book.ts';
+import { PeerRegistry } from './peer-registry.ts';
 import { InboundSession } from './peer-session.ts';
 import type {
   PeerCounters,
@@ -59,7 +59,7 @@ export function createGrpcPeerTransport(options: GrpcPeerTransportOptions): Grpc
 
 class GrpcPeers implements GrpcPeerTransport {
   readonly #options: GrpcPeerTransportOptions;
-  readonly #book: PeerBook<GrpcPeerLink>;
+  readonly #registry: PeerRegistry<GrpcPeerLink>;
   readonly #counts = newPeerCounts();
   /** All streams of others that are open, with their source addresses. */
   readonly #sessions = new Map<InboundSession, string>();
@@ -81,12 +81,12 @@ class GrpcPeers implements GrpcPeerTransport {
         onFatal,
         counts: this.#counts,
         onWelcomed: () => {
-          this.#book.onWelcomed(peer);
+          this.#registry.onWelcomed(peer);
           this.#onStreamOpen();
         },
         onUnreachable: () => this.#receiver?.onUnreachable(peer),
       });
-    this.#book = new PeerBook({ ...options, createLink, onFatal });
+    this.#registry = new PeerRegistry({ ...options, createLink, onFatal });
   }
 
   get counters(): PeerCounters {
@@ -100,27 +100,27 @@ class GrpcPeers implements GrpcPeerTransport {
   }
 
   callPeers(): void {
-    this.#book.start();
+    this.#registry.start();
   }
 
   send(to: NodeId, message: Message, entryBytes: readonly Uint8Array[]): void {
     if (this.#closed) return;
-    const link = this.#book.link(to);
+    const link = this.#registry.link(to);
     // There is no link to a stranger that has disconnected, or to a member with an invalid address.
     if (link === null) this.#counts.messagesDropped++;
     else link.send(message, entryBytes);
   }
 
   setMembership(current: LoggedMembership): void {
-    this.#book.setMembership(current);
+    this.#registry.setMembership(current);
   }
 
   dismiss(removed: readonly NodeId[]): void {
-    this.#book.dismiss(removed);
+    this.#registry.dismiss(removed);
   }
 
   linkOf(peer: NodeId): PeerLink {
-    return this.#book.linkOf(peer);
+    return this.#registry.linkOf(peer);
   }
 
   peerAddresses(): readonly string[] {
@@ -139,7 +139,7 @@ class GrpcPeers implements GrpcPeerTransport {
   /** Ends all streams at once. The caller closes the server. */
   close(): Promise<void> {
     this.#closed = true;
-    this.#book.close();
+    this.#registry.close();
     for (const session of this.#sessions.keys()) session.end('this node closes');
     return Promise.resolve();
   }
@@ -163,7 +163,7 @@ class GrpcPeers implements GrpcPeerTransport {
         this.#onInboundEnd(session, why);
       },
     };
-    const session = new InboundSession(this.#book.roster, stream, {
+    const session = new InboundSession(this.#registry.roster, stream, {
       onAdmitted: (peer) => {
         handshakeTimer.cancel();
         this.#onAdmitted(peer, session);
@@ -197,20 +197,20 @@ class GrpcPeers implements GrpcPeerTransport {
   }
 
   #onAdmitted(peer: NodeId, session: InboundSession): void {
-    if (!this.#book.onAdmitted(peer, session)) return;
+    if (!this.#registry.onAdmitted(peer, session)) return;
     this.#options.onEvent({ kind: 'peerUp', peer, direction: 'inbound' });
-    this.#book.link(peer)?.hurry();
+    this.#registry.link(peer)?.hurry();
     this.#onStreamOpen();
   }
 
   #onStreamOpen(): void {
-    if (this.#book.areAllConnected) this.#receiver?.onAllConnected?.();
+    if (this.#registry.areAllConnected) this.#receiver?.onAllConnected?.();
   }
 
   #onInboundEnd(session: InboundSession, why: string): void {
     this.#sessions.delete(session);
     const { peer } = session;
-    if (!this.#book.onEnded(session) || peer === null) return;
+    if (!this.#registry.onEnded(session) || peer === null) return;
     this.#options.onEvent({ kind: 'peerDown', peer, direction: 'inbound', why });
   }
 

@@ -299,14 +299,14 @@ test('a later start of a member is trusted when it is remembered durably, which 
   const durable: (() => void)[] = [];
   memory.writeLater = () => new Promise((resolve) => durable.push(resolve));
   const verdicts: string[] = [];
-  const judging = [admit(later), recognise(later)].map((each) =>
+  const verifying = [admit(later), recognise(later)].map((each) =>
     each.then((verdict) => verdicts.push(verdict)),
   );
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(verdicts, []);
   assert.equal(durable.length, 1);
   durable[0]?.();
-  await Promise.all(judging);
+  await Promise.all(verifying);
   assert.deepEqual(verdicts, ['n2', 'n2']);
   assert.deepEqual(memory.written, ['n2=store-n2/1', 'n2=store-n2/2']);
   assert.equal(memory.peers.get(n(2))?.promise.term, 5);

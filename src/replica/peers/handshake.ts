@@ -27,7 +27,7 @@ import { NO_PROMISE, type RememberedPeer } from '../../store/log/remembered-peer
 import { STRANGERS_MAX } from '../limits.ts';
 import { recoveredMembership } from '../membership-in-force.ts';
 import type { GroupMember, NodeAddresses } from '../replica.ts';
-import { judgeHistory, withPromise } from './peer-history.ts';
+import { verifyHistory, withPromise } from './peer-history.ts';
 import { PeerMemories } from './peer-memories.ts';
 import type { PeerEvent, PeerMemory } from './peer-transport.ts';
 import { olderStore, type Refusal, refusal } from './refusals.ts';
@@ -175,7 +175,7 @@ export class PeerRoster {
 
   /** Checks a Hello. @returns the caller, or why it is refused */
   admit(hello: PeerHello): Promise<NodeId | Refusal> {
-    if (hello.toNodeId === this.#self.nodeId) return this.#judge(hello.from, 'caller');
+    if (hello.toNodeId === this.#self.nodeId) return this.#verify(hello.from, 'caller');
     const from = this.#strangeness(hello.from, 'caller');
     if (typeof from !== 'string') return Promise.resolve(from);
     return Promise.resolve(
@@ -194,7 +194,7 @@ export class PeerRoster {
       );
     }
     // We call a node that was removed only to tell it so.
-    return this.#judge(welcome, 'called');
+    return this.#verify(welcome, 'called');
   }
 
   addressesOf(peer: NodeId): NodeAddresses | null {
@@ -206,14 +206,14 @@ export class PeerRoster {
     return this.#seen.get(peer) ?? null;
   }
 
-  async #judge(other: PeerIdentity, part: Part): Promise<NodeId | Refusal> {
+  async #verify(other: PeerIdentity, part: Part): Promise<NodeId | Refusal> {
     for (;;) {
       const peer = this.#strangeness(other, part);
       if (typeof peer !== 'string') return peer;
-      const wrongStore = this.#judgeStore(peer, other);
+      const wrongStore = this.#verifyStore(peer, other);
       if (wrongStore !== null) return wrongStore;
       const known = this.#memories.of(peer, other.storeUuid);
-      const verdict = known === null ? null : judgeHistory(known, other);
+      const verdict = known === null ? null : verifyHistory(known, other);
       const memory =
         verdict?.kind === 'older'
           ? memoryOfRefused(known, other, verdict)
@@ -298,10 +298,10 @@ export class PeerRoster {
     }
     const different = this.#differences(other);
     if (different !== null) return different;
-    return this.isMember(nodeId) ? nodeId : this.#judgeStranger(other);
+    return this.isMember(nodeId) ? nodeId : this.#verifyStranger(other);
   }
 
-  #judgeStranger({ nodeId, membershipIndex }: PeerIdentity): NodeId | Refusal {
+  #verifyStranger({ nodeId, membershipIndex }: PeerIdentity): NodeId | Refusal {
     const strangers = [...this.#seen.keys()].filter((seen) => !this.isMember(seen));
     const stranger = NodeId(nodeId);
     if (membershipIndex > 0 && (strangers.includes(stranger) || strangers.length < STRANGERS_MAX)) {
@@ -355,7 +355,7 @@ export class PeerRoster {
     return null;
   }
 
-  #judgeStore(member: NodeId, other: PeerIdentity): Refusal | null {
+  #verifyStore(member: NodeId, other: PeerIdentity): Refusal | null {
     // The store in the membership takes precedence over the one that this node remembers.
     const agreed = this.#member(member)?.storeUuid ?? null;
     const durable = this.#memories.durable(member)?.storeUuid;

@@ -13,7 +13,7 @@ import {
   type PeerPromise,
   type RememberedPeer,
 } from '../../store/log/remembered-peer.ts';
-import { type ClaimedHistory, judgeHistory, withPromise } from './peer-history.ts';
+import { type ClaimedHistory, verifyHistory, withPromise } from './peer-history.ts';
 
 /** Ids of line 0 are of the store itself, those of line 1 of an image that was started on its own. */
 const claim = (bootCount: number, more: Partial<ClaimedHistory> = {}): ClaimedHistory => ({
@@ -142,7 +142,7 @@ const refusedBefore: readonly Row[] = [
 ];
 
 const verdictOf = (row: Row): string => {
-  const verdict = judgeHistory(row.known ?? known(), row.claimed);
+  const verdict = verifyHistory(row.known ?? known(), row.claimed);
   if (verdict.kind === 'sameStart') return 'same';
   if (verdict.kind === 'laterStart') return verdict.isProven ? 'later' : 'later, not proven';
   return verdict.isLasting ? lasting : 'older';
@@ -153,7 +153,7 @@ for (const row of [...starts, ...promises, ...refusedBefore]) {
 }
 
 test('a refusal says what is missing, in numbers', () => {
-  const verdict = judgeHistory(known(), claim(8, { last: entryId(4, 89) }));
+  const verdict = verifyHistory(known(), claim(8, { last: entryId(4, 89) }));
   assert.ok(verdict.kind === 'older');
   assert.equal(
     verdict.clause,

@@ -35,8 +35,8 @@ export type HistoryVerdict =
    */
   | { readonly kind: 'older'; readonly clause: string; readonly isLasting: boolean };
 
-export function judgeHistory(known: RememberedPeer, claimed: ClaimedHistory): HistoryVerdict {
-  const start = judgeStart(known, claimed);
+export function verifyHistory(known: RememberedPeer, claimed: ClaimedHistory): HistoryVerdict {
+  const start = verifyStart(known, claimed);
   if (start.kind !== 'laterStart') return start;
   const missing = missingPromise(known.promise, claimed);
   if (missing !== null) return forked(missing);
@@ -47,7 +47,7 @@ export function judgeHistory(known: RememberedPeer, claimed: ClaimedHistory): Hi
   );
 }
 
-function judgeStart(known: RememberedPeer, claimed: ClaimedHistory): HistoryVerdict {
+function verifyStart(known: RememberedPeer, claimed: ClaimedHistory): HistoryVerdict {
   const startsSince = claimed.bootCount - known.bootCount;
   if (startsSince < 0) {
     // This may be a delayed call from an earlier process, so the refusal is not permanent.

@@ -34,7 +34,7 @@ export interface SessionEvents {
 
 export interface OutboundEvents extends SessionEvents {
   readonly onWelcome: () => void;
-  readonly onRefusedByPeer: (code: string, sentence: string) => void;
+  readonly onRefusedByPeer: (code: string, message: string) => void;
 }
 
 export interface InboundEvents extends SessionEvents {
@@ -94,8 +94,11 @@ class FrameLane {
   }
 
   /** @param judging the verdict on the other side; a rejection is a disk failure, and fatal */
-  settle(judging: Promise<NodeId | Refusal>, onVerdict: (verdict: NodeId | Refusal) => void): void {
-    void judging // Owned here: both ends are handled.
+  settle(
+    verifying: Promise<NodeId | Refusal>,
+    onVerdict: (verdict: NodeId | Refusal) => void,
+  ): void {
+    void verifying // Owned here: both ends are handled.
       .then((verdict) => {
         if (!this.#ended) onVerdict(verdict);
       })
@@ -172,7 +175,7 @@ export class InboundSession {
   readonly #roster: PeerRoster;
   readonly #events: InboundEvents;
   readonly #lane: FrameLane;
-  #judging = false;
+  #verifying = false;
   #peer: NodeId | null = null;
   #bootId: string | null = null;
 
@@ -200,11 +203,11 @@ export class InboundSession {
       this.#events.onMessage(this.#peer, content.message, frame.entries);
       return;
     }
-    if (content.kind !== 'hello' || this.#judging) {
+    if (content.kind !== 'hello' || this.#verifying) {
       this.#lane.corrupt(`an unexpected ${content.kind} came`);
       return;
     }
-    this.#judging = true;
+    this.#verifying = true;
     this.#bootId = content.hello.from.bootIds[0] ?? null;
     this.#lane.settle(this.#roster.admit(content.hello), (verdict) => this.#answer(verdict));
   }

@@ -3,7 +3,7 @@
  * are refused, and stop.
  *
  * Only a forced membership is reason enough. A node that has merely met a fence takes no part in its group
- * (raft/fail-over.ts), and keeps running: that fail-over may still need it.
+ * (raft/fail-over.ts), and keeps running: that failover may still need it.
  */
 import { FatalError } from '../../base/errors.ts';
 import type { PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
@@ -30,7 +30,7 @@ export function refusalOfFormer(
   );
 }
 
-/** One refusal is enough: a fail-over is never taken back. @throws FatalError superseded */
+/** One refusal is enough: a failover is never taken back. @throws FatalError superseded */
 export function requireCurrent(refusedBy: readonly PeerRefusalStatus[]): void {
   const found = refusedBy.find(({ code }) => code === FORMER);
   if (found === undefined) return;

@@ -21,8 +21,8 @@ export async function exitForDamage(
     if (!(error instanceof DiskError)) throw error;
     return new FatalError('diskFailed', error.message, { cause: error });
   }
-  const sentence =
+  const message =
     `Cannot go on with a damaged log: ${damage.message}. This node ends, and fetches what is lost from the ` +
     'others of its group when it starts again';
-  return new FatalError('logDamaged', sentence);
+  return new FatalError('logDamaged', message);
 }

@@ -107,17 +107,17 @@ test('as many questions as a node asks at a time are answered, of two that ask a
 });
 
 test('a log write that waits goes first, but not for ever', async (t) => {
-  let lookCount = 0;
+  let pollCount = 0;
   let pendingMs = 1000;
   const { ask } = await setUp(t, () => {
-    lookCount += 1;
+    pollCount += 1;
     return pendingMs;
   });
   assert.deepEqual(indexesOf(await ask({ firstIndex: 5, lastIndex: 6 })), [5, 6]);
-  assert.equal(lookCount, REPAIR_YIELD_PAUSES_MAX);
+  assert.equal(pollCount, REPAIR_YIELD_PAUSES_MAX);
   pendingMs = 1;
   assert.deepEqual(indexesOf(await ask({ firstIndex: 5, lastIndex: 6 })), [5, 6]);
-  assert.equal(lookCount, REPAIR_YIELD_PAUSES_MAX + 1);
+  assert.equal(pollCount, REPAIR_YIELD_PAUSES_MAX + 1);
 });
 
 test('what is not there is said with what is committed', async (t) => {

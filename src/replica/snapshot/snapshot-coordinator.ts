@@ -37,7 +37,7 @@ import {
   installTasks,
   type SnapshotMetrics,
 } from './snapshot-status.ts';
-import { type SnapshotKeeper, SnapshotTaker, type TakeOutcome } from './snapshot-taker.ts';
+import { type SnapshotService, SnapshotTaker, type TakeOutcome } from './snapshot-taker.ts';
 import { baseIndexOf, type StateRebuilder } from './state-rebuilder.ts';
 
 /** When each member was last heard during this leadership. */
@@ -98,7 +98,7 @@ export interface SnapshotCoordinatorOptions {
 /** When two offers overlap, either may still be installed. */
 const STAGED_BASES_MAX = 2;
 
-export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
+export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
   readonly #options: SnapshotCoordinatorOptions;
   readonly #limits: SnapshotLimits;
   readonly #taker: SnapshotTaker;

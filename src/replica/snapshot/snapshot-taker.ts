@@ -158,7 +158,7 @@ export class SnapshotTaker {
 }
 
 /** A replica's snapshots, for integrity checks and for taking one on request. */
-export interface SnapshotKeeper {
+export interface SnapshotService {
   readonly files: Pick<SnapshotFiles, 'all' | 'hold' | 'chunks'>;
   /** Takes a snapshot of what is applied now; resolves when it is durable. */
   take(): Promise<TakeOutcome>;

@@ -7,15 +7,16 @@ import { ServerCredentials, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
 import { IDENTITY_HEADER } from '../../io/certificate-identity.ts';
 import { createGrpcServer } from '../../io/grpc-server.ts';
-import { createFramedDoor, type InboundStream } from './framed-door.ts';
+import { createFramedAcceptor, type InboundStream } from './framed-acceptor.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { OutboundStream } from './outbound-stream.ts';
 
 const PATH = '/t/Stream';
 
 async function listen(t: TestContext, handler: (stream: InboundStream) => void, kind = 'framed') {
-  const door = kind === 'framed' ? createFramedDoor(null, new Map([[PATH, handler]])) : null;
-  const server = createGrpcServer({ door });
+  const acceptor =
+    kind === 'framed' ? createFramedAcceptor(null, new Map([[PATH, handler]])) : null;
+  const server = createGrpcServer({ acceptor });
   const asIs = (bytes: Buffer) => bytes;
   const stream = {
     path: PATH,

@@ -10,7 +10,7 @@ import {
 } from '../../protocol/log/entry-codec.ts';
 import type { EntryDesc } from '../../raft/entry.ts';
 import { EntriesGone, type StoredEntry, type StoreIdentity } from './commit-log.ts';
-import type { EntryLocator, Span } from './index/entry-locator.ts';
+import type { EntryLocator, EntryRange } from './index/entry-locator.ts';
 import { type EntryPlace, isAfter } from './index/marks.ts';
 import { VerifiedReads } from './index/verified-reads.ts';
 import { type LogPaths, segmentStartOf } from './segments/log-paths.ts';
@@ -127,13 +127,13 @@ export class EntryReader {
       return await this.#disk.read(path, position, sizeBytes);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      const sentence = `Cannot read ${path} at byte ${position}: ${error.message}`;
-      throw new CorruptionError(sentence, { cause: error });
+      const message = `Cannot read ${path} at byte ${position}: ${error.message}`;
+      throw new CorruptionError(message, { cause: error });
     }
   }
 
   async #readSpans(
-    spans: readonly Span[],
+    spans: readonly EntryRange[],
     isWanted: (entry: EntryDesc) => boolean,
   ): Promise<readonly StoredEntry[]> {
     const entries: StoredEntry[] = [];
@@ -161,7 +161,11 @@ export class EntryReader {
    * The span's last header is known, and each header names the one before it. Only the payloads of wanted entries are
    * checked, so that a damaged payload does not take its neighbours with it.
    */
-  #check(bytes: Uint8Array, span: Span, isWanted: (entry: EntryDesc) => boolean): StoredEntry[] {
+  #check(
+    bytes: Uint8Array,
+    span: EntryRange,
+    isWanted: (entry: EntryDesc) => boolean,
+  ): StoredEntry[] {
     const entries: StoredEntry[] = [];
     let { index, headerCrc } = span.before;
     for (let at = 0; index < span.last.index; ) {
@@ -189,7 +193,7 @@ export class EntryReader {
     return entries;
   }
 
-  #damage(index: LogIndex, { offset }: Span, at: number, found: string): CorruptionError {
+  #damage(index: LogIndex, { offset }: EntryRange, at: number, found: string): CorruptionError {
     const path = this.#paths.segment(segmentStartOf(offset, this.#segmentSizeBytes));
     return new CorruptionError(
       `Cannot read entry ${index} from ${path} (physical offset ${offset + at}): found ${found}`,

@@ -285,8 +285,8 @@ export class SegmentedCommitLog implements CommitLog {
   /** The owner of the log writer reports its failure here. */
   fail(error: DiskError): void {
     if (this.#failure !== null) return;
-    const sentence = `${error.message}; what was written last may not be on the disk`;
-    this.#failure = new FatalError('diskFailed', sentence, { cause: error });
+    const message = `${error.message}; what was written last may not be on the disk`;
+    this.#failure = new FatalError('diskFailed', message, { cause: error });
     this.#parts.lane.stop();
     this.#ledger.fail(this.#failure);
     this.#front.fail(this.#failure);

@@ -44,11 +44,11 @@ export const HOT_TAILS_MAX = 4096;
 /** Consume queue chunks kept after reading: consumers walk through them unit by unit. */
 export const CHUNK_CACHE_MAX = 1024;
 /** Catalog chunks in memory, beside the last: for its readers, each of which walks upwards. */
-export const CATALOG_CACHE_MAX = 16;
+export const MESSAGE_LIST_CACHE_MAX = 16;
 /** Progress of (group, topic, queue) kept in memory: every poll reads it. */
 export const PROGRESS_CACHE_MAX = 16_384;
-/** Books of consumer groups in memory after a commit, about 300 bytes each. */
-export const BOOK_CACHE_MAX = 16_384;
+/** Accounts of consumer groups in memory after a commit, about 300 bytes each. */
+export const ACCOUNT_CACHE_MAX = 16_384;
 /** The names of a topic's consumer groups stay in memory from this many on. Reading fewer takes under a millisecond. */
 export const KEPT_GROUP_NAMES_MIN = 256;
 /** Pairs of group and topic whose set of pulled queues is kept in memory. */
@@ -74,7 +74,7 @@ export const ROW_BLOCK_SIZE_BYTES = 64 * KIB;
 export const SNAPSHOT_CHUNK_SIZE_BYTES = MIB;
 /** Rows of a snapshot that are read in one turn of the event loop: about a millisecond. */
 export const SNAPSHOT_ROWS_PER_TURN = 512;
-/** A row of a snapshot that claims more is no row: catalog chunks are the largest, about 1.6 MiB. */
+/** A row of a snapshot that claims more is no row: list chunks are the largest, about 1.6 MiB. */
 export const SNAPSHOT_ROW_SIZE_BYTES_MAX = 16 * MIB;
 /** What the log side may add to a snapshot: a membership is below 128 KiB. */
 export const SNAPSHOT_ATTACHMENT_SIZE_BYTES_MAX = 256 * KIB;
@@ -102,7 +102,7 @@ export const LAYOUTS_MAX = 16_384;
 /** Changes that the catalogue remembers. A broker group that is further behind takes a whole copy. */
 export const CATALOGUE_JOURNAL_MAX = 32_768;
 
-/** Queues whose offsets at earlier fail-overs are kept in memory. */
+/** Queues whose offsets at earlier failovers are kept in memory. */
 export const QUEUE_RUNS_MAX = 16_384;
 
 /** A held message that was passed on is remembered this long, for a restore from backups that end this far apart. */

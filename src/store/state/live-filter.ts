@@ -12,7 +12,10 @@ import { tableRows, visitWindowIds } from './snapshot/live-rows.ts';
 import { CLUSTER_ROWS } from './tables/define-table.ts';
 import { hashRuns } from './tables/messages/hash-runs.ts';
 import { outcomeOffset } from './tables/messages/key-index.ts';
-import { CATALOG_UNITS_PER_CHUNK, decodeCatalogMeta } from './tables/messages/message-catalog.ts';
+import {
+  decodeMessageListMeta,
+  MESSAGE_LIST_UNITS_PER_CHUNK,
+} from './tables/messages/message-list.ts';
 import { UNITS_PER_CHUNK } from './tables/messages/queue-unit.ts';
 import { decodeTopic } from './tables/topics/topic-table.ts';
 
@@ -24,7 +27,7 @@ const TOPIC_NUMBER_SIZE_BYTES = 4;
 /** Size of the topic number and queue id in the keys of a queue's range and chunks. */
 const QUEUE_NAME_SIZE_BYTES = 8;
 const QUEUE_CHUNK_NUMBER_AT = TABLE.queueChunk.length + QUEUE_NAME_SIZE_BYTES + 4;
-const CATALOG_CHUNK_NUMBER_AT = TABLE.catalogChunk.length + 4;
+const MESSAGE_LIST_CHUNK_NUMBER_AT = TABLE.messageListChunk.length + 4;
 
 /**
  * The view must be a trusted one, and its filter also serves the view that is compared with it:
@@ -40,7 +43,7 @@ export function liveFilterOf(view: KvView): IsLive {
   // Each is read when a row needs it, because most slices of a comparison have no such row.
   let remembered: ReadonlySet<KvKey | undefined> | undefined;
   let firstChunks: ReadonlyMap<KvKey, number> | undefined;
-  const firstCatalogChunk = firstCatalogChunkOf(view);
+  const firstMessageListChunk = firstMessageListChunkOf(view);
   return ({ key, value }) => {
     const isNumberLive = (at: number): boolean => {
       const number = readU32Key(key, at);
@@ -67,8 +70,8 @@ export function liveFilterOf(view: KvView): IsLive {
         const first = firstChunks.get(key.slice(1, 1 + QUEUE_NAME_SIZE_BYTES)) ?? Infinity;
         return readU32Key(key, QUEUE_CHUNK_NUMBER_AT) >= first && isOfTopic();
       }
-      case TABLE.catalogChunk:
-        return readU32Key(key, CATALOG_CHUNK_NUMBER_AT) >= firstCatalogChunk;
+      case TABLE.messageListChunk:
+        return readU32Key(key, MESSAGE_LIST_CHUNK_NUMBER_AT) >= firstMessageListChunk;
       default: {
         const { since = 0, topicAt = null } = TABLES.of(key) ?? {};
         if (topicAt === 'last') return isNumberLive(key.length - TOPIC_NUMBER_SIZE_BYTES);
@@ -89,10 +92,10 @@ function firstChunksOf(view: KvView): ReadonlyMap<KvKey, number> {
   return firsts;
 }
 
-function firstCatalogChunkOf(view: KvView): number {
-  const catalog = view.get(TABLE.catalogMeta);
+function firstMessageListChunkOf(view: KvView): number {
+  const messageList = view.get(TABLE.messageListMeta);
   const window = view.get(TABLE.windowMeta);
-  const first = catalog === null ? 0 : decodeCatalogMeta(catalog).first;
+  const first = messageList === null ? 0 : decodeMessageListMeta(messageList).first;
   const head = window === null ? 0 : new RowReader(window).u64();
-  return Math.floor(Math.min(first, head) / CATALOG_UNITS_PER_CHUNK);
+  return Math.floor(Math.min(first, head) / MESSAGE_LIST_UNITS_PER_CHUNK);
 }

@@ -27,7 +27,7 @@ import { RowSlice, type SliceLimits } from './row-slice.ts';
 import { type InstallSource, installSnapshot } from './snapshot/install-snapshot.ts';
 import { tableRows } from './snapshot/live-rows.ts';
 import { hashRuns, liveEntriesSum } from './tables/messages/hash-runs.ts';
-import { decodeCatalogMeta } from './tables/messages/message-catalog.ts';
+import { decodeMessageListMeta } from './tables/messages/message-list.ts';
 import type { CommittedEntry } from './tables/values.ts';
 
 /** A log that does not begin at its first entry is derived from such a snapshot on. */
@@ -163,8 +163,8 @@ class Comparison {
 
   /** @param trusted says which messages are live */
   async #hashSumsApart(found: Rows, expected: Rows, trusted: KvView): Promise<number> {
-    const catalog = trusted.get(TABLE.catalogMeta);
-    const first = catalog === null ? 0 : decodeCatalogMeta(catalog).first;
+    const messageList = trusted.get(TABLE.messageListMeta);
+    const first = messageList === null ? 0 : decodeMessageListMeta(messageList).first;
     let [sum, rowCount] = [0, 0];
     for (const [rows, sign] of [
       [found, 1],

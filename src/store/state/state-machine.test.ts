@@ -344,7 +344,7 @@ class Run {
     return this.#holdRecords(choice);
   }
 
-  /** Of a hold that is there, more often than not. */
+  /** Most of these records name an existing hold. */
   #holdRecords({ kind, topic, pick, other, wrong }: Choice): readonly (Command | TestMessage)[] {
     const messageId = WORDS.ids[(pick + 7 * other) % WORDS.ids.length] ?? '';
     const storeTimestampMs = this.#timeMs++;

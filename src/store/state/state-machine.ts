@@ -140,7 +140,7 @@ export class StateMachine extends StateReader implements DerivedState {
       appliedIndex: this.#appliedIndex,
     }));
     assert(entry.term >= this.#appliedTerm, 'terms do not decrease');
-    const messagesBefore = this.tables.catalog.next;
+    const messagesBefore = this.tables.messageList.next;
     const applied: AppliedRecords = { results: [], rules: [] };
     // The checksum comes first, because its sequential read brings the records into the processor's cache.
     const payloadCrc = crc32(entry.payload);
@@ -154,7 +154,7 @@ export class StateMachine extends StateReader implements DerivedState {
       this.#overlay.listenDuring(this.#onChange, () => recordSeats(this.tables, entry.payload));
     }
     this.tables.purge.step();
-    this.tables.trim.step(this.tables.catalog.next - messagesBefore);
+    this.tables.trim.step(this.tables.messageList.next - messagesBefore);
     this.tables.hashes.trim();
     this.#digest.addEntry(entry, payloadCrc);
     let commandCount = 0;
@@ -167,8 +167,9 @@ export class StateMachine extends StateReader implements DerivedState {
     this.#appliedTerm = entry.term;
     const changes = this.tables.changes.length > 0 ? this.tables.changes.splice(0) : null;
     if (changes !== null) for (const watcher of this.#watchers) watcher(changes);
-    const { groupBooks, queues } = this.tables;
-    const changeCount = this.#overlay.changeCount + queues.dirtyRowCount + groupBooks.dirtyRowCount;
+    const { groupAccounts, queues } = this.tables;
+    const changeCount =
+      this.#overlay.changeCount + queues.dirtyRowCount + groupAccounts.dirtyRowCount;
     if (changeCount >= AUTO_FLUSH_CHANGES && this.#commit === null) this.flush();
     return applied.results;
   }
@@ -257,7 +258,7 @@ export class StateMachine extends StateReader implements DerivedState {
       at += sizeBytes;
     }
     this.tables.holds.settle();
-    this.tables.groupBooks.settle(this.#digest);
+    this.tables.groupAccounts.settle(this.#digest);
   }
 
   async #commitApplied(): Promise<void> {
@@ -265,10 +266,10 @@ export class StateMachine extends StateReader implements DerivedState {
     const viewWaiters = this.#takeViewWaiters();
     this.#flushAgain = false;
     this.tables.queues.writeDirty();
-    this.tables.catalog.writeDirty();
+    this.tables.messageList.writeDirty();
     this.tables.window.writeDirty();
     this.tables.trim.writeDirty();
-    this.tables.groupBooks.writeDirty();
+    this.tables.groupAccounts.writeDirty();
     const meta = encodeMeta(this.#rows, {
       version: DERIVED_FORMAT_VERSION,
       appliedIndex: index,

@@ -11,9 +11,9 @@ import { ShownQueue } from './features/forks/shown-queue.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
 import {
   brokerGroups,
-  heirsOf,
   type ListedGroup,
   listedGroup,
+  successorsOf,
 } from './features/placement/broker-groups.ts';
 import { Layouts } from './features/placement/layouts.ts';
 import { closedGroups, placements } from './features/placement/placements.ts';
@@ -87,18 +87,18 @@ export abstract class StateReader {
    * null before the first message.
    */
   storeTimeFrom(offset: PhysicalOffset): number | null {
-    return this.tables.catalog.storeTimeFrom(offset);
+    return this.tables.messageList.storeTimeFrom(offset);
   }
 
   /** Where the first message lies that was stored after this time; null if none was. */
   offsetStoredAfter(atMs: number): PhysicalOffset | null {
-    const { catalog } = this.tables;
+    const { messageList } = this.tables;
     const at = firstWhere(
-      catalog.first,
-      catalog.next,
-      (each) => catalog.storeTimestampMs(each) > atMs,
+      messageList.first,
+      messageList.next,
+      (each) => messageList.storeTimestampMs(each) > atMs,
     );
-    return at < catalog.next ? catalog.physicalOffset(at) : null;
+    return at < messageList.next ? messageList.physicalOffset(at) : null;
   }
 
   topic(name: string): TopicConfig | null {
@@ -139,8 +139,8 @@ export abstract class StateReader {
     return listedGroup(this.tables, nameOrNumber);
   }
 
-  heirsOf(brokerGroup: string): readonly string[] {
-    return heirsOf(this.tables, brokerGroup);
+  successorsOf(brokerGroup: string): readonly string[] {
+    return successorsOf(this.tables, brokerGroup);
   }
 
   /** Reads no spans, so it suits a pass over all topics. `home` is null for a spread topic. */

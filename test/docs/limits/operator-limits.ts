@@ -219,7 +219,7 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'the command makes several',
       ],
       [
-        'Terms before a fail-over that `site reconcile` can tell apart',
+        'Terms before a failover that `site reconcile` can tell apart',
         count(RECONCILE.termsMax),
         'entries of earlier terms count as kept',
       ],
@@ -326,10 +326,10 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    title: 'Fail-over',
+    title: 'Failover',
     rows: [
       [
-        'Incarnation number; each fail-over or interrupted attempt adds 1 to 32',
+        'Incarnation number; each failover or interrupted attempt adds 1 to 32',
         count(fork.FAIL_OVERS_MAX),
         'refused',
       ],

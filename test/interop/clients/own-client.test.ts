@@ -87,11 +87,13 @@ suite('the client of this package', { timeout: 280_000 }, () => {
     const lost = connect(cluster.endpoint);
     t.after(() => lost.close());
     void lost.transaction({ topic: 'pay', keys: ['T-1'], body: 'x' }, () => new Promise(() => {}));
-    const heir = connect(cluster.endpoint);
-    t.after(() => heir.close());
-    heir.answerTransactions(['pay'], async ({ keys }) => (keys[0] === 'T-1' ? 'commit' : 'later'));
+    const successor = connect(cluster.endpoint);
+    t.after(() => successor.close());
+    successor.answerTransactions(['pay'], async ({ keys }) =>
+      keys[0] === 'T-1' ? 'commit' : 'later',
+    );
     const [message] = await waitFor('the message', async () => {
-      const some = await heir.receive({ topic: 'pay', group: 'cash', waitMs: 1_000 });
+      const some = await successor.receive({ topic: 'pay', group: 'cash', waitMs: 1_000 });
       return some.length === 0 ? null : some;
     });
     deepEqual(message?.keys, ['T-1']);

@@ -176,16 +176,16 @@ async function decide({ open, page }: Shop): Promise<void> {
 /** The next leader, by way of the plan. */
 async function transfer({ cluster, open, page }: Shop): Promise<void> {
   const leader = await cluster.leader();
-  const heir = cluster.nodes.find(({ nodeId }) => nodeId !== leader)?.nodeId ?? '';
+  const successor = cluster.nodes.find(({ nodeId }) => nodeId !== leader)?.nodeId ?? '';
   await open('operations');
-  await page.getByLabel('Node').selectOption(heir);
+  await page.getByLabel('Node').selectOption(successor);
   await page.getByRole('button', { name: 'Show the plan' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByText(`mq-raft transfer`).waitFor();
   equal(await cluster.leader(), leader);
   await dialog.getByRole('button', { name: 'Apply' }).click();
   await dialog.getByText(/^Done: /).waitFor();
-  equal(await cluster.leader(), heir);
+  equal(await cluster.leader(), successor);
   await page.keyboard.press('Escape');
 }
 

@@ -6,10 +6,7 @@ import { readFileSync } from 'node:fs';
 import { connect as connectPlain } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { connect, MessagingError } from '../../../src/bin/library.ts';
-import {
-  ClassicConnection,
-  SourceTrouble,
-} from '../../../src/client/rocketmq/classic-connection.ts';
+import { ClassicConnection, SourceError } from '../../../src/client/rocketmq/classic-connection.ts';
 import { NodeClock } from '../../../src/io/node/node-clock.ts';
 import { REQUEST_CODE } from '../../../src/protocol/remoting/codes.ts';
 
@@ -17,7 +14,7 @@ const [host = '', caPath = ''] = process.argv.slice(2);
 const ca = readFileSync(caPath);
 
 function codeOf(error: unknown): number | null {
-  if (error instanceof MessagingError || error instanceof SourceTrouble) return error.code;
+  if (error instanceof MessagingError || error instanceof SourceError) return error.code;
   throw error;
 }
 

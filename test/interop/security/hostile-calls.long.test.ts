@@ -24,7 +24,7 @@ const GROUP = 'hostile-group';
 const CALL_MS = 5_000;
 /** A gRPC server tells what it stopped at: the size and the limit. */
 const TOO_LARGE = /larger than|[0-9]+ vs\.? [0-9]+/;
-const SENTENCE_LENGTH_MAX = 400;
+const MESSAGE_LENGTH_MAX = 400;
 const GZIP = 2;
 
 interface Service {
@@ -143,7 +143,7 @@ suite('hostile calls', { timeout: 120_000 }, () => {
           if (reply.kind !== 'failure') continue;
           const told = `${request.kind}: ${reply.message}`;
           ok(reply.code !== 'internal' && reply.code !== 'timeout', `${reply.code} ${told}`);
-          ok(reply.message.length <= SENTENCE_LENGTH_MAX, told.slice(0, 200));
+          ok(reply.message.length <= MESSAGE_LENGTH_MAX, told.slice(0, 200));
           ok(!/\p{Cc}/u.test(reply.message), JSON.stringify(told));
         }
       }

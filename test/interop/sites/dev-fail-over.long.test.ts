@@ -7,7 +7,7 @@ import { LONG_BODY_TIMEOUT_MS, owning } from '../helpers/owner.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
 import { TwoRegions } from '../helpers/two-regions.ts';
 
-test('dev starts again after a fail-over, without its old site', () =>
+test('dev starts again after a failover, without its old site', () =>
   owning(async (owner) => {
     const cluster = await TwoRegions.start(owner);
     const run = async (...args: readonly string[]): Promise<string> => {

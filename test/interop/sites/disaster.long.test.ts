@@ -103,7 +103,7 @@ function hasAllAfter({ client }: KeyedClient, count: number): boolean {
 }
 
 test(
-  'clients go on after a fail-over that loses messages, and the old site stays out',
+  'clients go on after a failover that loses messages, and the old site stays out',
   { skip },
   () =>
     owning(async (owner) => {

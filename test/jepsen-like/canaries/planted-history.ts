@@ -1,5 +1,5 @@
 /** A handshake that believes every directory to be as new as it must be (H22, H23). */
-import { judgeHistory as judge } from '../../../src/replica/peers/peer-history.ts';
+import { verifyHistory as judge } from '../../../src/replica/peers/peer-history.ts';
 
 export * from '../../../src/replica/peers/peer-history.ts';
 
@@ -7,5 +7,5 @@ const isCredulous = ['wiped-voter-votes', 'old-image-votes'].includes(
   process.env['MQ_RAFT_CANARY'] ?? '',
 );
 
-export const judgeHistory: typeof judge = (known, claimed) =>
+export const verifyHistory: typeof judge = (known, claimed) =>
   isCredulous ? { kind: 'laterStart', isProven: true } : judge(known, claimed);

@@ -10,7 +10,7 @@ export function checkNodes(evidence: Evidence): Verdict {
   const anomalies: Anomaly[] = [
     ...nodes.flatMap((line): readonly Anomaly[] => {
       if (line.kind !== 'ended' || line.because !== null) return [];
-      const what = `${line.node} ended with ${line.how} at ${Math.round(line.atMs)} ms: ${sentenceIn(line.lastWords)}`;
+      const what = `${line.node} ended with ${line.how} at ${Math.round(line.atMs)} ms: ${messageIn(line.lastWords)}`;
       return [{ kind: 'node-ended', what }];
     }),
     ...forgottenTerms(evidence),
@@ -30,7 +30,7 @@ export function checkNodes(evidence: Evidence): Verdict {
 }
 
 /** The fatal line of its log, when there is one. */
-function sentenceIn(lastWords: string): string {
+function messageIn(lastWords: string): string {
   const fatal = lastWords.split('\n').findLast((line) => line.includes('process.fatal'));
   return (fatal ?? lastWords.slice(-300)).slice(0, 400);
 }

@@ -1,5 +1,5 @@
 /**
- * Two sites: under the two-site rule nothing commits that the far voters lack. After the fail-over, `site reconcile` has
+ * Two sites: under the two-site rule nothing commits that the far voters lack. After the failover, `site reconcile` has
  * listed exactly the messages that only the lost disks had. In the end each acknowledged one is stored once and consumed.
  */
 import type { Evidence, StoredPlace } from '../history/evidence.ts';

@@ -36,7 +36,7 @@ export class Executor {
   readonly #taken = new Set<string>();
   readonly #healing = new AbortController();
   readonly #running = new Set<Promise<void>>();
-  readonly #troubles: string[] = [];
+  readonly #errors: string[] = [];
   /** Of each step that has begun, by its number. */
   readonly #met: (readonly BrokerNode[])[] = [];
 
@@ -88,8 +88,8 @@ export class Executor {
   }
 
   /** What kept a nemesis from its work. */
-  get troubles(): readonly string[] {
-    return this.#troubles;
+  get errors(): readonly string[] {
+    return this.#errors;
   }
 
   /** All faults end now. */
@@ -133,8 +133,7 @@ export class Executor {
       if (!(error instanceof Error)) throw error;
       skip(error.message);
       // A nemesis that could not do its work, or undo it, makes the run worthless: the run must say so.
-      if (!(error instanceof FaultImpossible))
-        this.#troubles.push(`${line.kind}: ${error.message}`);
+      if (!(error instanceof FaultImpossible)) this.#errors.push(`${line.kind}: ${error.message}`);
     } finally {
       for (const name of wanted) if (isWhole || name !== 'copies') this.#taken.delete(name);
     }

@@ -27,7 +27,7 @@ const VERIFY_PAUSE_MS = 700;
 export async function damageLog(context: FaultContext<'damageLog'>): Promise<string> {
   const { cluster, step, targets, lasting } = context;
   // Before anybody is killed: of a log that others write, what is there now is there later.
-  const isLong = (span: Span): boolean =>
+  const isLong = (span: ByteRange): boolean =>
     spanSizeBytes(span) >= targets.length * HELIX_PART_SIZE_BYTES_MIN;
   if (step.isHelix && !isLong(sharedSpan(await logsOf(targets))))
     throw new FaultImpossible('the log is short');
@@ -85,21 +85,21 @@ async function untilRepaired(
   return `NOT REPAIRED on ${nodeId}: ${left}`;
 }
 
-type Span = Pick<LogFiles, 'begin' | 'end'>;
+type ByteRange = Pick<LogFiles, 'begin' | 'end'>;
 
 function logsOf(nodes: readonly BrokerNode[]): Promise<readonly LogFiles[]> {
   return Promise.all(nodes.map(({ directory }) => logFilesOf(directory)));
 }
 
 /** What all of them have: logs begin and end at different places. */
-function sharedSpan(logs: readonly Span[]): Span {
+function sharedSpan(logs: readonly ByteRange[]): ByteRange {
   return {
     begin: Math.max(...logs.map(({ begin }) => begin)),
     end: Math.min(...logs.map(({ end }) => end)),
   };
 }
 
-function spanSizeBytes({ begin, end }: Span): number {
+function spanSizeBytes({ begin, end }: ByteRange): number {
   return Math.max(0, end - begin);
 }
 

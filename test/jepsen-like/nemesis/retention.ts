@@ -3,7 +3,7 @@ import { type FaultContext, untilWhole } from './fault.ts';
 import { logFilesOf } from './log-files.ts';
 
 /** How often the logs of the others are looked at. */
-const LOOK_PERIOD_MS = 500;
+const POLL_PERIOD_MS = 500;
 
 export async function compactPast(context: FaultContext<'compactPast'>): Promise<string> {
   const { cluster, step, targets, lasting } = context;
@@ -16,8 +16,8 @@ export async function compactPast(context: FaultContext<'compactPast'>): Promise
   let isPast = false;
   while (!isPast && !isOver()) {
     const before = cluster.recorder.nowMs();
-    await lasting(LOOK_PERIOD_MS);
-    const isHealing = cluster.recorder.nowMs() - before < LOOK_PERIOD_MS / 2;
+    await lasting(POLL_PERIOD_MS);
+    const isHealing = cluster.recorder.nowMs() - before < POLL_PERIOD_MS / 2;
     const begins = await Promise.all(others.map(({ directory }) => logFilesOf(directory)));
     isPast = begins.every(({ begin }) => begin >= needed);
     if (isHealing) break;

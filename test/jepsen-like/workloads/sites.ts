@@ -44,7 +44,7 @@ export const sitesWorkload: Workload = {
       if (siteLink === null || standby === null) throw new Error('The run has no second site');
       const far = standby;
       for (const each of clients) record(recorder, 'sites', each);
-      await step('twoSiteRule', () => troubleLink(context, siteLink));
+      await step('twoSiteRule', () => errorLink(context, siteLink));
       await step('disaster', () => failOver(cluster, siteLink, far));
       await step('reconcile', () => reconcile(cluster));
       await step('consume', () => Promise.all(clients.map(({ client }) => end(client))));
@@ -65,7 +65,7 @@ async function addStandby(cluster: Cluster): Promise<BrokerNode> {
   return node;
 }
 
-async function troubleLink(context: WorkloadContext, link: SiteLink): Promise<void> {
+async function errorLink(context: WorkloadContext, link: SiteLink): Promise<void> {
   const { recorder, seed, stopping } = context;
   const random = new Prng(seed, 'link');
   do {

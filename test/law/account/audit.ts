@@ -9,7 +9,7 @@ import type { Stage } from '../features/feature.ts';
 import { judgeAccount } from '../model/account.ts';
 import { TOPICS } from '../world/world.ts';
 
-/** A fail-over replaces the log of a broker group. */
+/** A failover replaces the log of a broker group. */
 const MODELS = new WeakMap<MemoryReplica, AccountModel>();
 
 export function auditAccounts({ cluster, ledger }: Stage): void {

@@ -78,7 +78,7 @@ const CANARIES: readonly Canary[] = [
     stressed: PLAIN,
     finding: /does not balance/,
     plant: () =>
-      inState(({ groupBooks: books }) => {
+      inState(({ groupAccounts: books }) => {
         const [turn, writeDirty] = [books.turn.bind(books), books.writeDirty.bind(books)];
         let last: ReturnType<typeof turn> = null;
         books.turn = (...args) => {
@@ -105,7 +105,7 @@ const CANARIES: readonly Canary[] = [
     stressed: ['grpc delays', 'grpc simple'],
     finding: /should have .*"recalled":[1-9]/,
     plant: () =>
-      inState(({ topicBooks: books }) => {
+      inState(({ topicAccounts: books }) => {
         const add = books.add.bind(books);
         books.add = (topic, total, count) =>
           add(topic, total === 'recalled' ? 'rolledBack' : total, count);

@@ -22,7 +22,7 @@ const SUSPEND_MS = 15_000;
 const PULL_MS = 30_000;
 const FAILURE_PAUSE_MS = 3_000;
 /** The real client's start time is 30 minutes before its own start, which is longer than a run. */
-const LOOK_BACK_MS = 5_000;
+const POLL_BACK_MS = 5_000;
 const MOVE_PAUSE_MS = 2_000;
 /** So that a short backlog takes several pulls. */
 const SMALL_BATCH = 1;
@@ -56,7 +56,7 @@ export class ClassicPulling {
     const type = style === 'litePull' ? 'CONSUME_ACTIVELY' : 'CONSUME_PASSIVELY';
     this.#listener = new ClassicListener(member, type);
     const { program } = member;
-    this.#startTimeMs = Math.floor(program.world.timeline.wallMs()) - LOOK_BACK_MS;
+    this.#startTimeMs = Math.floor(program.world.timeline.wallMs()) - POLL_BACK_MS;
     this.#listener.wire.handlers.set(REQUEST.notifyConsumerIdsChanged, () => this.#rebalanceSoon());
     program.after(100, () => program.every(REBALANCE_MS, async () => this.#rebalanceSoon()));
     program.every(PERSIST_MS, async () => {

@@ -56,7 +56,7 @@ export class ConsumerGroup {
     this.#filter = alone === 'lite' || topics !== undefined ? EVERYTHING : random.pick(FILTERS);
     this.maxAttempts = 1 + random.below(4);
     this.deadLetterTopic = random.chance(1, 2) ? 'graves' : '';
-    // A fail-over may lose the record of a start, as it may lose a message.
+    // A failover may lose the record of a start, as it may lose a message.
     const hasSetting =
       world.has('start settings') && !world.has('site lost') && kinds.some(isPuller);
     const start = hasSetting

@@ -6,7 +6,7 @@ import type { Operator } from './operator.ts';
 
 const PAUSE_MS = { first: 50, last: 2_000 };
 /** The mover's last look at what a broker group has is no older when the operator hears of its outcome. */
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 const NO_WISH = {
   topic: '',
   queueIds: [],
@@ -112,7 +112,7 @@ export class Mover {
       const asked =
         isCancelled && wish.action === 'retire' ? wishOf({ action: 'rebalance' }) : wish;
       const progress = await this.#operator.ask({ kind: 'moveProgress', ...asked }, GROUP_NAMES[0]);
-      this.#noteLeftBehind(lookedMs - LOOK_MS, progress?.heir ? wish.brokerGroup : null);
+      this.#noteLeftBehind(lookedMs - POLL_MS, progress?.heir ? wish.brokerGroup : null);
       if (progress === null || progress.isDone) return isCancelled ? 'cancelled' : 'done';
       const waits = progress.waits.map(({ what }) => what).join('; ');
       if (waits !== this.running.get(name)) ledger.tell(null, `${name} waits for ${waits}`);

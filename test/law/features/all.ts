@@ -4,7 +4,7 @@ import { FATES } from '../model/law.ts';
 import { disaster } from '../sites/disaster.ts';
 import { ABSENCE } from './absence.ts';
 import { ACCESS, GUESTS, MISSED_REVOCATION } from './access.ts';
-import { LOOK_UPS, REPLIES } from './answers.ts';
+import { POLL_UPS, REPLIES } from './answers.ts';
 import { CATALOGUE_FEATURES } from './catalogue.ts';
 import { CONSUMER_KINDS, CONSUMING } from './consumers.ts';
 import { DECISIONS } from './decisions.ts';
@@ -29,7 +29,7 @@ const OF_ANY_RUN: readonly Feature[] = [
   ACCESS,
   GUESTS,
   PAUSES,
-  LOOK_UPS,
+  POLL_UPS,
   REPLIES,
 ];
 const OF_SEVERAL: readonly Feature[] = [

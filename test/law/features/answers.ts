@@ -9,7 +9,7 @@ import type { Feature, Stage } from './feature.ts';
 /** A node that has started reaches its peers and knows the other broker groups by then. */
 const RECOVERED_MS = 10_000;
 
-export const LOOK_UPS: Feature = {
+export const POLL_UPS: Feature = {
   name: 'look-ups',
   perMinute: 3,
   act: async ({ cluster, has, ledger, operator, random }) => {

@@ -3,7 +3,7 @@
 import { KIB } from '../../../src/base/sizes.ts';
 import type { PurgePlan, QueueReset, ResetTarget } from '../../../src/broker/common/broker-api.ts';
 import type { Located } from '../../../src/client/every-group.ts';
-import type { Decision, Span } from '../model/facts.ts';
+import type { Decision, Interval } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';
 import { recordRetention } from './settings.ts';
@@ -14,7 +14,7 @@ const DEPARTURE_MS = 15_000;
 /** What the leader has decided to remove commits within this time, also across a stall. */
 export const SETTLE_MS = 5_000;
 
-type Subject<Each = Decision> = Each extends Decision ? Omit<Each, keyof Span> : never;
+type Subject<Each = Decision> = Each extends Decision ? Omit<Each, keyof Interval> : never;
 
 async function decide<Result>(
   { ledger }: Stage,

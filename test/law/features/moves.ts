@@ -25,19 +25,19 @@ const PATIENCE_MS = [0, 10, 20, 30, 50, 4_000];
 const STOP_AFTER_MS = 60_000;
 const WAIT_MS = 500;
 
-interface Manner {
+interface EachGroupOptions {
   readonly victim?: Victim;
   readonly patienceMs?: number;
 }
 
-function mannerOf({ has, random }: Stage): Manner {
+function mannerOf({ has, random }: Stage): EachGroupOptions {
   return {
     ...(has(CRASHES) && random.chance(1, 4) && { victim: random.pick(VICTIMS) }),
     ...(has('cancels') && random.chance(1, 4) && { patienceMs: random.pick(PATIENCE_MS) }),
   };
 }
 
-async function carryOut(stage: Stage, wish: Wish, { victim, ...patience }: Manner) {
+async function carryOut(stage: Stage, wish: Wish, { victim, ...patience }: EachGroupOptions) {
   const stopped: ConsumerGroup[] = [];
   const onWait = (wait: Wait) => follow(stage, wait, stopped);
   const work = () => stage.mover.carryOut(wish, { ...patience, onWait });
@@ -111,7 +111,12 @@ async function underLoad(
 }
 
 /** Some queues of a fixed topic go to another broker group; a spread topic goes to one or two. */
-async function move(stage: Stage, topic: string, manner: Manner, more: Partial<Wish> = {}) {
+async function move(
+  stage: Stage,
+  topic: string,
+  options: EachGroupOptions,
+  more: Partial<Wish> = {},
+) {
   const { cluster, random, saw } = stage;
   const { fixedCount = 0, spans = [] } = cluster.placementOf(topic) ?? {};
   const first = random.below(Math.max(1, fixedCount));
@@ -126,7 +131,7 @@ async function move(stage: Stage, topic: string, manner: Manner, more: Partial<W
   );
   const wish = wishOf({ action: 'move', topic, to, queueIds, ...more });
   const isOrdered = fixedCount > 0 || wish.makesFixed;
-  const outcome = await underLoad(stage, topic, isOrdered, () => carryOut(stage, wish, manner));
+  const outcome = await underLoad(stage, topic, isOrdered, () => carryOut(stage, wish, options));
   if (outcome === 'done' && owners.includes(to[0]!)) saw('queue moved back');
   if (outcome === 'done' && new Set([...owners, to[0]]).size > 2) saw('queue in three groups');
   return outcome;
@@ -189,12 +194,12 @@ async function convertBehindBacklog(stage: Stage): Promise<Outcome> {
   return outcome;
 }
 
-function rebalance(stage: Stage, manner: Manner): Promise<Outcome> {
-  const work = () => carryOut(stage, wishOf({ action: 'rebalance' }), manner);
+function rebalance(stage: Stage, options: EachGroupOptions): Promise<Outcome> {
+  const work = () => carryOut(stage, wishOf({ action: 'rebalance' }), options);
   return underLoad(stage, stage.random.pick(TOPICS), false, work);
 }
 
-export async function retire(stage: Stage, manner: Manner): Promise<Outcome> {
+export async function retire(stage: Stage, options: EachGroupOptions): Promise<Outcome> {
   const { cluster, ledger, random, timeline } = stage;
   const candidates = cluster.groups.filter(({ options }) => options.name !== GROUP_NAMES[0]);
   if (candidates.length === 0) return 'refused';
@@ -203,7 +208,7 @@ export async function retire(stage: Stage, manner: Manner): Promise<Outcome> {
   // The de-duplication window is longer than a run.
   const wish = wishOf({ action: 'retire', brokerGroup, allowsDuplicates: true });
   const outcome = await underLoad(stage, random.pick(TOPICS), false, async () => {
-    const outcome = await carryOut(stage, wish, manner);
+    const outcome = await carryOut(stage, wish, options);
     if (outcome === 'done') cluster.dismiss(group);
     return outcome;
   });
@@ -223,7 +228,7 @@ export async function retire(stage: Stage, manner: Manner): Promise<Outcome> {
 function operation(
   name: string,
   perMinute: number | 'once',
-  work: (stage: Stage, manner: Manner) => Promise<Outcome>,
+  work: (stage: Stage, options: EachGroupOptions) => Promise<Outcome>,
 ): Feature {
   const act = async (stage: Stage) => {
     stage.linger(async () => (await work(stage, mannerOf(stage))) === 'done' && stage.saw(name));
@@ -236,10 +241,14 @@ function operation(
 export const SWEEP: Feature = {
   ...operation('a crash after each step', 'once', async (stage) => {
     const [fixed, spread] = TOPICS;
-    const [writer, next, third] = VICTIMS.map((victim) => ({ victim })) as [Manner, Manner, Manner];
-    for (const manner of [writer, next, third]) await move(stage, fixed, manner);
+    const [writer, next, third] = VICTIMS.map((victim) => ({ victim })) as [
+      EachGroupOptions,
+      EachGroupOptions,
+      EachGroupOptions,
+    ];
+    for (const options of [writer, next, third]) await move(stage, fixed, options);
     await move(stage, fixed, { ...writer, patienceMs: 0 });
-    for (const manner of [writer, next]) await move(stage, spread, manner);
+    for (const options of [writer, next]) await move(stage, spread, options);
     await move(stage, spread, writer, { makesFixed: true });
     await move(stage, fixed, {}, { to: [GROUP_NAMES[1]!], queueIds: [] });
     await move(stage, spread, {}, { to: [GROUP_NAMES[1]!], queueIds: [] });
@@ -256,15 +265,15 @@ export const SWEEP: Feature = {
 export const MOVES: readonly Feature[] = [
   { name: FIXED_TOPICS, marks: ['ordered by a selector'] },
   {
-    ...operation('moves', 5, (stage, manner) => move(stage, stage.random.pick(TOPICS), manner)),
+    ...operation('moves', 5, (stage, options) => move(stage, stage.random.pick(TOPICS), options)),
     marks: [
       ...['queues moved', 'queue moved back', 'queue in three groups', 'spread move'],
       ...['idsKnown', 'firstReceipts', 'spanStates', 'outboundPass'].map((k) => `request ${k}`),
     ],
   },
   {
-    ...operation('conversions', 0.7, (stage, manner) =>
-      move(stage, stage.random.pick(TOPICS), manner, { makesFixed: true }),
+    ...operation('conversions', 0.7, (stage, options) =>
+      move(stage, stage.random.pick(TOPICS), options, { makesFixed: true }),
     ),
     marks: ['topic converted'],
   },

@@ -2,7 +2,7 @@
 import { FOLLOWER_READS as LIMITS } from '../../../src/broker/common/limits.ts';
 import type { ConsumerGroup } from '../clients/consumer-group.ts';
 import { chosenFromMs } from '../model/copies.ts';
-import type { Delivery, Span } from '../model/facts.ts';
+import type { Delivery, Interval } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import type { Feature, Stage } from './feature.ts';
 
@@ -16,7 +16,7 @@ export const PAUSES: Feature = {
   act: async (stage) => {
     const { groups, has, ledger, operator, random, timeline } = stage;
     const group = random.pick(groups);
-    // A fail-over may lose the resume, as it may lose a message.
+    // A failover may lose the resume, as it may lose a message.
     if (group.isClosed || PAUSED.has(group) || has('site lost')) return false;
     const change = { kind: 'groupChange', group: group.name, mayCreate: false } as const;
     PAUSED.add(group);
@@ -39,7 +39,7 @@ export const PAUSES: Feature = {
 };
 
 /** Concerns the messages that waited during the pause, and any that came in it. */
-function judgePause({ ledger }: Stage, { seats }: ConsumerGroup, pause: Span): void {
+function judgePause({ ledger }: Stage, { seats }: ConsumerGroup, pause: Interval): void {
   for (const reader of new Set(seats.map((seat) => seat.reader))) {
     for (const send of ledger.sends) {
       const { deliveries } = ledger.accountOf(reader, send);

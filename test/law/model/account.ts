@@ -13,7 +13,7 @@ import {
   queuedCopiesOf,
   removalOf,
 } from './copies.ts';
-import type { Copy, CopyEvent, Place, Reader, Send, Span } from './facts.ts';
+import type { Copy, CopyEvent, Interval, Place, Reader, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
 type Counts<Name extends string> = Readonly<Record<Name, number>>;
@@ -173,7 +173,7 @@ function boundsOfConsumption(
 }
 
 /** From when the leader chose a copy for a consumer until it was acknowledged or died. */
-interface End extends Span {
+interface End extends Interval {
   readonly kind: 'acknowledged' | 'dead';
   readonly copies: readonly Copy[];
 }
@@ -201,7 +201,7 @@ function endsOf(ledger: Ledger, reader: Reader, send: Send): readonly End[] {
   );
 }
 
-function lossesOf({ siteLosses }: Ledger, copies: readonly Copy[]): readonly Span[] {
+function lossesOf({ siteLosses }: Ledger, copies: readonly Copy[]): readonly Interval[] {
   return siteLosses.filter(({ brokerGroups }) =>
     copies.some(({ brokerGroup }) => brokerGroups.includes(brokerGroup)),
   );

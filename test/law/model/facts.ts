@@ -83,7 +83,7 @@ export interface CopyEvent {
 }
 
 /** A try that got no OK. */
-export interface Failure extends Span {
+export interface Failure extends Interval {
   readonly host: string;
   /** The broker group of the node that was asked. */
   readonly brokerGroup: string;
@@ -94,7 +94,7 @@ export interface Failure extends Span {
   readonly code?: number;
 }
 
-export interface Fault extends Span {
+export interface Fault extends Interval {
   /** The client that it hit. null: it hit brokers. */
   readonly host: string | null;
   /** It hit this node alone, and the others can go on. */
@@ -104,7 +104,7 @@ export interface Fault extends Span {
 }
 
 /** A follower applied nothing. */
-export interface Lagging extends Span {
+export interface Lagging extends Interval {
   readonly brokerGroup: string;
   readonly node: string;
   /** It also reached no peer. */
@@ -112,7 +112,7 @@ export interface Lagging extends Span {
 }
 
 /** From `untilMs` until it is deleted, the topic has a fixed number of queues in the whole cluster. */
-export interface Fixing extends Span {
+export interface Fixing extends Interval {
   readonly topic: string;
   /** It was created so, and not converted. */
   readonly isNew: boolean;
@@ -190,17 +190,17 @@ export interface Letter {
 }
 
 /** A request takes effect at some moment between its start and its answer. */
-export interface Span {
+export interface Interval {
   readonly fromMs: number;
   /** Infinite while it runs. */
   untilMs: number;
 }
 
-export interface Replay extends Span {
+export interface Replay extends Interval {
   isDone: boolean;
 }
 
-export type Decision = Span &
+export type Decision = Interval &
   (
     | {
         readonly kind: 'purge';
@@ -238,19 +238,19 @@ export type Decision = Span &
   );
 
 /** A request of a reader for messages that got an answer, with or without any. */
-export interface Poll extends Span {
+export interface Poll extends Interval {
   readonly reader: Reader;
   readonly topic: string;
 }
 
 /** A broker group has on record that a consumer group reads a topic. */
-export interface Subscription extends Span {
+export interface Subscription extends Interval {
   readonly brokerGroup: string;
   readonly group: string;
   readonly topic: string;
 }
 
-export interface LagReport extends Span {
+export interface LagReport extends Interval {
   readonly group: string;
   /** By topic. */
   readonly lags: ReadonlyMap<string, number>;
@@ -282,7 +282,7 @@ export const VIOLATIONS = {
   revoked: 'something was stored, delivered or changed for a user after its removal',
   lockedOut: 'a user was denied what it had the right to, or was never served',
   stuck: 'a move or a retirement did not end, although faults had',
-  unlisted: 'a fail-over lost something that was acknowledged, and `site reconcile` omits it',
+  unlisted: 'a failover lost something that was acknowledged, and `site reconcile` omits it',
   misListed: '`site reconcile` lists what was not lost, or calls committed what was not',
   miscounted: 'the account of a topic does not balance, or differs from what happened',
   crash: 'a broker or a client failed on a bug',

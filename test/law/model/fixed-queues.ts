@@ -48,7 +48,7 @@ function firstGapOf(ledger: Ledger, seen: readonly number[], copies: readonly Co
     copies.find(({ queueOffset }) => queueOffset === offset)?.storedMs ?? -1;
   let before = min;
   for (const offset of [...offsets].filter((at) => at > min && at <= max).sort((a, b) => a - b)) {
-    // Offsets jump at a fail-over, and when the queue later moves to a broker group that has had one.
+    // Offsets jump at a failover, and when the queue later moves to a broker group that has had one.
     const isJump =
       Math.floor(offset / JUMP) > Math.floor(Math.max(before, 0) / JUMP) &&
       ledger.siteLosses.some(({ untilMs }) => untilMs <= storedMs(offset));

@@ -1,4 +1,4 @@
-import type { Send, Span } from './facts.ts';
+import type { Interval, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { Ledger } from './ledger.ts';
 export function isKept(
   ledger: Ledger,
   send: Send,
-  { fromMs, untilMs }: Span,
+  { fromMs, untilMs }: Interval,
   isAskedFor: boolean,
 ): boolean {
   const isEnded = ledger.decisions.some(

@@ -7,12 +7,12 @@ import {
   ANSWER_MS_MAX,
   type Copy,
   type Decision,
+  type Interval,
   type Letter,
   type Place,
   type Reader,
   type Send,
   SKEW_MS_MAX,
-  type Span,
 } from './facts.ts';
 import { isKept } from './keeping.ts';
 import type { Ledger } from './ledger.ts';
@@ -23,7 +23,7 @@ export const FATES = [
 ] as const;
 export type Fate = (typeof FATES)[number];
 
-/** A slow listener, the delay of a retry and a fail-over: so long a message may be in no queue. */
+/** A slow listener, the delay of a retry and a failover: so long a message may be in no queue. */
 const UNQUEUED_MS_MAX = 25_000;
 
 /** A call that fails, a pause, and the next call. */
@@ -82,7 +82,7 @@ function hasCopyForEachOk({ sends }: Ledger, { token, topic }: Send): boolean {
   return triesStored.size >= equals.filter(({ okMs }) => okMs !== null).length;
 }
 
-function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Span): Fate {
+function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Interval): Fate {
   if (!reader.accepts(send)) return 'filter';
   if (send.transaction?.outcome === 'rollback') return 'rollback';
   const { consumedMs, letters } = ledger.accountOf(reader, send);
@@ -126,7 +126,7 @@ function withoutRemoved(copies: readonly Copy[], untilMs: number): readonly Copy
   return left.length > 0 ? left : copies;
 }
 
-/** Of several copies, a replay brings back one. The others stay dead letters, unless a reset brings them back. */
+/** A replay brings back only one of several copies. The others stay dead letters, unless a reset brings them back. */
 function withoutDead(copies: readonly Copy[], reader: Reader, send: Send): readonly Copy[] {
   const isDead = (copy: Copy): boolean => {
     const diedMs = lettersOf(send, reader).findLast(({ source }) => isAt(source, copy))?.storedMs;
@@ -152,7 +152,7 @@ function untilRemoval(decision: Decision, { events }: Copy): Decision {
 function hasTaken(
   ledger: Ledger,
   decision: Decision,
-  { reader, send, owed }: Pick<Entry, 'reader' | 'send'> & { readonly owed: Span },
+  { reader, send, owed }: Pick<Entry, 'reader' | 'send'> & { readonly owed: Interval },
   copy: Copy,
 ): boolean {
   if ('brokerGroup' in decision && decision.brokerGroup !== copy.brokerGroup) return false;
@@ -176,7 +176,7 @@ function hasTaken(
  * A start setting may pass only what was stored before the broker knew the reader, or knew it anew. So may the offset file of a
  * broadcasting member whose group was deleted.
  */
-export function isBeforeStart(ledger: Ledger, reader: Reader, send: Send, owed: Span): boolean {
+export function isBeforeStart(ledger: Ledger, reader: Reader, send: Send, owed: Interval): boolean {
   const { fromMs, untilMs } = owed;
   const copies = keptCopiesOf(send);
   const hasSetting = reader.start !== undefined;
@@ -202,7 +202,7 @@ function isPassedAtStart(reader: Reader, send: Send): boolean {
 }
 
 /** A POP handle names the attempt, and a reset counts from 1 again: a slow listener may acknowledge the new delivery. */
-function isAcknowledgedLate(ledger: Ledger, reader: Reader, send: Send, owed: Span): boolean {
+function isAcknowledgedLate(ledger: Ledger, reader: Reader, send: Send, owed: Interval): boolean {
   const { deliveries } = ledger.accountOf(reader, send);
   return deliveries.some(
     (again) =>
@@ -215,7 +215,7 @@ function isAcknowledgedLate(ledger: Ledger, reader: Reader, send: Send, owed: Sp
 }
 
 /** A reset does not bring back what a conversion or a retirement leaves behind. A replay has to say so. */
-function isOutOfReach(ledger: Ledger, send: Send, owed: Span): boolean {
+function isOutOfReach(ledger: Ledger, send: Send, owed: Interval): boolean {
   const isReopened = owed.fromMs > send.firstTryMs && 'kind' in owed;
   return (
     isReopened &&
@@ -224,7 +224,7 @@ function isOutOfReach(ledger: Ledger, send: Send, owed: Span): boolean {
 }
 
 /** A new leader knows no resets, so a message that dies again within a minute stays the dead letter that it is. */
-function keepsItsLetter(ledger: Ledger, reader: Reader, send: Send, owed: Span): boolean {
+function keepsItsLetter(ledger: Ledger, reader: Reader, send: Send, owed: Interval): boolean {
   const { letters, receivedMs } = ledger.accountOf(reader, send);
   const againMs = receivedMs.at(-1) ?? 0;
   return (
@@ -238,7 +238,7 @@ function keepsItsLetter(ledger: Ledger, reader: Reader, send: Send, owed: Span):
  * The law holds at all times, so a decision excuses no loss that came before it.
  * @returns when the group first showed no lag although the message had to wait or be in flight
  */
-function missedFromMs(ledger: Ledger, reader: Reader, send: Send, owed: Span): number {
+function missedFromMs(ledger: Ledger, reader: Reader, send: Send, owed: Interval): number {
   const { heldUntilMs, receivedMs } = ledger.accountOf(reader, send);
   // Nobody knows when a check has committed it.
   const isUnsure = send.transaction !== null && receivedMs.length === 0;
@@ -260,7 +260,7 @@ export function isMissed(ledger: Ledger, { reader, send }: Entry): boolean {
 }
 
 /** The send, or the last replay or reset that gave the message to the reader anew. */
-function lastOpening(ledger: Ledger, reader: Reader, send: Send): Span {
+function lastOpening(ledger: Ledger, reader: Reader, send: Send): Interval {
   const sent = { fromMs: send.firstTryMs, untilMs: send.lastTryMs };
   const resets = ledger.decisions.filter(
     (each) =>
@@ -271,7 +271,7 @@ function lastOpening(ledger: Ledger, reader: Reader, send: Send): Span {
       send.places.some((place) => isReachedBy(each, place) && !isInGap(ledger, each, send, place)),
   );
   const replays = ledger.accountOf(reader, send).replays.filter(({ isDone }) => isDone);
-  return [...resets, ...replays].reduce<Span>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
+  return [...resets, ...replays].reduce<Interval>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
 }
 
 type Reset = Extract<Decision, { kind: 'reset' }>;

@@ -10,6 +10,7 @@ import {
   type Failure,
   type Fault,
   type Fixing,
+  type Interval,
   type Lagging,
   type LagReport,
   type Letter,
@@ -19,7 +20,6 @@ import {
   type Reader,
   type Send,
   SKEW_MS_MAX,
-  type Span,
   type Subscription,
   type Violation,
 } from './facts.ts';
@@ -45,9 +45,9 @@ export class Ledger {
   readonly replacedMs = new Map<string, number>();
   readonly fixings: Fixing[] = [];
   /** `topic create` or a move opens a spread topic in broker groups that have passed its sends on until then. */
-  readonly openings: (Span & { readonly topic: string })[] = [];
+  readonly openings: (Interval & { readonly topic: string })[] = [];
   /** While a broker group copied nothing from the catalogue. No send may fail for that. */
-  readonly staleCopies: Span[] = [];
+  readonly staleCopies: Interval[] = [];
   readonly laggings: Lagging[] = [];
   /** When a leader was elected. */
   readonly electionsMs: number[] = [];
@@ -58,7 +58,7 @@ export class Ledger {
   readonly events: Line[] = [];
   readonly violations: Violation[] = [];
   /** From when a standby heard nothing more until its main site was lost. */
-  readonly siteLosses: (Span & { readonly brokerGroups: readonly string[] })[] = [];
+  readonly siteLosses: (Interval & { readonly brokerGroups: readonly string[] })[] = [];
   readonly tally: Tally = {};
   lastDeliveryMs = 0;
   /** The setting `classic-repeats` of the run. */

@@ -1,5 +1,5 @@
 /** Only a fault, a broken rule or the deletion of its topic makes a try fail. A move, a new broker group and a retirement do not. */
-import type { Failure, Fault, Send, Span } from './facts.ts';
+import type { Failure, Fault, Interval, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
 /** The longest time for which a connection is frozen. */
@@ -42,7 +42,7 @@ function faultsAt(ledger: Ledger, send: Send, failure: Failure, sinceMs: number)
 }
 
 /** The topic was deleted, and not created again yet. */
-function isMissing({ decisions }: Ledger, { topic }: Send, { fromMs, untilMs }: Span): boolean {
+function isMissing({ decisions }: Ledger, { topic }: Send, { fromMs, untilMs }: Interval): boolean {
   return decisions.some(
     (each) =>
       each.kind === 'topicDeletion' &&

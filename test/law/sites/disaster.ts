@@ -4,7 +4,7 @@
  */
 
 import { Term } from '../../../src/base/units.ts';
-import { type JudgedItem, reconcileBranches } from '../../../src/cli/site/reconcile/run.ts';
+import { type AssessedItem, reconcileBranches } from '../../../src/cli/site/reconcile/run.ts';
 import { firstTermOf, incarnationOf } from '../../../src/raft/incarnation.ts';
 import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
 import { lostBranchesOf } from '../../../src/store/offline/reconcile/lost-branches.ts';
@@ -31,7 +31,7 @@ const PAUSE_MS_MAX = 20_000;
 const AIM_MS = 2_000;
 
 /** Changes the list, to plant a bug. */
-export type Tamper = (items: readonly JudgedItem[]) => readonly JudgedItem[];
+export type Tamper = (items: readonly AssessedItem[]) => readonly AssessedItem[];
 
 export const SITE_LOST = 'site lost';
 /**
@@ -46,7 +46,7 @@ const NOT_WITH_SITES = [
   // The record of a setting may be lost, and the nodes' own then apply.
   'unequal settings',
   SWEEP.name,
-  // A fail-over can lose a user, or its removal.
+  // A failover can lose a user, or its removal.
   ACCESS.name,
   GUESTS.name,
 ];
@@ -74,10 +74,10 @@ async function play(stage: Stage, tamper: Tamper): Promise<boolean> {
     const loss = await loseSite(stage);
     if (losses.push(loss) === 2) stage.saw('second site lost');
     await timeline.sleep(random.below(PAUSE_MS_MAX));
-    // The disks of the first site may return after the second fail-over.
+    // The disks of the first site may return after the second failover.
     if (losses.length < count && random.chance(1, 2)) continue;
     const lost = losses.flatMap(({ groups }) => groups);
-    const lists = new Map<string, readonly JudgedItem[]>();
+    const lists = new Map<string, readonly AssessedItem[]>();
     for (const name of new Set(lost.map((each) => each.name))) {
       const own = lost.filter((each) => each.name === name);
       lists.set(name, tamper(await reconcileTwice(stage, name, own)));
@@ -208,7 +208,7 @@ async function reconcile(
   groupId: string,
   disks: readonly (readonly StoredEntry[])[],
   mayLackRecalls: boolean,
-): Promise<readonly JudgedItem[]> {
+): Promise<readonly AssessedItem[]> {
   const { ledger, operator, timeline } = stage;
   const [disk, { signal }] = [new MemoryDisk(), new AbortController()];
   const names = { clusterId: CLUSTER_NAME, groupId, nodeId: 'old' };
@@ -219,7 +219,7 @@ async function reconcile(
     logs.push(await readOldLog({ disk, directory: `/${at}`, signal }, history));
   }
   for (;;) {
-    const items: JudgedItem[] = [];
+    const items: AssessedItem[] = [];
     await reconcileBranches(lostBranchesOf(logs, history), {
       disk,
       signal,

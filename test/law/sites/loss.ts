@@ -1,5 +1,5 @@
-/** What a fail-over has really lost, told from the two logs and the ledger, and what follows for the law and the list. */
-import type { JudgedItem, JudgedMessage } from '../../../src/cli/site/reconcile/run.ts';
+/** What a failover has really lost, told from the two logs and the ledger, and what follows for the law and the list. */
+import type { AssessedItem, AssessedMessage } from '../../../src/cli/site/reconcile/run.ts';
 import { messageIdOf, type StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import { incarnationOf } from '../../../src/raft/incarnation.ts';
 import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
@@ -8,11 +8,11 @@ import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import {
   type Account,
+  type Interval,
   type Place,
   type Reader,
   type Send,
   SKEW_MS_MAX,
-  type Span,
 } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import { sendOf } from '../witness.ts';
@@ -110,7 +110,7 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
 
 /** Removes from the ledger the facts that only the lost entries recorded. */
 function forgetSince(ledger: Ledger, fromMs: number): void {
-  const keep = <Each extends Span>(all: Each[]) =>
+  const keep = <Each extends Interval>(all: Each[]) =>
     all.splice(0, Infinity, ...all.filter(({ untilMs }) => untilMs < fromMs));
   // The survivors do not know of these readers yet, nor of a purge that has emptied their lag.
   keep(ledger.polls);
@@ -138,12 +138,12 @@ function isWrittenAfter(
 ): boolean {
   if (ack === null || !reader.acknowledgesEach || ack.receivedMs <= fromMs + SKEW_MS_MAX)
     return false;
-  const mayEnd = (each: Span) => each.untilMs >= fromMs && each.fromMs <= ack.atMs;
+  const mayEnd = (each: Interval) => each.untilMs >= fromMs && each.fromMs <= ack.atMs;
   return ack.atMs - ack.receivedMs < PROMPT_MS && !ledger.decisions.some(mayEnd);
 }
 
 /** To the law it is one more try of the send. */
-export function noteResent(ledger: Ledger, name: string, item: JudgedMessage): void {
+export function noteResent(ledger: Ledger, name: string, item: AssessedMessage): void {
   const send = sendOf(ledger, item.found.message);
   if (send === null) return;
   ledger.tell(
@@ -161,7 +161,7 @@ export function noteResent(ledger: Ledger, name: string, item: JudgedMessage): v
 export function judgeLists(
   ledger: Ledger,
   losses: readonly Loss[],
-  lists: ReadonlyMap<string, readonly JudgedItem[]>,
+  lists: ReadonlyMap<string, readonly AssessedItem[]>,
 ): void {
   for (const { acknowledged, groups, idsOf, lost, recalled } of losses) {
     const own = groups.flatMap((group) => trueItemsOf(ledger, group, lists.get(group.name) ?? []));
@@ -171,10 +171,10 @@ export function judgeLists(
     for (const send of lost.filter((each) => !listed.has(each))) {
       ledger.violate('unlisted', `the list lacks ${send.name}`, send, null);
     }
-    const isAbout = (item: JudgedItem, send: Send) =>
+    const isAbout = (item: AssessedItem, send: Send) =>
       'about' in item && item.about?.messageId === idsOf.get(send);
     for (const [reader, send] of acknowledged) {
-      const isIts = (item: JudgedItem) =>
+      const isIts = (item: AssessedItem) =>
         item.kind === 'acknowledgement' && item.group === reader.group;
       if (own.some((item) => isIts(item) && isAbout(item, send))) continue;
       ledger.violate(
@@ -192,7 +192,7 @@ export function judgeLists(
 }
 
 /** Checks the items of one loss of a broker group. @returns them, without retries and dead letters */
-function trueItemsOf(ledger: Ledger, { old, keptCount }: LostGroup, all: readonly JudgedItem[]) {
+function trueItemsOf(ledger: Ledger, { old, keptCount }: LostGroup, all: readonly AssessedItem[]) {
   const keptTries = new Set(messagesIn(old.applied.slice(0, keptCount)).map(tryOf));
   return all.filter((item) => {
     if (item.kind === 'unreadable' || incarnationOf(item.term) !== incarnationOf(old.term()))

@@ -30,7 +30,7 @@ export interface BrokerGroupOptions {
 
 export abstract class BrokerGroup {
   readonly cluster: Cluster;
-  /** Its logs change at a fail-over to the standby. */
+  /** Its logs change at a failover to the standby. */
   options: BrokerGroupOptions;
   /** Those that run. When all real replicas are down it has the last one, dead, so that a caller can always pick one. */
   readonly nodes = new Map<NodeId, BrokerNode>();

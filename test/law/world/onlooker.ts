@@ -1,6 +1,6 @@
 /** Adds what only the brokers know to what clients tell the ledger. It returns nothing, so no client can act on it. */
 import type { NodeId } from '../../../src/base/units.ts';
-import type { Poll, Send, Span } from '../model/facts.ts';
+import type { Interval, Poll, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import type { Cluster } from './cluster.ts';
 import { GROUP_NAMES, groupOfNode } from './names.ts';
@@ -36,7 +36,7 @@ export class Onlooker {
   }
 
   /** If the topic has become fixed since the last call, the queues of the other broker groups are left behind. */
-  mayHaveConverted(topic: string, span: Span): void {
+  mayHaveConverted(topic: string, span: Interval): void {
     const { spans = [], topicId = '' } = this.#cluster.placementOf(topic) ?? {};
     if (topicId === '' || this.#fixedIds.has(topicId)) return;
     this.#fixedIds.add(topicId);

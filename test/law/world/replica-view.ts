@@ -62,7 +62,7 @@ export class ReplicaView implements NodeReplica {
   readonly changeMembership: Replica['changeMembership'] = (...args) =>
     this.#inner.changeMembership(...args);
   readonly logExtent = () => this.#group.extent;
-  readonly snapshotKeeper = null;
+  readonly snapshotService = null;
   /** The run itself moves an ideal log to its standby. */
   readonly fence = async () => CLOSED;
   readonly force = async () => CLOSED;

@@ -56,7 +56,7 @@ export function startNode(surroundings: Surroundings): SimulatedNode {
   const { endpoints, linked, register, started } = parts;
   started.catch(onBug);
   const gateway = wrapGateway?.(linked) ?? linked;
-  const shared = { ...endpoints.shared, gateway, door: null };
+  const shared = { ...endpoints.shared, gateway, acceptor: null };
   const listener = { listenAddress: storeHostOf(options.nodeId), secondPort: null };
   const classic = openRemotingService({ ...shared, ...endpoints.classic, ...listener });
   const grpc = implementation(

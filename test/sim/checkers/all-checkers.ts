@@ -38,7 +38,7 @@ import {
 import type { Switchboard } from './observers.ts';
 import { ackedForeverChecker, outcomeChecker, stateMachineSafetyChecker } from './outcomes.ts';
 import { readConfirmedChecker, readSeesChecker } from './reads.ts';
-import { heirChecker, historiesChecker, twoSitesChecker } from './sites.ts';
+import { historiesChecker, successorChecker, twoSitesChecker } from './sites.ts';
 import type { Judge } from './violation.ts';
 
 export interface CheckerSetup {
@@ -60,7 +60,7 @@ export function addAllCheckers(switchboard: Switchboard, setup: CheckerSetup): C
     // Narrow rules first: they name the cause where the global ones name the damage.
     identityChecker(judge, identity),
     historiesChecker(judge, book),
-    heirChecker(judge, book),
+    successorChecker(judge, book),
     twoSitesChecker(judge, nodes, book),
     commitMonotoneChecker(judge, book),
     truncationChecker(judge, book),

@@ -1,4 +1,4 @@
-/** What the two-site rule and a forced fail-over forbid, done. */
+/** What the two-site rule and a forced failover forbid, done. */
 import { LogIndex, Term } from '../../../src/base/units.ts';
 import { firstTermOf } from '../../../src/raft/incarnation.ts';
 import { type BadHistory, config, ROUND, replicated, T1 } from './bad-history.ts';
@@ -48,7 +48,7 @@ export const SITE_HISTORIES: readonly BadHistory[] = [
   },
   {
     id: 'S3',
-    name: 'a node follows the leader of another fail-over',
+    name: 'a node follows the leader of another failover',
     tell: (history, a, b) => {
       fence(history, a!, 1);
       fence(history, b!, 2);
@@ -59,7 +59,7 @@ export const SITE_HISTORIES: readonly BadHistory[] = [
   },
   {
     id: 'S4',
-    name: 'two survivors of one fail-over commit different entries',
+    name: 'two survivors of one failover commit different entries',
     tell: (history, a, b) => {
       history.write(a!, { entries: entriesOf(1, 1) });
       history.write(b!, { entries: entriesOf(1, 2) });

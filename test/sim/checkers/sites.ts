@@ -1,4 +1,4 @@
-/** S1 to S4: the two-site rule, and what must hold although a forced fail-over forks the history (ADR-26). */
+/** S1 to S4: the two-site rule, and what must hold although a forced failover forks the history (ADR-26). */
 import type { NodeId } from '../../../src/base/units.ts';
 import type { Effect, Force } from '../../../src/raft/effects.ts';
 import type { EntryId } from '../../../src/raft/entry.ts';
@@ -25,7 +25,7 @@ const OF_ONE_HISTORY: readonly InvariantId[] = [
   'O2',
   'O3',
 ];
-/** Two fail-overs that do not know of each other may take one number, and then use the same terms. */
+/** Two failovers that do not know of each other may take one number, and then use the same terms. */
 const OF_UNIQUE_TERMS: readonly InvariantId[] = ['I1', 'I3'];
 
 /** S1: an entry under the two-site rule is on disks in two sites of each deciding set when it commits. */
@@ -50,7 +50,7 @@ export function twoSitesChecker(judge: Judge, nodes: readonly NodeView[], book: 
  * S2: the heir holds whatever a survivor of its history knew to be committed. If the survivors include all voters
  * outside one site, it also holds everything that was committed under the two-site rule.
  */
-export function heirChecker(judge: Judge, book: LogBook): Checker {
+export function successorChecker(judge: Judge, book: LogBook): Checker {
   let ruled: ReturnType<typeof ruledCommitOf> = null;
   let isFirstFailOver = true;
 
@@ -60,7 +60,7 @@ export function heirChecker(judge: Judge, book: LogBook): Checker {
     });
   }
 
-  function requireHeir(node: NodeView, { survivors }: Force): void {
+  function requireSuccessor(node: NodeView, { survivors }: Force): void {
     // Among several histories, one must lose.
     if (survivors.some(({ last }) => incarnationOf(last.term) > 0)) return;
     for (const { nodeId, committed } of survivors) requireHeld(node, committed, `at ${nodeId}`);
@@ -74,7 +74,7 @@ export function heirChecker(judge: Judge, book: LogBook): Checker {
     stepped(step: Step): void {
       const { node, input, before, after } = step;
       if (input.kind === 'force' && after.lastIndex > before.lastIndex) {
-        requireHeir(node, input);
+        requireSuccessor(node, input);
         isFirstFailOver = false;
       }
       const now = ruledCommitOf(step, book);
@@ -85,8 +85,8 @@ export function heirChecker(judge: Judge, book: LogBook): Checker {
 
 /**
  * S3: histories never mix. A node with a log enters an incarnation only by a fence, answers it only from disk,
- * campaigns in it only under its membership, and follows only a leader of the same fail-over.
- * S4: within one fail-over, everybody commits the same entries.
+ * campaigns in it only under its membership, and follows only a leader of the same failover.
+ * S4: within one failover, everybody commits the same entries.
  */
 export function historiesChecker(judge: Judge, book: LogBook): Checker {
   /** By node and incarnation: the tag of the fence. The founding history has 0. */
@@ -146,7 +146,7 @@ export function historiesChecker(judge: Judge, book: LogBook): Checker {
       });
       if (input.kind !== 'receive' || after.leader !== input.from) return;
       judge.require(attemptOf(input.from, after) === attemptOf(node.id, after), 'S3', () => {
-        return `${node.id} follows ${input.from}, the leader of another fail-over`;
+        return `${node.id} follows ${input.from}, the leader of another failover`;
       });
     },
   };

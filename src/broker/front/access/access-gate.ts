@@ -16,37 +16,37 @@ import type { AuditQuery, AuditSearch } from '../../../protocol/requests/audit.t
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { Need, Needs } from '../../../protocol/security/access.ts';
 import { KEY_USER } from '../../../protocol/security/signature.ts';
+import { authorizedUserOf } from '../../common/authorized-users.ts';
 import {
   type AccessMode,
   type AccessRefusal,
+  type AuthorizedUser,
   BrokerError,
   type BrokerGateway,
   type BrokerRequest,
-  type Principal,
 } from '../../common/broker-api.ts';
 import type { Freshness } from '../../common/freshness.ts';
-import { principalOf } from '../../common/principals.ts';
 import { signedBy } from './actor.ts';
 import { eventOf, failureOf, type Named, type Outcome } from './audit-event.ts';
 import {
-  type Asker,
   Authenticator,
   type AuthenticatorOptions,
   type Client,
   ipOfPeer,
+  type Principal,
   type Proof,
 } from './authenticator.ts';
 import type { BrokerMachines } from './broker-machines.ts';
 import { CurrentRules, type Purpose, purposeOf } from './current-rules.ts';
 import { Enforcement, type EnforcementOptions, isOperation } from './enforcement.ts';
 import { Permissions } from './permissions.ts';
-import { type AccessEvent, RefusalBook } from './refusal-book.ts';
+import { type AccessEvent, RefusalLog } from './refusal-log.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
 import { isUnfinished, RepeatedPolls } from './repeated-polls.ts';
 import { type Lookup, touchedBy } from './touched.ts';
 import { whileAuthorized } from './while-authorized.ts';
 
-export type { AccessEvent, Asker, Named };
+export type { AccessEvent, Named, Principal };
 
 export interface AccessGateOptions extends AuthenticatorOptions, EnforcementOptions {
   /** Omitted: the node keeps no audit trail. */
@@ -56,10 +56,10 @@ export interface AccessGateOptions extends AuthenticatorOptions, EnforcementOpti
   readonly onEvent: (event: AccessEvent) => Promise<void> | void;
 }
 
-interface JudgedOptions<T> {
+interface AuthorizedOptions<T> {
   readonly purpose?: Purpose;
   /** Extracts the reason from an answer that reports a failure. */
-  readonly troubleOf?: (answer: T) => Worded | null;
+  readonly errorOf?: (answer: T) => Worded | null;
 }
 
 export class AccessGate {
@@ -72,8 +72,8 @@ export class AccessGate {
   /** One for each open poll or stream. */
   readonly #rechecks = new Set<() => void>();
   /** Bulk reads such as backups make many calls, so they are recorded once a minute. */
-  readonly #bulkReads: RefusalBook;
-  readonly #refusals: RefusalBook;
+  readonly #bulkReads: RefusalLog;
+  readonly #refusals: RefusalLog;
   readonly #polls: RepeatedPolls;
 
   constructor(options: AccessGateOptions) {
@@ -87,8 +87,8 @@ export class AccessGate {
     options.state.access.watch?.(() => {
       for (const recheck of this.#rechecks) recheck();
     });
-    this.#bulkReads = new RefusalBook(clock, options.onEvent);
-    this.#refusals = new RefusalBook(clock, options.onEvent);
+    this.#bulkReads = new RefusalLog(clock, options.onEvent);
+    this.#refusals = new RefusalLog(clock, options.onEvent);
   }
 
   get isOn(): boolean {
@@ -123,11 +123,11 @@ export class AccessGate {
   }
 
   /** @param peer `ip:port` */
-  askerOf(
+  principalOf(
     proof: Proof | null,
     peer: string,
     certificate: CertificateIdentity | null = null,
-  ): Asker {
+  ): Principal {
     const { refusal = null } = this.#options;
     if (refusal !== null)
       return {
@@ -155,8 +155,8 @@ export class AccessGate {
     this.#enforcement.recogniseBrokers(brokers);
   }
 
-  onRaftPort(asker: Asker, level: number): Promise<Asker> {
-    return this.#enforcement.onRaftPort(asker, level);
+  onRaftPort(principal: Principal, level: number): Promise<Principal> {
+    return this.#enforcement.onRaftPort(principal, level);
   }
 
   /**
@@ -164,10 +164,10 @@ export class AccessGate {
    *
    * @throws BrokerError unauthenticated, forbidden, or timeout while this node's copy is not known to be current
    */
-  require(asker: Asker, needs: Needs, request: Named, purpose: Purpose = 'any'): void {
-    if (asker.kind === 'node' || needs === 'anybody') return;
-    this.requireCurrent(asker, needs, purpose);
-    this.#judge(asker, needs, request);
+  require(principal: Principal, needs: Needs, request: Named, purpose: Purpose = 'any'): void {
+    if (principal.kind === 'node' || needs === 'anybody') return;
+    this.requireCurrent(principal, needs, purpose);
+    this.#enforce(principal, needs, request);
   }
 
   /**
@@ -176,42 +176,48 @@ export class AccessGate {
    *
    * @returns the caller, as the confirmed copy identifies it
    */
-  authorize(asker: Asker, needs: Needs, request: Named, purpose: Purpose): Asker | Promise<Asker> {
-    if (asker.kind === 'node' || needs === 'anybody') return asker;
-    const isJudged = this.#isJudgedAsUser(asker, needs);
-    const isChange = isJudged && (purpose === 'any' || purpose === 'rejoin') && isOperation(needs);
-    const isCovered = this.#isCovered(asker, needs, purpose);
-    const isRefused = isJudged && this.#permissions.refusalOf(asker, needs) !== null;
-    if (isCovered && isJudged && !isChange && !isRefused) return asker;
+  authorize(
+    principal: Principal,
+    needs: Needs,
+    request: Named,
+    purpose: Purpose,
+  ): Principal | Promise<Principal> {
+    if (principal.kind === 'node' || needs === 'anybody') return principal;
+    const needsRights = this.#needsUserRights(principal, needs);
+    const isChange =
+      needsRights && (purpose === 'any' || purpose === 'rejoin') && isOperation(needs);
+    const isCovered = this.#isCovered(principal, needs, purpose);
+    const isRefused = needsRights && this.#permissions.refusalOf(principal, needs) !== null;
+    if (isCovered && needsRights && !isChange && !isRefused) return principal;
     const confirming =
-      isCovered && !isJudged ? null : this.#rules.confirm(isRefused ? 'cluster' : 'group');
+      isCovered && !needsRights ? null : this.#rules.confirm(isRefused ? 'cluster' : 'group');
     if (confirming === null) {
-      this.require(asker, needs, request, purpose);
-      return asker;
+      this.require(principal, needs, request, purpose);
+      return principal;
     }
     return confirming.then((isConfirmed) => {
-      const caller = identifiedAgain(asker);
+      const caller = identifiedAgain(principal);
       if (isChange && !isConfirmed) throw this.#rules.tryAgain();
       this.requireCurrent(caller, needs, purpose);
-      const isDoubtful = isJudged && (!isConfirmed || this.#rules.isCatalogueSilent);
+      const isDoubtful = needsRights && (!isConfirmed || this.#rules.isCatalogueSilent);
       const refusal = isDoubtful ? this.#permissions.refusalOf(caller, needs) : null;
       if (refusal !== null) this.refuse(caller, request, this.#rules.tryAgain(refusal));
-      this.#judge(caller, needs, request);
+      this.#enforce(caller, needs, request);
       return caller;
     });
   }
 
   /** @throws BrokerError timeout if the decision would rest on a copy that is not known to be current */
-  requireCurrent(asker: Asker, needs: Needs, purpose: Purpose): void {
-    if (asker.kind !== 'node' && !this.#isCovered(asker, needs, purpose))
+  requireCurrent(principal: Principal, needs: Needs, purpose: Purpose): void {
+    if (principal.kind !== 'node' && !this.#isCovered(principal, needs, purpose))
       throw this.#rules.tryAgain();
   }
 
-  /** The version of the user that an authorized caller was judged by, for the leader to check. null: it needed none. */
-  principalOf(asker: Asker, needs: Needs = 'anyUser'): Principal | null {
-    if (asker.kind !== 'user' || !this.#isJudgedAsUser(asker, needs)) return null;
-    const user = this.#options.state.access.user(asker.name);
-    return user && principalOf(user, asker.sealedSecret ?? '');
+  /** The version of the user by which a caller was authorized, for the leader to check. null: it needed none. */
+  authorizedUserOf(principal: Principal, needs: Needs = 'anyUser'): AuthorizedUser | null {
+    if (principal.kind !== 'user' || !this.#needsUserRights(principal, needs)) return null;
+    const user = this.#options.state.access.user(principal.name);
+    return user && authorizedUserOf(user, principal.sealedSecret ?? '');
   }
 
   /**
@@ -219,59 +225,81 @@ export class AccessGate {
    *
    * @returns ends the watch
    */
-  watch(asker: Asker, needs: Needs, onRevoked: (refusal: BrokerError) => void): () => void {
-    if (asker.kind !== 'user') return () => undefined;
+  watch(principal: Principal, needs: Needs, onRevoked: (refusal: BrokerError) => void): () => void {
+    if (principal.kind !== 'user') return () => undefined;
     const recheck = (): void => {
-      const refusal = this.#enforcement.appliesTo(asker, needs)
-        ? this.#permissions.refusalOf(asker, needs)
+      const refusal = this.#enforcement.appliesTo(principal, needs)
+        ? this.#permissions.refusalOf(principal, needs)
         : null;
       if (refusal === null) return;
       this.#rechecks.delete(recheck);
-      onRevoked(this.#isCovered(asker, needs, 'any') ? refusal : this.#rules.tryAgain());
+      onRevoked(this.#isCovered(principal, needs, 'any') ? refusal : this.#rules.tryAgain());
     };
     this.#rechecks.add(recheck);
     return () => this.#rechecks.delete(recheck);
   }
 
-  #judge(asker: Client, needs: Needs, request: Named): void {
+  #enforce(principal: Client, needs: Needs, request: Named): void {
     const { mode } = this;
-    const isEnforced = this.#enforcement.appliesTo(asker, needs);
+    const isEnforced = this.#enforcement.appliesTo(principal, needs);
     if (!isEnforced && mode !== 'observe') return;
-    const refusal = this.#permissions.refusalOf(asker, needs);
+    const refusal = this.#permissions.refusalOf(principal, needs);
     if (refusal === null) return;
-    if (!isEnforced) this.#refusals.add(eventOf(asker, 'tolerated', request, refusal));
-    else if (mode === 'enforce' || asker.kind === 'user') this.refuse(asker, request, refusal);
+    if (!isEnforced) this.#refusals.add(eventOf(principal, 'tolerated', request, refusal));
+    else if (mode === 'enforce' || principal.kind === 'user')
+      this.refuse(principal, request, refusal);
     else if (mode === 'off')
-      this.refuse(asker, request, brokerError('remoteAdministration', { from: asker.from }));
+      this.refuse(
+        principal,
+        request,
+        brokerError('remoteAdministration', { from: principal.from }),
+      );
     else {
-      const { from, why } = asker;
-      this.refuse(asker, request, brokerError('remoteAdministrationUnidentified', { from, why }));
+      const { from, why } = principal;
+      this.refuse(
+        principal,
+        request,
+        brokerError('remoteAdministrationUnidentified', { from, why }),
+      );
     }
   }
 
-  #isJudgedAsUser(asker: Client, needs: Needs): boolean {
+  #needsUserRights(principal: Client, needs: Needs): boolean {
     const isUser =
-      asker.kind === 'user' ? asker.name !== KEY_USER : asker.identifyAgain !== undefined;
-    return isUser && this.#enforcement.appliesTo(asker, needs);
+      principal.kind === 'user'
+        ? principal.name !== KEY_USER
+        : principal.identifyAgain !== undefined;
+    return isUser && this.#enforcement.appliesTo(principal, needs);
   }
 
   /**
    * A node that does not enforce may have missed that its group now requires it. Without a cluster key it cannot be in
    * such a group.
    */
-  #isCovered(asker: Client, needs: Needs, purpose: Purpose): boolean {
-    if (this.#isJudgedAsUser(asker, needs))
+  #isCovered(principal: Client, needs: Needs, purpose: Purpose): boolean {
+    if (this.#needsUserRights(principal, needs))
       return this.#rules.covers(purpose, this.mode === 'enforce');
-    if (this.keys === null || purpose === 'diagnosis' || this.#enforcement.appliesTo(asker, needs))
+    if (
+      this.keys === null ||
+      purpose === 'diagnosis' ||
+      this.#enforcement.appliesTo(principal, needs)
+    )
       return true;
-    return (asker.kind === 'user' && asker.name === KEY_USER) || this.#rules.covers(purpose, false);
+    return (
+      (principal.kind === 'user' && principal.name === KEY_USER) ||
+      this.#rules.covers(purpose, false)
+    );
   }
 
   /** Like `require`, for messages that the node pushes to a client. */
-  allows(asker: Asker, needs: Needs, request: Named): boolean {
+  allows(principal: Principal, needs: Needs, request: Named): boolean {
     try {
       // The connection may be older than this node's knowledge of the user.
-      this.require(asker.kind === 'node' ? asker : identifiedAgain(asker), needs, request);
+      this.require(
+        principal.kind === 'node' ? principal : identifiedAgain(principal),
+        needs,
+        request,
+      );
       return true;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
@@ -280,24 +308,25 @@ export class AccessGate {
   }
 
   /** For replication, repair and snapshot transfer. @throws BrokerError unauthenticated, forbidden */
-  requireNode(asker: Asker, request: Named): void {
-    if (asker.kind === 'node') return;
+  requireNode(principal: Principal, request: Named): void {
+    if (principal.kind === 'node') return;
     if (this.#options.requiresNodeCertificate === true && this.#options.refusal == null) {
-      this.refuse(asker, request, brokerError('noNodeCertificate'));
+      this.refuse(principal, request, brokerError('noNodeCertificate'));
     }
-    this.requireBulkRead(asker, request);
+    this.requireBulkRead(principal, request);
   }
 
   /** For backups and verification. @throws BrokerError unauthenticated, forbidden */
-  requireBulkRead(asker: Asker, request: Named): void {
+  requireBulkRead(principal: Principal, request: Named): void {
     // Where nodes have no identity, replication comes here too, and must not depend on itself.
-    this.require(asker, 'operator', request, this.mode === 'enforce' ? 'read' : 'diagnosis');
-    if (asker.kind === 'user') this.#bulkReads.add(eventOf(asker, 'operated', request, 'allowed'));
+    this.require(principal, 'operator', request, this.mode === 'enforce' ? 'read' : 'diagnosis');
+    if (principal.kind === 'user')
+      this.#bulkReads.add(eventOf(principal, 'operated', request, 'allowed'));
   }
 
   /** Why `enforce` would refuse the caller; null if it would not. Records nothing. */
-  objectionTo(asker: Asker, needs: Needs): BrokerError | null {
-    return asker.kind === 'node' ? null : this.#permissions.refusalOf(asker, needs);
+  objectionTo(principal: Principal, needs: Needs): BrokerError | null {
+    return principal.kind === 'node' ? null : this.#permissions.refusalOf(principal, needs);
   }
 
   isAdminNetwork(from: string): boolean {
@@ -305,15 +334,16 @@ export class AccessGate {
   }
 
   /** Records the refusal and throws it. */
-  refuse(asker: Asker, request: Named, refusal: BrokerError): never {
-    if (asker.kind !== 'node') this.#refusals.add(eventOf(asker, 'refused', request, refusal));
+  refuse(principal: Principal, request: Named, refusal: BrokerError): never {
+    if (principal.kind !== 'node')
+      this.#refusals.add(eventOf(principal, 'refused', request, refusal));
     throw refusal;
   }
 
   /** Resolves when the audit record is durable. */
-  async record(asker: Asker, request: Named, outcome: Outcome): Promise<void> {
-    if (this.mode === 'off' || asker.kind === 'node') return;
-    await this.#options.onEvent(eventOf(asker, 'operated', request, outcome));
+  async record(principal: Principal, request: Named, outcome: Outcome): Promise<void> {
+    if (this.mode === 'off' || principal.kind === 'node') return;
+    await this.#options.onEvent(eventOf(principal, 'operated', request, outcome));
   }
 
   /** Records an event of one of this node's front processes. Resolves when the audit record is durable. */
@@ -322,19 +352,21 @@ export class AccessGate {
   }
 
   /** A gateway that checks this caller's permissions before each request. */
-  behind(asker: Asker, gateway: BrokerGateway): BrokerGateway {
-    if (asker.kind === 'node') return gateway;
+  behind(principal: Principal, gateway: BrokerGateway): BrokerGateway {
+    if (principal.kind === 'node') return gateway;
     return {
       call: (request, context) => {
         const needs = BROKER_CALLS.formOf(request).needsOf(request);
         const lookup: Lookup = (asked) => gateway.call(asked, context);
-        const act = (caller: Asker) =>
+        const act = (caller: Principal) =>
           this.touching(caller, request, lookup, () =>
             whileAuthorized(this, caller, request, context, (within) =>
               gateway.call(signedBy(caller, request), within),
             ),
           );
-        return this.judged(asker, needs, request, act, { purpose: purposeOf(request) });
+        return this.withAuthorization(principal, needs, request, act, {
+          purpose: purposeOf(request),
+        });
       },
       local: gateway.local,
       makeTopic: (...asked) => gateway.makeTopic(...asked),
@@ -347,33 +379,33 @@ export class AccessGate {
    *
    * @throws BrokerError unauthenticated, forbidden, timeout, and whatever `act` throws
    */
-  async judged<T>(
-    claimed: Asker,
+  async withAuthorization<T>(
+    claimed: Principal,
     needs: Needs,
     request: Named,
-    act: (asker: Asker) => Promise<T>,
-    { purpose = 'any', troubleOf = () => null }: JudgedOptions<T> = {},
+    act: (principal: Principal) => Promise<T>,
+    { purpose = 'any', errorOf = () => null }: AuthorizedOptions<T> = {},
   ): Promise<T> {
     const authorized = this.authorize(claimed, needs, request, purpose);
-    const asker = authorized instanceof Promise ? await authorized : authorized;
-    if (asker.kind === 'node' || !isOperation(needs)) return act(asker);
+    const principal = authorized instanceof Promise ? await authorized : authorized;
+    if (principal.kind === 'node' || !isOperation(needs)) return act(principal);
     // The request that switches access control off is still audited.
     const wasOn = this.mode !== 'off';
     const tell = async (outcome: Outcome) =>
       wasOn
-        ? this.#options.onEvent(eventOf(asker, 'operated', request, outcome))
-        : this.record(asker, request, outcome);
+        ? this.#options.onEvent(eventOf(principal, 'operated', request, outcome))
+        : this.record(principal, request, outcome);
     let answer: T;
     try {
-      answer = await act(asker);
+      answer = await act(principal);
     } catch (error) {
       await tell(failureOf(error));
       throw error;
     }
-    const trouble = troubleOf(answer);
+    const error = errorOf(answer);
     // A failure is always recorded.
-    const state = trouble !== null && isUnfinished(trouble) ? trouble.message : null;
-    if (!this.#polls.isRepeated(asker, request, state)) await tell(trouble ?? 'done');
+    const state = error !== null && isUnfinished(error) ? error.message : null;
+    if (!this.#polls.isRepeated(principal, request, state)) await tell(error ?? 'done');
     return answer;
   }
 
@@ -382,23 +414,23 @@ export class AccessGate {
    * Rejects with BrokerError unauthenticated or forbidden, or with the error of a failed lookup.
    */
   touching<T>(
-    asker: Asker,
+    principal: Principal,
     request: BrokerRequest,
     lookup: Lookup,
     act: () => Promise<T>,
   ): Promise<T> {
     const find = touchedBy(request);
-    if (find === null || asker.kind !== 'user') return act();
+    if (find === null || principal.kind !== 'user') return act();
     const needs = BROKER_CALLS.formOf(request).needsOf(request);
-    const isEnforced = this.#enforcement.appliesTo(asker, needs);
-    const isSuper = this.#permissions.refusalOf(asker, 'operator') === null;
+    const isEnforced = this.#enforcement.appliesTo(principal, needs);
+    const isSuper = this.#permissions.refusalOf(principal, 'operator') === null;
     if (typeof needs === 'string' || isSuper || (!isEnforced && this.mode !== 'observe'))
       return act();
-    const judgeAll = (more: readonly Need[]): Promise<T> => {
-      this.require(asker, [...needs, ...more], request, purposeOf(request));
+    const authorizeAll = (more: readonly Need[]): Promise<T> => {
+      this.require(principal, [...needs, ...more], request, purposeOf(request));
       return act();
     };
-    return find(lookup).then(judgeAll, (error: unknown) => {
+    return find(lookup).then(authorizeAll, (error: unknown) => {
       // Observe mode must not change the outcome of a request.
       if (isEnforced || !(error instanceof BrokerError)) throw error;
       return act();
@@ -406,10 +438,10 @@ export class AccessGate {
   }
 }
 
-function identifiedAgain(asker: Client): Client {
-  if (asker.kind === 'user' || asker.identifyAgain === undefined) return asker;
-  const { isPortOpen } = asker;
-  return { ...asker.identifyAgain(), ...(isPortOpen !== undefined && { isPortOpen }) };
+function identifiedAgain(principal: Client): Client {
+  if (principal.kind === 'user' || principal.identifyAgain === undefined) return principal;
+  const { isPortOpen } = principal;
+  return { ...principal.identifyAgain(), ...(isPortOpen !== undefined && { isPortOpen }) };
 }
 
 /** For a node without access control. */

@@ -5,7 +5,7 @@ import { verbatim, type Worded, withReason } from '../../../protocol/failures/re
 import { BrokerError } from '../../common/broker-api.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
-import type { AccessEvent } from './refusal-book.ts';
+import type { AccessEvent } from './refusal-log.ts';
 
 /** A request, identified by its `kind`. */
 export interface Named {
@@ -60,7 +60,7 @@ const TOLD = [
 ];
 
 export function eventOf(
-  asker: Client,
+  principal: Client,
   kind: AccessEvent['kind'],
   request: Named,
   outcome: Outcome,
@@ -75,11 +75,11 @@ export function eventOf(
     if (!isTold || value === undefined || value === null || value === '') return [];
     return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`;
   });
-  const user = asker.kind === 'user' ? asker.name : '';
+  const user = principal.kind === 'user' ? principal.name : '';
   return {
     kind,
     user,
-    from: asker.from,
+    from: principal.from,
     request: request.kind.slice(0, LIMITS.auditTextLengthMax),
     about: about.join(' ').slice(0, LIMITS.auditTextLengthMax),
     sentence: said.message.slice(0, LIMITS.auditTextLengthMax),

@@ -50,7 +50,7 @@ interface Origin {
   readonly isPortOpen?: boolean;
 }
 
-export interface UserAsker extends Origin {
+export interface UserPrincipal extends Origin {
   readonly kind: 'user';
   readonly name: string;
   /** The secret that was proved. Streams and sessions lose their identity when it is no longer valid. */
@@ -60,16 +60,16 @@ export interface UserAsker extends Origin {
 }
 
 /** The caller of a request. `nobody` has no credentials, or invalid ones. */
-export type Asker = Unidentified | UserAsker | { readonly kind: 'node' };
+export type Principal = Unidentified | UserPrincipal | { readonly kind: 'node' };
 
 interface Unidentified extends Origin {
   readonly kind: 'nobody';
   readonly why: Worded;
   /** Present if the caller claims to be a user, whom a newer copy of the users may have. */
-  readonly identifyAgain?: () => Unidentified | UserAsker;
+  readonly identifyAgain?: () => Unidentified | UserPrincipal;
 }
 
-export type Client = Exclude<Asker, { kind: 'node' }>;
+export type Client = Exclude<Principal, { kind: 'node' }>;
 
 export type Proof = Signature | AccessToken;
 
@@ -85,7 +85,7 @@ export interface AuthenticatorOptions {
 const UNSIGNED = worded('unsigned');
 /** Checked for unknown users, so that they take as long as known ones. */
 const NO_SECRET = keyOf('nobody has this secret');
-const NODE: Asker = { kind: 'node' };
+const NODE: Principal = { kind: 'node' };
 
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
@@ -101,7 +101,7 @@ export class Authenticator {
   }
 
   /** A signature or token takes precedence over a user certificate. @param peer `ip:port` */
-  identify(proof: Proof | null, peer: string, certificate: CertificateIdentity | null): Asker {
+  identify(proof: Proof | null, peer: string, certificate: CertificateIdentity | null): Principal {
     if (certificate?.role === 'node') return NODE;
     const from = ipOfPeer(peer);
     if (proof === null) {
@@ -128,7 +128,7 @@ export class Authenticator {
     });
   }
 
-  #byClusterKey(signature: Signature, from: string): Asker {
+  #byClusterKey(signature: Signature, from: string): Principal {
     const secret = this.#clusterSecrets.get(signature.user);
     if (secret === undefined || !signature.isMadeWith(secret))
       return { kind: 'nobody', from, why: worded('otherClusterKey') };
@@ -138,14 +138,14 @@ export class Authenticator {
       : NODE;
   }
 
-  #bySignature(signature: Signature, from: string): Unidentified | UserAsker {
+  #bySignature(signature: Signature, from: string): Unidentified | UserPrincipal {
     const proved = this.#prove(signature.user, from, (secret) => signature.isMadeWith(secret));
     if (proved !== null) return proved;
     const why = worded('wrongSecret', { user: quoted(signature.user) });
     return { kind: 'nobody', from, why, identifyAgain: () => this.#bySignature(signature, from) };
   }
 
-  #byToken(token: AccessToken, from: string): Unidentified | UserAsker {
+  #byToken(token: AccessToken, from: string): Unidentified | UserPrincipal {
     const { keys } = this.#options;
     const isSigned = (secret: KeyObject) => keys !== null && isGenuine(token, keys.token, secret);
     const proved = this.#prove(token.user, from, isSigned);
@@ -155,7 +155,7 @@ export class Authenticator {
   }
 
   /** null: there is no such user, or none of the valid secrets fits. */
-  #prove(name: string, from: string, fits: (secret: KeyObject) => boolean): UserAsker | null {
+  #prove(name: string, from: string, fits: (secret: KeyObject) => boolean): UserPrincipal | null {
     const { clock, state } = this.#options;
     const user = state.access.user(name);
     const secret = user === null ? null : this.#secretOf(user, user.sealedSecret);

@@ -7,7 +7,7 @@ import {
 } from '../../../protocol/security/address-range.ts';
 import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
 import type { AccessMode } from '../../common/broker-api.ts';
-import type { Asker, Client } from './authenticator.ts';
+import type { Client, Principal } from './authenticator.ts';
 import type { BrokerMachines } from './broker-machines.ts';
 import type { Permissions, PermissionsOptions } from './permissions.ts';
 
@@ -54,14 +54,14 @@ export class Enforcement {
    *
    * @param level the feature level of the request
    */
-  async onRaftPort(asker: Asker, level: number): Promise<Asker> {
-    if (asker.kind === 'node' || this.mode === 'enforce' || this.isAdminNetwork(asker.from))
-      return asker;
+  async onRaftPort(principal: Principal, level: number): Promise<Principal> {
+    if (principal.kind === 'node' || this.mode === 'enforce' || this.isAdminNetwork(principal.from))
+      return principal;
     const { isAdminFromBrokers = false } = this.#options;
-    if (!isAdminFromBrokers && (this.#isRestricted || level === FIRST_LEVEL)) return asker;
+    if (!isAdminFromBrokers && (this.#isRestricted || level === FIRST_LEVEL)) return principal;
     // Sufficient credentials save the lookup.
-    if (this.#permissions.refusalOf(asker, 'operator') === null) return asker;
-    return { ...asker, isPortOpen: (await this.#brokers?.has(asker.from)) ?? false };
+    if (this.#permissions.refusalOf(principal, 'operator') === null) return principal;
+    return { ...principal, isPortOpen: (await this.#brokers?.has(principal.from)) ?? false };
   }
 
   isAdminNetwork(from: string): boolean {
@@ -69,8 +69,8 @@ export class Enforcement {
     return isLoopback(from) || ownAddresses.includes(from) || isInAnyRange(from, this.#adminFrom);
   }
 
-  appliesTo(asker: Client, needs: Needs): boolean {
-    return this.mode === 'enforce' || (isOperation(needs) && !this.#mayAdminister(asker));
+  appliesTo(principal: Client, needs: Needs): boolean {
+    return this.mode === 'enforce' || (isOperation(needs) && !this.#mayAdminister(principal));
   }
 
   /** Whether the caller's address alone permits administration. */

@@ -36,6 +36,6 @@ export const ACCESS_LIMITS = {
   brokerAddressAgeMsMax: 10_000,
   /** Unknown callers cannot cause name-server and DNS lookups more often. */
   brokerLookupPauseMs: 200,
-  /** After this, a request is judged by the addresses known so far. */
+  /** After this, a request is authorized by the addresses known so far. */
   brokerLookupMsMax: 500,
 } as const;

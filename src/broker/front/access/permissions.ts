@@ -3,8 +3,8 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import { because, joined, verbatim } from '../../../protocol/failures/reasons.ts';
 import type { Need, Needs } from '../../../protocol/security/access.ts';
 import { KEY_USER } from '../../../protocol/security/signature.ts';
+import { authorize } from '../../common/authorize.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { judge } from '../../common/judge.ts';
 import type { User } from '../../common/views.ts';
 import type { Authenticator, AuthenticatorOptions, Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
@@ -26,20 +26,22 @@ export class Permissions {
   }
 
   /** null: the caller is permitted. */
-  refusalOf(asker: Client, needs: Needs): BrokerError | null {
+  refusalOf(principal: Client, needs: Needs): BrokerError | null {
     const { refusal = null } = this.#options;
     if (refusal !== null)
       return new BrokerError('unauthenticated', refusal, because('servesNobody'));
-    if (asker.kind === 'nobody')
-      return new BrokerError('unauthenticated', asker.why.message, { reason: asker.why.reason });
-    if (asker.name === KEY_USER) return null;
-    const user = this.#options.state.access.user(asker.name);
+    if (principal.kind === 'nobody')
+      return new BrokerError('unauthenticated', principal.why.message, {
+        reason: principal.why.reason,
+      });
+    if (principal.name === KEY_USER) return null;
+    const user = this.#options.state.access.user(principal.name);
     if (user === null || !user.isEnabled) {
-      return brokerError('userDisabled', { user: asker.name });
+      return brokerError('userDisabled', { user: principal.name });
     }
-    const { sealedSecret = user.sealedSecret, expiresAtMs } = asker;
+    const { sealedSecret = user.sealedSecret, expiresAtMs } = principal;
     if (!this.#authenticator.isValid(user, sealedSecret)) {
-      return brokerError('secretChanged', { user: asker.name });
+      return brokerError('secretChanged', { user: principal.name });
     }
     if (expiresAtMs !== undefined && expiresAtMs <= this.#options.clock.wallMs()) {
       return brokerError('tokenExpired', { time: new Date(expiresAtMs).toISOString() });
@@ -48,7 +50,7 @@ export class Permissions {
     if (needs === 'operator') {
       return brokerError('superUserNeeded', { user: user.user });
     }
-    const missing = needs.find((need) => !this.#isAllowed(user, need, asker.from));
+    const missing = needs.find((need) => !this.#isAllowed(user, need, principal.from));
     return missing === undefined ? null : denial(user, missing);
   }
 
@@ -58,7 +60,7 @@ export class Permissions {
     const before = known.get(key);
     if (before !== undefined) return before;
     if (known.size >= LIMITS.verdictsPerUserMax) known.clear();
-    const { isAllowed } = judge(user, need, from);
+    const { isAllowed } = authorize(user, need, from);
     this.#verdicts.set(user, known.set(key, isAllowed));
     return isAllowed;
   }

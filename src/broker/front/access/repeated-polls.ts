@@ -17,9 +17,9 @@ export class RepeatedPolls {
   }
 
   /** @param state why the request is not done; null if it is, which is never a repetition */
-  isRepeated(asker: Client, request: Named, state: string | null): boolean {
-    const name = asker.kind === 'user' ? asker.name : '';
-    const who = `${name} ${asker.from} ${request.kind}`;
+  isRepeated(principal: Client, request: Named, state: string | null): boolean {
+    const name = principal.kind === 'user' ? principal.name : '';
+    const who = `${name} ${principal.from} ${request.kind}`;
     const [before, atMs] = [this.#last.get(who), this.#clock.monotonicMs()];
     const now = state === null ? null : `${state} ${JSON.stringify(request)}`;
     this.#last.set(who, { state: now, atMs });

@@ -2,44 +2,44 @@
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { Needs } from '../../../protocol/security/access.ts';
 import {
+  type AuthorizedUser,
   BrokerError,
   type BrokerRequest,
   type CallContext,
-  type Principal,
 } from '../../common/broker-api.ts';
-import type { Asker } from './authenticator.ts';
+import type { Principal } from './authenticator.ts';
 import { type Purpose, purposeOf } from './current-rules.ts';
 
-export type Within = Pick<CallContext, 'signal' | 'principals'>;
+export type Within = Pick<CallContext, 'signal' | 'authorizedUsers'>;
 
 /** The part of the AccessGate that is used here. */
 interface Gate {
-  principalOf(asker: Asker, needs: Needs): Principal | null;
-  watch(asker: Asker, needs: Needs, onRevoked: (refusal: BrokerError) => void): () => void;
-  authorize(asker: Asker, needs: Needs, request: BrokerRequest, purpose: Purpose): unknown;
+  authorizedUserOf(principal: Principal, needs: Needs): AuthorizedUser | null;
+  watch(principal: Principal, needs: Needs, onRevoked: (refusal: BrokerError) => void): () => void;
+  authorize(principal: Principal, needs: Needs, request: BrokerRequest, purpose: Purpose): unknown;
 }
 
 /** Gives the request its principal, which the leader checks. A poll also ends here, when its user loses the right. */
 export function whileAuthorized<T, Context extends Within>(
   gate: Gate,
-  asker: Asker,
+  principal: Principal,
   request: BrokerRequest,
   context: Context,
   run: (context: Context) => Promise<T>,
 ): Promise<T> {
   const form = BROKER_CALLS.formOf(request);
   const needs = form.needsOf(request);
-  const principal = gate.principalOf(asker, needs);
-  if (principal === null) return run(context);
-  const principals = [principal];
+  const authorizedUser = gate.authorizedUserOf(principal, needs);
+  if (authorizedUser === null) return run(context);
+  const authorizedUsers = [authorizedUser];
   if (form.stream === 'polls')
-    return poll(gate, { asker, needs, request }, context.signal, (signal) =>
-      run({ ...context, principals, signal }),
+    return poll(gate, { principal, needs, request }, context.signal, (signal) =>
+      run({ ...context, authorizedUsers, signal }),
     );
   // The signal of a context may be made on first use, and most writes never use it.
   return run({
     ...context,
-    principals,
+    authorizedUsers,
     get signal() {
       return context.signal;
     },
@@ -47,14 +47,14 @@ export function whileAuthorized<T, Context extends Within>(
 }
 
 interface Authorized {
-  readonly asker: Asker;
+  readonly principal: Principal;
   readonly needs: Needs;
   readonly request: BrokerRequest;
 }
 
 async function poll<T>(
   gate: Gate,
-  { asker, needs, request }: Authorized,
+  { principal, needs, request }: Authorized,
   gone: AbortSignal,
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
@@ -62,9 +62,9 @@ async function poll<T>(
   const end = (): void => ending.abort();
   gone.addEventListener('abort', end);
   if (gone.aborted) end();
-  const unwatch = gate.watch(asker, needs, end);
+  const unwatch = gate.watch(principal, needs, end);
   // The copy can lapse during the wait, and the leader of another group or of an older version checks no principal.
-  const authorizeAgain = () => gate.authorize(asker, needs, request, purposeOf(request));
+  const authorizeAgain = () => gate.authorize(principal, needs, request, purposeOf(request));
   try {
     const answer = await run(ending.signal).catch(async (error: unknown) => {
       if (error instanceof BrokerError && ending.signal.aborted && !gone.aborted)

@@ -10,7 +10,7 @@ import type { Frame } from '../../../protocol/remoting/frame.ts';
 import { sortedFieldsOf } from '../../../protocol/remoting/object-fields.ts';
 import { type Action, type Needs, onCluster, onGroup } from '../../../protocol/security/access.ts';
 import { BrokerError, type BrokerGateway } from '../../common/broker-api.ts';
-import type { AccessGate, Asker } from '../access/access-gate.ts';
+import type { AccessGate, Principal } from '../access/access-gate.ts';
 import {
   createUser,
   deleteRules,
@@ -92,7 +92,7 @@ const CLEANUP =
 const REPLICATION = 'Replicas follow Raft. Their state is shown by: mq-raft status.';
 
 /** By request code of RocketMQ. */
-const SENTENCES: ReadonlyMap<number, string> = new Map([
+const MESSAGE_TEMPLATES: ReadonlyMap<number, string> = new Map([
   [223, 'The offsets of a group are shown by: mq-raft group describe GROUP.'],
   [306, CLEANUP],
   [316, CLEANUP],
@@ -105,7 +105,7 @@ const SENTENCES: ReadonlyMap<number, string> = new Map([
 ]);
 
 function refusalOf(code: number): string {
-  return SENTENCES.get(code) ?? `request type ${code} not supported`;
+  return MESSAGE_TEMPLATES.get(code) ?? `request type ${code} not supported`;
 }
 
 const HANDLERS: ReadonlyMap<number, Handler> = new Map([
@@ -241,10 +241,10 @@ export const dispatch: Handler = (request, peer, environment) => {
   const handler = HANDLERS.get(request.code);
   if (handler === undefined) throw new Refusal(CODE.notSupported, refusalOf(request.code));
   if (!needsGate(request, environment)) return handler(request, peer, unguarded(peer, environment));
-  const asker = authorized(request, peer, environment.access);
-  if (!(asker instanceof Promise))
-    return handler(request, peer, behindGate(asker, request, peer, environment));
-  return asker.then((late) => {
+  const principal = authorized(request, peer, environment.access);
+  if (!(principal instanceof Promise))
+    return handler(request, peer, behindGate(principal, request, peer, environment));
+  return principal.then((late) => {
     // Later sends of the connection may have been stored meanwhile.
     if (isSend(request)) throw brokerError('staleRules', { why: worded('rulesJustConfirmed') });
     return handler(request, peer, behindGate(late, request, peer, environment));
@@ -254,7 +254,7 @@ export const dispatch: Handler = (request, peer, environment) => {
 /** For a send that was authorized when it arrived. What it goes on to ask is authorized again. */
 export function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
   if (!needsGate(request, environment)) return unguarded(peer, environment);
-  return behindGate(askerOf(request, peer, environment.access), request, peer, environment);
+  return behindGate(principalOf(request, peer, environment.access), request, peer, environment);
 }
 
 function needsGate({ code }: Frame, { access }: Environment): boolean {
@@ -267,27 +267,32 @@ function unguarded(peer: Peer, environment: Environment): Environment {
     : environment;
 }
 
-function behindGate(asker: Asker, request: Frame, peer: Peer, environment: Environment) {
-  if (request.code === REQUEST.heartbeat) identify(peer, asker, request, environment);
-  const gateway = environment.access.behind(asker, metered(environment, asker, peer));
+function behindGate(principal: Principal, request: Frame, peer: Peer, environment: Environment) {
+  if (request.code === REQUEST.heartbeat) identify(peer, principal, request, environment);
+  const gateway = environment.access.behind(principal, metered(environment, principal, peer));
   return { ...environment, gateway };
 }
 
-function askerOf({ body, fields }: Frame, peer: Peer, access: AccessGate): Asker {
+function principalOf({ body, fields }: Frame, peer: Peer, access: AccessGate): Principal {
   const signature = signatureOfFields(sortedFieldsOf(fields), body);
-  const caller = access.askerOf(signature, peer.address, peer.certificate);
+  const caller = access.principalOf(signature, peer.address, peer.certificate);
   return access.mode === 'enforce' || caller.kind === 'node'
     ? caller
     : { ...caller, isPortOpen: false };
 }
 
 /** A consumer whose user loses the right leaves its groups at once, so that the others get its queues. */
-function identify(peer: Peer, asker: Asker, heartbeat: Frame, { access, members }: Environment) {
+function identify(
+  peer: Peer,
+  principal: Principal,
+  heartbeat: Frame,
+  { access, members }: Environment,
+) {
   if (peer.signal.aborted) return;
   if (peer.unwatch === undefined) peer.signal.addEventListener('abort', () => peer.unwatch?.());
   peer.unwatch?.();
-  peer.asker = asker;
-  peer.unwatch = access.watch(asker, membership(decodeHeartbeat(heartbeat.body)), () => {
+  peer.principal = principal;
+  peer.unwatch = access.watch(principal, membership(decodeHeartbeat(heartbeat.body)), () => {
     // It rejects only on a bug.
     void members.left(peer);
     peer.heartbeat = null;
@@ -295,8 +300,12 @@ function identify(peer: Peer, asker: Asker, heartbeat: Frame, { access, members 
 }
 
 /** Consumers read on without a leader. What they store is authorized again as a broker request. */
-function authorized(request: Frame, peer: Peer, access: AccessGate): Asker | Promise<Asker> {
-  const claimed = askerOf(request, peer, access);
+function authorized(
+  request: Frame,
+  peer: Peer,
+  access: AccessGate,
+): Principal | Promise<Principal> {
+  const claimed = principalOf(request, peer, access);
   const needs = NEEDS.get(request.code)?.(request) ?? 'anyUser';
   const purpose = isSend(request) || needs === 'operator' ? 'any' : 'read';
   const refuse = (error: unknown): never => {
@@ -305,15 +314,24 @@ function authorized(request: Frame, peer: Peer, access: AccessGate): Asker | Pro
     throw isMisread ? new NoAnswer(error.message, { cause: error }) : error;
   };
   try {
-    const asker = access.authorize(claimed, needs, { kind: requestNameOf(request.code) }, purpose);
-    return asker instanceof Promise ? asker.catch(refuse) : asker;
+    const principal = access.authorize(
+      claimed,
+      needs,
+      { kind: requestNameOf(request.code) },
+      purpose,
+    );
+    return principal instanceof Promise ? principal.catch(refuse) : principal;
   } catch (error) {
     return refuse(error);
   }
 }
 
-function metered({ gateway, quotas }: Environment, asker: Asker | null, peer: Peer): BrokerGateway {
-  return quotas?.isOn ? quotas.behind(asker, peer.signal, gateway) : gateway;
+function metered(
+  { gateway, quotas }: Environment,
+  principal: Principal | null,
+  peer: Peer,
+): BrokerGateway {
+  return quotas?.isOn ? quotas.behind(principal, peer.signal, gateway) : gateway;
 }
 
 export function requestNameOf(code: number): string {

@@ -10,7 +10,7 @@ import { InvariantError } from '../../../base/assert.ts';
 import { FatalError } from '../../../base/errors.ts';
 import { verifiedIdentityOf } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
-import type { ConnectionDoor } from '../../../io/grpc-server.ts';
+import type { ConnectionAcceptor } from '../../../io/grpc-server.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
 import { FRAME_LIMITS } from '../../../protocol/remoting/limits.ts';
@@ -54,7 +54,7 @@ export interface RemotingEndpointOptions extends Sessions {
   /** RocketMQ's VIP channel, which some clients use by default; served if the port is free. null: none. */
   readonly secondPort: number | null;
   /** null: plain text only. */
-  readonly door: ConnectionDoor | null;
+  readonly acceptor: ConnectionAcceptor | null;
   /** `ip:port` under which clients reach this port. */
   readonly storeHost: string;
   /** Changes with each start of the process. */
@@ -88,11 +88,11 @@ export async function startRemotingEndpoint(
   }
   const service = openRemotingService(options);
   const { admit } = service;
-  const door = options.door?.open(admit) ?? null;
+  const acceptor = options.acceptor?.open(admit) ?? null;
   const serve = async (at: typeof listen): Promise<Server> => {
     const server = createServer({ noDelay: true }, (socket) => {
-      if (door === null) admit(socket);
-      else door.receive(socket);
+      if (acceptor === null) admit(socket);
+      else acceptor.receive(socket);
     });
     server.maxConnections = (options.connectionCountMax ?? LIMITS.connectionCountMax) + REFUSED_MAX;
     await listening(server, at);
@@ -115,7 +115,7 @@ export async function startRemotingEndpoint(
       closed ??= new Promise((resolve) => {
         second?.close();
         server.close(() => resolve());
-        door?.close();
+        acceptor?.close();
         service.close();
       });
       return closed;
@@ -289,8 +289,8 @@ class Clients {
     const { code } = request;
     if (error instanceof NoAnswer) {
       const fields = { event: 'remoting.cut', code, peer: peer.address, why: error.message };
-      const sentence = 'Cut a connection whose client could misread an error';
-      this.#environment.logger.info(fields, sentence);
+      const message = 'Cut a connection whose client could misread an error';
+      this.#environment.logger.info(fields, message);
       return null;
     }
     const answer = answerOfError(error) ?? this.#answerOfBug(error, code);
@@ -337,9 +337,9 @@ function listening(
     server.once('error', (error: NodeJS.ErrnoException) => {
       const isTaken = error.code === 'EADDRINUSE';
       const why = isTaken ? 'the port is taken by another process' : error.message;
-      const sentence = `Cannot serve RocketMQ 4 clients on ${addressText({ host, port })}: ${why}`;
+      const message = `Cannot serve RocketMQ 4 clients on ${addressText({ host, port })}: ${why}`;
       const reason = isTaken ? 'addressInUse' : 'badConfiguration';
-      reject(new FatalError(reason, sentence, { cause: error }));
+      reject(new FatalError(reason, message, { cause: error }));
     });
     server.listen(port, host, () => {
       server.removeAllListeners('error');

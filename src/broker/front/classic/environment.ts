@@ -48,12 +48,12 @@ export type Handler = (request: Frame, peer: Peer, environment: Environment) => 
 /** Clients choose their own ids and producer groups, so those grant no access to a message. */
 export function mayPublish(
   access: AccessGate,
-  { asker }: Peer,
+  { principal }: Peer,
   topic: string,
   kind: string,
 ): boolean {
-  if (asker === undefined) return access.mode !== 'enforce';
-  return access.allows(asker, [onTopic(topic, 'pub')], { kind });
+  if (principal === undefined) return access.mode !== 'enforce';
+  return access.allows(principal, [onTopic(topic, 'pub')], { kind });
 }
 
 export function within({ clock }: Environment, { signal }: Peer, ms: number): CallContext {

@@ -7,10 +7,10 @@ import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { indexOfByte, KnownText } from '../../../base/byte-scan.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { crc32OfRange } from '../../../base/crc32.ts';
-import type { FrameSpan } from '../../../base/frame-splitter.ts';
+import type { FrameRange } from '../../../base/frame-splitter.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
 import { knownHostAddress } from '../../../protocol/message/host-address.ts';
-import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
+import type { ByteRange } from '../../../protocol/message/message-index-fields.ts';
 import {
   formatProperties,
   MESSAGE_PROPERTY,
@@ -61,7 +61,7 @@ export class Producer {
   readonly recipient: ProducerConnection;
   readonly peer: Peer;
   /** Decodes a frame that was taken, and answers it with the handler. */
-  readonly answerWith: (frame: FrameSpan, handler: Handler) => void;
+  readonly answerWith: (frame: FrameRange, handler: Handler) => void;
   #head: Uint8Array | null = null;
   #group: string | null = null;
   #suffix = '';
@@ -103,22 +103,22 @@ export class Producer {
 
 interface PlainSend extends EncodedSend, SendTimes {
   /** Within the draft. */
-  readonly id: ByteSpan;
+  readonly id: ByteRange;
   /** Holds the draft, from `draftAt` on. */
   readonly block: DataView;
   readonly draftAt: number;
   readonly producer: Producer;
-  readonly frame: FrameSpan;
+  readonly frame: FrameRange;
   /** null: nobody waits for an answer. */
   readonly opaque: number | null;
   readonly turn: number;
 }
 
-interface Caller extends Pick<CallContext, 'principals'> {
+interface Caller extends Pick<CallContext, 'authorizedUsers'> {
   readonly user: string | undefined;
 }
 
-const ANYBODY: Caller = { user: undefined, principals: undefined };
+const ANYBODY: Caller = { user: undefined, authorizedUsers: undefined };
 const NO_CHECKS: DraftedSend['firstChecks'] = [];
 
 export class PlainSends {
@@ -142,7 +142,7 @@ export class PlainSends {
   }
 
   /** @returns whether the frame is a plain send, which this class will settle at its connection */
-  take(frame: FrameSpan, view: DataView, producer: Producer): boolean {
+  take(frame: FrameRange, view: DataView, producer: Producer): boolean {
     const reader = this.#reader;
     const { send } = this.#environment.gateway;
     if (send === undefined || !reader.read(frame, view)) return false;
@@ -189,31 +189,35 @@ export class PlainSends {
   /** null: it may not be stored now. dispatch.ts has the rules confirmed, and then records and gives the refusal. */
   #authorize(peer: Peer, { topic, body }: DraftParts, signed: SortedFields): Caller | null {
     const { access } = this.#environment;
-    const asker = access.askerOf(signatureOfFields(signed, body), peer.address, peer.certificate);
+    const principal = access.principalOf(
+      signatureOfFields(signed, body),
+      peer.address,
+      peer.certificate,
+    );
     const needs = [onTopic(topic, 'pub')];
     try {
       if (access.mode !== 'enforce') {
-        access.require(asker, 'anyUser', { kind: requestNameOf(this.#reader.code) });
-        access.require(asker, needs, SEND);
-      } else if (access.objectionTo(asker, needs) === null)
-        access.requireCurrent(asker, needs, 'any');
+        access.require(principal, 'anyUser', { kind: requestNameOf(this.#reader.code) });
+        access.require(principal, needs, SEND);
+      } else if (access.objectionTo(principal, needs) === null)
+        access.requireCurrent(principal, needs, 'any');
       else return null;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return null;
     }
-    const principal = access.principalOf(asker, needs);
-    const user = asker.kind === 'user' ? asker.name : undefined;
-    return { user, principals: principal === null ? undefined : [principal] };
+    const authorizedUser = access.authorizedUserOf(principal, needs);
+    const user = principal.kind === 'user' ? principal.name : undefined;
+    return { user, authorizedUsers: authorizedUser === null ? undefined : [authorizedUser] };
   }
 
   /** A draft beyond ASCII travels like one of `draftsOf`, because an older leader has to decode it. */
   #encode(
-    frame: FrameSpan,
+    frame: FrameRange,
     producer: Producer,
     parts: DraftParts,
     { from, to, isAscii }: PlainProperties,
-    { user, principals }: Caller,
+    { user, authorizedUsers }: Caller,
   ): PlainSend {
     const sizeBytes = draftSizeOf(parts);
     if (this.#usedBytes + sizeBytes > this.#block.length) {
@@ -233,7 +237,7 @@ export class PlainSends {
     const context: CallContext = {
       deadlineAtMonotonicMs: arrivedAtMs + REMOTING_LIMITS.sendMs,
       signal: NEVER,
-      principals,
+      authorizedUsers,
     };
     const send: PlainSend = {
       topic: parts.topic,

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../../io/clock.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 
 const PERIOD_MS = 10_000;
-const SPANS = [1, 6, 60] as const;
+const AVERAGED_PERIOD_COUNTS = [1, 6, 60] as const;
 const SAMPLES_MAX = 61;
 const SECOND_MS = 1_000;
 
@@ -45,7 +45,7 @@ export class TrafficMeter {
   /** @returns three numbers with blanks between them */
   rates(direction: 'sent' | 'received'): string {
     const now = this.#now();
-    const rates = SPANS.map((periods) => {
+    const rates = AVERAGED_PERIOD_COUNTS.map((periods) => {
       const then = this.#samples.at(-periods) ?? this.#samples[0] ?? now;
       const ms = now.atMs - then.atMs;
       return ms === 0 ? 0 : ((now[direction] - then[direction]) * SECOND_MS) / ms;

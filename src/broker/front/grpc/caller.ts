@@ -1,6 +1,6 @@
 /**
  * The caller, read from the metadata of a call. Only the client id is required. `x-mq-language` is free text (the Node client
- * sends HTTP). Signatures are checked in access/grpc-asker.ts.
+ * sends HTTP). Signatures are checked in access/grpc-principal.ts.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import { SCHEME_HEADER } from '../../../io/grpc-server.ts';

@@ -9,7 +9,7 @@ import type { NodeId } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { DirectMethod } from '../../../io/grpc-direct-call.ts';
 import {
-  type ConnectionDoor,
+  type ConnectionAcceptor,
   createGrpcServer,
   type GrpcServerOptions,
 } from '../../../io/grpc-server.ts';
@@ -71,7 +71,7 @@ export interface MessagingEndpointOptions extends Partial<Sessions> {
   /** If present, used instead of `listenAddress`. */
   readonly inherited?: InheritedSocket | null;
   /** Default: plain text only. */
-  readonly door?: ConnectionDoor | null;
+  readonly acceptor?: ConnectionAcceptor | null;
   /** `host:port` under which clients reach this node; null: what it listens on. */
   readonly advertisedAddress: string | null;
   readonly clusterName: string;
@@ -114,7 +114,7 @@ export async function startMessagingEndpoint(
     ...SERVER_OPTIONS,
     onSession: (session) => connections.add(session),
     directMethods,
-    door: options.door ?? null,
+    acceptor: options.acceptor ?? null,
   });
   const inherited = options.inherited ?? null;
   const address =

@@ -120,8 +120,8 @@ const WIRE_SECONDS_MAX = 253_402_300_799;
 function deliverAtMsOf({ deliveryTimestamp, messageType }: SystemProperties): number | null {
   if (deliveryTimestamp === null) {
     if (messageType !== MESSAGE_TYPE.delay) return null;
-    const sentence = 'A message of type DELAY has a delivery timestamp';
-    throw new StatusError(CODE.illegalDeliveryTime, sentence);
+    const message = 'A message of type DELAY has a delivery timestamp';
+    throw new StatusError(CODE.illegalDeliveryTime, message);
   }
   const { seconds } = deliveryTimestamp;
   // The Python client sends as seconds whatever it is given, and its documentation says milliseconds.

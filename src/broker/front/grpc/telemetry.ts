@@ -13,8 +13,8 @@ import type { Settings, Status, TelemetryCommand } from '../../../protocol/grpc-
 import { consumes, type Needs, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
-import type { Asker } from '../access/access-gate.ts';
-import { askerOfCall } from '../access/grpc-asker.ts';
+import type { Principal } from '../access/access-gate.ts';
+import { principalOfCall } from '../access/grpc-principal.ts';
 import { type Caller, callerOf } from './caller.ts';
 import type { ClientStream, OrphanedTransaction } from './clients/client-registry.ts';
 import {
@@ -53,16 +53,21 @@ export function telemetry(environment: Environment): (call: TelemetryCall) => vo
     try {
       const { access, clients, inFlight } = environment;
       const caller = callerOf(call);
-      const open = (asker: Asker): void => {
+      const open = (principal: Principal): void => {
         if (call.cancelled) return;
-        const stream = new TelemetryStream(environment, call, caller, asker);
+        const stream = new TelemetryStream(environment, call, caller, principal);
         stream.start(clients.streamOpened(caller.clientId, stream));
       };
-      const asker = access.authorize(askerOfCall(access, call), 'anyUser', TELEMETRY, 'read');
-      if (!(asker instanceof Promise)) return open(asker);
+      const principal = access.authorize(
+        principalOfCall(access, call),
+        'anyUser',
+        TELEMETRY,
+        'read',
+      );
+      if (!(principal instanceof Promise)) return open(principal);
       // Undecodable bytes while it waits; grpc-js has already answered.
       call.on('error', () => undefined);
-      inFlight.track(asker.then(open).catch(refuse));
+      inFlight.track(principal.then(open).catch(refuse));
     } catch (error) {
       refuse(error);
     }
@@ -92,7 +97,7 @@ class TelemetryStream implements ClientStream {
   readonly #environment: Environment;
   readonly #call: TelemetryCall;
   readonly #caller: Caller;
-  #asker: Asker;
+  #principal: Principal;
   #unwatch: () => void;
   #toldBodySizeMax = 0;
   #closed = false;
@@ -101,11 +106,11 @@ class TelemetryStream implements ClientStream {
   #repeatTimer: Timer | null = null;
   #repeatOnHeartbeat = false;
 
-  constructor(environment: Environment, call: TelemetryCall, caller: Caller, asker: Asker) {
+  constructor(environment: Environment, call: TelemetryCall, caller: Caller, principal: Principal) {
     this.#environment = environment;
     this.#call = call;
     this.#caller = caller;
-    this.#asker = asker;
+    this.#principal = principal;
     this.#unwatch = this.#watch();
   }
 
@@ -127,7 +132,7 @@ class TelemetryStream implements ClientStream {
   }
 
   get user(): string | undefined {
-    return this.#asker.kind === 'user' ? this.#asker.name : undefined;
+    return this.#principal.kind === 'user' ? this.#principal.name : undefined;
   }
 
   get wanted(): string {
@@ -145,7 +150,7 @@ class TelemetryStream implements ClientStream {
   /** Checks the permission again: it may have been revoked, and another user's stream may have the same client id. */
   askAbout(topic: string, transaction: OrphanedTransaction): boolean {
     const { access } = this.#environment;
-    if (!access.allows(this.#asker, [onTopic(topic, 'pub')], TELEMETRY)) return false;
+    if (!access.allows(this.#principal, [onTopic(topic, 'pub')], TELEMETRY)) return false;
     return this.#tell({ status: OK, recoverOrphanedTransactionCommand: transaction });
   }
 
@@ -187,13 +192,13 @@ class TelemetryStream implements ClientStream {
 
   /** The stream ends with its user, or with the secret that opened it. Clients then open another. */
   #watch(): () => void {
-    return this.#environment.access.watch(this.#asker, 'anyUser', ({ code, message }) =>
+    return this.#environment.access.watch(this.#principal, 'anyUser', ({ code, message }) =>
       this.#refuse({ code: codeOf(code), message }),
     );
   }
 
-  #identify(asker: Asker): void {
-    this.#asker = asker;
+  #identify(principal: Principal): void {
+    this.#principal = principal;
     this.#unwatch();
     if (!this.#closed) this.#unwatch = this.#watch();
   }
@@ -203,8 +208,13 @@ class TelemetryStream implements ClientStream {
     if (settings === null) return;
     try {
       const needs = needsOf(settings, this.#caller);
-      const asker = this.#environment.access.authorize(this.#asker, needs, TELEMETRY, 'read');
-      if (asker instanceof Promise) this.#identify(await asker);
+      const principal = this.#environment.access.authorize(
+        this.#principal,
+        needs,
+        TELEMETRY,
+        'read',
+      );
+      if (principal instanceof Promise) this.#identify(await principal);
       if (this.#closed) return;
       checkFilters(settings);
       const traits = this.#traitsFor(settings);
@@ -236,7 +246,7 @@ class TelemetryStream implements ClientStream {
     const group = storageName(resource, namespace);
     const mayConsume = (topic: string): boolean =>
       access.mode !== 'enforce' ||
-      access.objectionTo(this.#asker, consumes({ group, topic })) === null;
+      access.objectionTo(this.#principal, consumes({ group, topic })) === null;
     const topics = subscriptions
       .map(({ topic }) => storageName(topic, namespace))
       .filter(mayConsume);

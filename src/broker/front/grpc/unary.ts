@@ -14,8 +14,8 @@ import {
   type CallContext,
   type SendRequest,
 } from '../../common/broker-api.ts';
-import type { Asker } from '../access/access-gate.ts';
-import { askerOfCall } from '../access/grpc-asker.ts';
+import type { Principal } from '../access/access-gate.ts';
+import { principalOfCall } from '../access/grpc-principal.ts';
 import { remainingMs, workMs } from './budgets.ts';
 import { type Caller, callerOf, type IncomingCall } from './caller.ts';
 import type { Environment } from './environment.ts';
@@ -53,20 +53,20 @@ export function admitted<Request>(
       : environment;
   }
   const needed = needs === 'anyUser' ? needs : needs(call.request, callerOf(call));
-  const authorized = access.authorize(askerOfCall(access, call), needed, { kind: rpc }, 'read');
-  return andThen(authorized, (asker) => ({
+  const authorized = access.authorize(principalOfCall(access, call), needed, { kind: rpc }, 'read');
+  return andThen(authorized, (principal) => ({
     ...environment,
-    gateway: access.behind(asker, metered(environment, asker, call)),
+    gateway: access.behind(principal, metered(environment, principal, call)),
   }));
 }
 
 function metered(
   { connections, gateway, quotas }: Environment,
-  asker: Asker | null,
+  principal: Principal | null,
   call: IncomingCall,
 ): BrokerGateway {
   return quotas?.isOn
-    ? quotas.behind(asker, connections.signalOf(call.getPeer()), gateway)
+    ? quotas.behind(principal, connections.signalOf(call.getPeer()), gateway)
     : gateway;
 }
 
@@ -111,10 +111,10 @@ export function writing<Request>(
   const { access, clientDrain } = environment;
   const named = { kind: rpc };
   return handlerOf(environment, rpc, (call, context) => {
-    const claimed = access.isOn ? askerOfCall(access, call) : null;
-    return andThen(claimed && access.authorize(claimed, 'anyUser', named, 'read'), (asker) => {
+    const claimed = access.isOn ? principalOfCall(access, call) : null;
+    return andThen(claimed && access.authorize(claimed, 'anyUser', named, 'read'), (principal) => {
       const caller = callerOf(call);
-      const write: Write = (request) => writeAs(environment, asker, call, request, context);
+      const write: Write = (request) => writeAs(environment, principal, call, request, context);
       context.onEnd = clientDrain.begin(caller.clientId);
       return work(environment, call.request, caller, write);
     });
@@ -123,17 +123,17 @@ export function writing<Request>(
 
 function writeAs<R extends SendRequest | AckRequest>(
   { access, connections, gateway, quotas }: Environment,
-  claimed: Asker | null,
+  claimed: Principal | null,
   call: IncomingCall,
   request: R,
   context: UnaryContext,
 ): Promise<AnswerTo<R>> {
   const needs = claimed === null ? 'anybody' : BROKER_CALLS.formOf(request).needsOf(request);
-  return andThen(claimed && access.authorize(claimed, needs, request, 'any'), (asker) => {
-    const principal = asker && access.principalOf(asker, needs);
-    if (principal !== null) context.principals = [principal];
+  return andThen(claimed && access.authorize(claimed, needs, request, 'any'), (principal) => {
+    const authorizedUser = principal && access.authorizedUserOf(principal, needs);
+    if (authorizedUser !== null) context.authorizedUsers = [authorizedUser];
     if (quotas?.isOn !== true) return ask(gateway, request, context);
-    const payer = { asker, connection: connections.signalOf(call.getPeer()) };
+    const payer = { principal, connection: connections.signalOf(call.getPeer()) };
     return ask({ call: (...asked) => quotas.call(payer, gateway, ...asked) }, request, context);
   });
 }
@@ -158,7 +158,7 @@ function handlerOf<Request>(
 /** Makes the signal on first use: it costs more than a send, and sends that share a call never use it. */
 class UnaryContext implements CallContext {
   readonly deadlineAtMonotonicMs: number;
-  principals: CallContext['principals'] = undefined;
+  authorizedUsers: CallContext['authorizedUsers'] = undefined;
   isAnswered = false;
   onEnd: (() => void) | null = null;
   readonly #call: RequestCall<unknown>;

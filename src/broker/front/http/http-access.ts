@@ -4,7 +4,7 @@ import { verifiedIdentityOf } from '../../../io/certificate-identity.ts';
 import { type Needs, onCluster, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import { tokenOfHeader } from '../../../protocol/security/access-token.ts';
 import { signatureOfBasic } from '../../../protocol/security/signature.ts';
-import type { AccessGate, Asker } from '../access/access-gate.ts';
+import type { AccessGate, Principal } from '../access/access-gate.ts';
 
 import type { Purpose } from '../access/current-rules.ts';
 
@@ -59,10 +59,10 @@ export function needsOfMessages({ pathname, searchParams }: URL): Needs | null {
   return isOfTopic ? [onCluster('get'), onTopic(topic, 'sub')] : null;
 }
 
-export function askerOfRequest(access: AccessGate, request: IncomingMessage): Asker {
+export function principalOfRequest(access: AccessGate, request: IncomingMessage): Principal {
   const { authorization } = request.headers;
   const proof = signatureOfBasic(authorization) ?? tokenOfHeader(authorization);
-  return access.askerOf(proof, peerOf(request), verifiedIdentityOf(request.socket));
+  return access.principalOf(proof, peerOf(request), verifiedIdentityOf(request.socket));
 }
 
 /** `ip:port` */

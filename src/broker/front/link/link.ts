@@ -68,8 +68,15 @@ export class Link<Own extends Answers<Own>, Other extends Answers<Other>> {
   readonly call: BrokerGateway['call'] = async (request, context) => {
     this.#channel.requireRoom();
     const remainingMs = context.deadlineAtMonotonicMs - this.#options.clock.monotonicMs();
-    const { principals } = context;
-    const call = { remainingMs, hops: 0, leaderTerm: NO_TERM, retried: false, request, principals };
+    const { authorizedUsers } = context;
+    const call = {
+      remainingMs,
+      hops: 0,
+      leaderTerm: NO_TERM,
+      retried: false,
+      request,
+      authorizedUsers,
+    };
     const signal = BROKER_CALLS.formOf(request).stream === 'writes' ? NEVER : context.signal;
     const bytes = await this.#channel.request('call', BROKER_CALLS.encodeCall(call), signal);
     const reply = BROKER_CALLS.decodeReply(bytes);
@@ -119,9 +126,9 @@ export class Link<Own extends Answers<Own>, Other extends Answers<Other>> {
   ): Promise<Uint8Array> {
     let reply: BrokerReply;
     try {
-      const { principals, request, remainingMs } = BROKER_CALLS.decodeCall(bytes);
+      const { authorizedUsers, request, remainingMs } = BROKER_CALLS.decodeCall(bytes);
       const deadlineAtMonotonicMs = this.#options.clock.monotonicMs() + remainingMs;
-      const context = { deadlineAtMonotonicMs, signal, principals };
+      const context = { deadlineAtMonotonicMs, signal, authorizedUsers };
       reply = { kind: 'answer', response: await call(request, context) };
     } catch (error) {
       reply = this.#failureOf(error);

@@ -6,10 +6,10 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { ADMIN_CALLS, type AdminCall, type AdminReply } from '../../../protocol/admin/admin.ts';
-import { type AccessGate, type Asker, openGate } from '../access/access-gate.ts';
+import { type AccessGate, openGate, type Principal } from '../access/access-gate.ts';
 import { userOf } from '../access/actor.ts';
 import { purposeOfAdmin } from '../access/current-rules.ts';
-import { askerOfCall, judgedReply } from '../access/grpc-asker.ts';
+import { authorizedReply, principalOfCall } from '../access/grpc-principal.ts';
 
 export interface AdminService {
   readonly definition: ServiceDefinition;
@@ -28,13 +28,13 @@ export function adminService(
         const controller = new AbortController();
         call.on('cancelled', () => controller.abort());
         // Errors that a caller can cause become replies; a rejection is a bug and ends the process.
-        const act = (asker: Asker) =>
-          admin.answer(signedBy(asker, call.request), controller.signal);
+        const act = (principal: Principal) =>
+          admin.answer(signedBy(principal, call.request), controller.signal);
         const { request } = call.request;
         const form = ADMIN_CALLS.formOf(request);
-        void judgedReply(
+        void authorizedReply(
           gate,
-          askerOfCall(gate, call),
+          principalOfCall(gate, call),
           { form, request, purpose: purposeOfAdmin(request) },
           act,
           ({ code }) => (code === 'timeout' ? 'busy' : 'forbidden'),
@@ -45,7 +45,7 @@ export function adminService(
 }
 
 /** Only a node may say who its caller was. */
-function signedBy(asker: Asker, call: AdminCall): AdminCall {
-  if (asker.kind === 'node') return call;
-  return { ...call, options: { ...call.options, user: userOf(asker) ?? undefined } };
+function signedBy(principal: Principal, call: AdminCall): AdminCall {
+  if (principal.kind === 'node') return call;
+  return { ...call, options: { ...call.options, user: userOf(principal) ?? undefined } };
 }

@@ -17,18 +17,18 @@ import { CallPipe } from '../../../client/call-pipe.ts';
 import { decodeCallFrame, type NumberedBytes } from '../../../protocol/call-frames.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import { CodecError } from '../../../protocol/schema.ts';
-import type { InboundStream } from '../../../rpc/framed/framed-door.ts';
+import type { InboundStream } from '../../../rpc/framed/framed-acceptor.ts';
 import {
   type BrokerCall,
   BrokerError,
   type BrokerReply,
   type BrokerResponse,
 } from '../../common/broker-api.ts';
-import { type AccessGate, type Asker, openGate } from '../access/access-gate.ts';
+import { type AccessGate, openGate, type Principal } from '../access/access-gate.ts';
 import { signedBy } from '../access/actor.ts';
 import { purposeOf } from '../access/current-rules.ts';
 import { isOperation } from '../access/enforcement.ts';
-import { askerOfCall, judgedReply, type SignedCall } from '../access/grpc-asker.ts';
+import { authorizedReply, principalOfCall, type SignedCall } from '../access/grpc-principal.ts';
 import type { Lookup } from '../access/touched.ts';
 import { type Within, whileAuthorized } from '../access/while-authorized.ts';
 import { chargedTo } from '../quota-gate.ts';
@@ -73,8 +73,8 @@ export function brokerService(gateway: Answerer, gate: AccessGate = openGate()):
 
 /** Nodes have already authorized the calls that they forward; other callers are authorized here. */
 function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer {
-  let asker = askerOfCall(gate, call);
-  const isTrusted = asker.kind === 'node' || gate.isAdminNetwork(asker.from);
+  let principal = principalOfCall(gate, call);
+  const isTrusted = principal.kind === 'node' || gate.isAdminNetwork(principal.from);
   return {
     answer: (asked, signal) => {
       // Checked per call: the broker group's requirement can change while a stream is open.
@@ -84,18 +84,19 @@ function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer
       if (!gate.isOn && !isOperation(form.needsOf(request))) return gateway.answer(asked, signal);
       const lookup: Lookup = (about) =>
         gateway.answer({ ...asked, request: about, hops: 0 }, signal).then(responseOf);
-      const act = (caller: Asker) => {
+      const act = (caller: Principal) => {
         // A stream can be opened before this node has the user.
-        if (asker.kind === 'nobody' && caller.kind === 'user') asker = askerOfCall(gate, call);
+        if (principal.kind === 'nobody' && caller.kind === 'user')
+          principal = principalOfCall(gate, call);
         const own = { ...asked, request: chargedTo(caller, signedBy(caller, request)) };
-        const answer = ({ principals, signal }: Within) =>
-          gateway.answer(principals === undefined ? own : { ...own, principals }, signal);
+        const answer = ({ authorizedUsers, signal }: Within) =>
+          gateway.answer(authorizedUsers === undefined ? own : { ...own, authorizedUsers }, signal);
         return gate.touching(caller, request, lookup, () =>
           whileAuthorized(gate, caller, request, { signal }, answer),
         );
       };
-      const judged = { form, request, purpose: purposeOf(request) };
-      return judgedReply(gate, asker, judged, act, ({ code }) => code);
+      const signed = { form, request, purpose: purposeOf(request) };
+      return authorizedReply(gate, principal, signed, act, ({ code }) => code);
     },
   };
 }

@@ -217,19 +217,23 @@ export class ToldReceipts {
     });
   }
 
-  /** Reads its state synchronously. @param asker the connection of the second send, if it is at this node */
-  async #wasHeardHere(use: ReceiptUse, asker: Recipient | null): Promise<boolean> {
+  /** Reads its state synchronously. @param connection that of the second send, if it is at this node */
+  async #wasHeardHere(use: ReceiptUse, connection: Recipient | null): Promise<boolean> {
     if (this.#contested.get(use.physicalOffset) === 'heard') return true;
     this.#contest(use.physicalOffset, 'asked');
-    return this.#anyHeard(this.#tellingsOf(use.physicalOffset), use, asker);
+    return this.#anyHeard(this.#tellingsOf(use.physicalOffset), use, connection);
   }
 
-  async #anyHeard(tellings: readonly Telling[], use: ReceiptUse, asker: Recipient | null) {
-    const heard = await Promise.all(tellings.map((each) => this.#wasHeard(each, use, asker)));
+  async #anyHeard(tellings: readonly Telling[], use: ReceiptUse, connection: Recipient | null) {
+    const heard = await Promise.all(tellings.map((each) => this.#wasHeard(each, use, connection)));
     return heard.includes(true);
   }
 
-  async #wasHeard(telling: Telling, use: ReceiptUse, asker: Recipient | null): Promise<boolean> {
+  async #wasHeard(
+    telling: Telling,
+    use: ReceiptUse,
+    connection: Recipient | null,
+  ): Promise<boolean> {
     const { recipient } = telling;
     if (recipient.state !== 'open') return recipient.state === 'content';
     // On an open connection a library gives up only after its timeout.
@@ -239,7 +243,7 @@ export class ToldReceipts {
     const sentAtMs = Math.min(telling.arrivedAtMs, use.arrivedAtMs - gapMs);
     if (telling.toldAtMs - sentAtMs >= LIMITS.patienceMs) return false;
     // A network that drops packets leaves a connection open.
-    return recipient === asker || recipient.responds();
+    return recipient === connection || recipient.responds();
   }
 
   #contest(offset: PhysicalOffset, state: 'asked' | 'heard'): void {

@@ -1,4 +1,4 @@
-/** The side of a retiring broker group: all that it has counted, in pages for its heir (inherited.ts). */
+/** The side of a retiring broker group: all that it has counted, in pages for its successor (inherited.ts). */
 import {
   ACCOUNT_LIMITS,
   type AccountExport,

@@ -1,5 +1,5 @@
 /**
- * The heir's side: it takes a broker group's account before that retires, and from then on answers in its name. Clients
+ * The successor's side: it takes a broker group's account before that retires, and from then on answers in its name. Clients
  * ask for each retired group by itself, and add the parts as they do for the others.
  */
 import { LogIndex } from '../../../base/units.ts';
@@ -23,7 +23,7 @@ import {
 } from '../../../protocol/requests/account.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { inheritedAccounts } from '../../../store/state/features/account/inherited.ts';
-import { EMPTY_BOOK } from '../../../store/state/tables/account/group-books.ts';
+import { EMPTY_ACCOUNT } from '../../../store/state/tables/account/group-accounts.ts';
 import { checkGroupName, checkTopicName, quoted } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
@@ -62,14 +62,14 @@ function endOf(
   brokerGroup: string,
 ): End {
   const key = { brokerGroup, part: PART.end, topic: '', group: '', number: 0 };
-  const isHeir =
-    Buffer.byteLength(brokerGroup) <= 255 && state.heirsOf(brokerGroup).at(-1) === groupId;
-  const row = isHeir ? state.rows(inheritedAccounts).get(key) : null;
+  const isSuccessor =
+    Buffer.byteLength(brokerGroup) <= 255 && state.successorsOf(brokerGroup).at(-1) === groupId;
+  const row = isSuccessor ? state.rows(inheritedAccounts).get(key) : null;
   if (row !== null) return JSON.parse(row.json);
   throw brokerError('noInheritedAccount', { brokerGroup: quoted(brokerGroup) });
 }
 
-/** Whether a retired group has left counts of the topic. The heir may lack the topic itself, such as one of dead letters. */
+/** Whether a retired group has left counts of the topic. The successor may lack the topic itself, such as one of dead letters. */
 export function hasInheritedCounts(state: DerivedState, retired: readonly string[], topic: string) {
   return retired.some((brokerGroup) => topicHistoryOf(state, brokerGroup, topic) !== null);
 }
@@ -147,7 +147,7 @@ function groupAccountsOf(
     return rows.map(({ group, json }) => accountOf(group, JSON.parse(json)));
   // It never read there, so those messages were gone before its counting began.
   const isCounted = state.pulling.isBroadcasting(wanted, topic) !== true;
-  const none = groupCountsOf(0, EMPTY_BOOK);
+  const none = groupCountsOf(0, EMPTY_ACCOUNT);
   const days = ofTopic.days.map(
     ([from, { stored }]) => [from, { ...none, before: isCounted ? stored : 0 }] as const,
   );
@@ -164,8 +164,8 @@ function isSameGroup(
   }: { readonly topic: string; readonly group: string; readonly identity: number },
 ): boolean {
   if (identity === 0 || identity === identityOf(state, { topic, group })) return true;
-  const book = state.tables.groupBooks.get({ topicNumber: state.topicNumber(topic), group });
-  return state.group(group) === null && book !== null;
+  const account = state.tables.groupAccounts.get({ topicNumber: state.topicNumber(topic), group });
+  return state.group(group) === null && account !== null;
 }
 
 export function inheritedLossesOf(

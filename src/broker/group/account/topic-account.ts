@@ -16,9 +16,12 @@ import {
 import { incarnationOf } from '../../../raft/incarnation.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
-import type { GroupBook, TopicBook } from '../../../store/state/tables/account/forms.ts';
+import type {
+  GroupAccountRow,
+  TopicAccountRow,
+} from '../../../store/state/tables/account/forms.ts';
 import { UTC_DAYS } from '../../../store/state/tables/account/forms.ts';
-import { EMPTY_BOOK } from '../../../store/state/tables/account/group-books.ts';
+import { EMPTY_ACCOUNT } from '../../../store/state/tables/account/group-accounts.ts';
 import { checkGroupName, checkTopicName, liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
@@ -45,7 +48,7 @@ interface Part {
   readonly topic: string;
   readonly topicNumber: number;
   readonly period: number;
-  readonly book: TopicBook;
+  readonly account: TopicAccountRow;
 }
 
 interface Cut {
@@ -76,7 +79,7 @@ export function topicAccountOf(
   };
   const [counts, opening] = [topicCountsOf(cut.closing), cut.opening && topicCountsOf(cut.opening)];
   const notes: TopicNote[] = [];
-  if (cut.closing.some(({ book }) => book.isUpgraded)) notes.push('upgrade');
+  if (cut.closing.some(({ account }) => account.isUpgraded)) notes.push('upgrade');
   if (incarnationOf(state.appliedTerm) > 0) notes.push('failOver');
   if (day === today) notes.push('dayOpen');
   const names = namesOf(state, cut.closing, request);
@@ -98,11 +101,11 @@ export function topicAccountOf(
   };
 }
 
-/** The broker groups whose heir this one is. */
+/** The broker groups whose successor this one is. */
 export function retiredOf({ groupId, state }: Pick<GroupContext, 'groupId' | 'state'>): string[] {
   return [...state.rows(brokerGroups).rows()]
     .map(({ brokerGroup }) => brokerGroup)
-    .filter((brokerGroup) => state.heirsOf(brokerGroup).at(-1) === groupId);
+    .filter((brokerGroup) => state.successorsOf(brokerGroup).at(-1) === groupId);
 }
 
 function periodsOf({ tables: { calendar } }: DerivedState, day: number, today: number) {
@@ -118,8 +121,8 @@ function periodsOf({ tables: { calendar } }: DerivedState, day: number, today: n
 function partsOf(state: DerivedState, parent: string, period: number): readonly Part[] {
   const parts = [parent, liteHomeOf(parent)].flatMap((topic) => {
     const topicNumber = state.topicNumber(topic);
-    const book = state.tables.topicBooks.at(topicNumber, period);
-    return book === null ? [] : [{ topic, topicNumber, period, book }];
+    const account = state.tables.topicAccounts.at(topicNumber, period);
+    return account === null ? [] : [{ topic, topicNumber, period, account }];
   });
   if (parts[0]?.topic === parent) return parts;
   throw brokerError('accountNotBegun');
@@ -130,15 +133,15 @@ function namesOf(
   parts: readonly Part[],
   { group, afterGroup = '' }: TopicAccountRequest,
 ): readonly string[] {
-  const { groupBooks, subscribers } = state.tables;
+  const { groupAccounts, subscribers } = state.tables;
   if (group !== null) {
-    const hasBook = parts.some(
-      ({ topicNumber }) => groupBooks.get({ topicNumber, group }) !== null,
+    const hasAccount = parts.some(
+      ({ topicNumber }) => groupAccounts.get({ topicNumber, group }) !== null,
     );
-    return group > afterGroup && (hasBook || state.group(group) !== null) ? [group] : [];
+    return group > afterGroup && (hasAccount || state.group(group) !== null) ? [group] : [];
   }
   const all = parts.flatMap(({ topic, topicNumber }) => [
-    ...groupBooks.namesOf(topicNumber),
+    ...groupAccounts.namesOf(topicNumber),
     ...subscribers.groupsOf(topic),
   ]);
   return [...new Set(all)].filter((each) => each > afterGroup).sort();
@@ -149,50 +152,51 @@ function groupAccountOf(
   { closing, opening }: Cut,
   group: string,
 ): GroupAccount {
-  const { groupBooks } = state.tables;
-  const books = closing.map(({ topicNumber }) => groupBooks.get({ topicNumber, group }));
+  const { groupAccounts } = state.tables;
+  const accounts = closing.map(({ topicNumber }) => groupAccounts.get({ topicNumber, group }));
   const isBroadcasting = state.pulling.isBroadcasting(group, closing[0]?.topic ?? '') === true;
   // A group that reads only lite topics, or none of them, is owed nothing of the other kind.
   const isOwed = (at: number): boolean =>
-    books.some((book) => book !== null) ? books[at] !== null : at === 0;
+    accounts.some((account) => account !== null) ? accounts[at] !== null : at === 0;
   const countsIn = (parts: readonly Part[]): GroupCounts =>
     parts
       .filter((_, at) => !isBroadcasting && isOwed(at))
       .map((part) =>
-        countsOf(part, groupBooks.at({ topicNumber: part.topicNumber, group }, part.period)),
+        countsOf(part, groupAccounts.at({ topicNumber: part.topicNumber, group }, part.period)),
       )
-      .reduce(sumOfCounts, groupCountsOf(0, EMPTY_BOOK));
+      .reduce(sumOfCounts, groupCountsOf(0, EMPTY_ACCOUNT));
   const [counts, first] = [countsIn(closing), opening && countsIn(opening)];
   const notes: GroupNote[] = [];
   if (counts.byOffset > 0) notes.push('pulls');
   if (isBroadcasting) notes.push('broadcasts');
-  if (books.some((book) => book?.firstPeriod === 0 && book.before > 0)) notes.push('upgrade');
+  if (accounts.some((account) => account?.firstPeriod === 0 && account.before > 0))
+    notes.push('upgrade');
   if (counts.atStart > 0) notes.push('beganLater');
-  if (books.every((book) => book === null) && counts.stored > 0) notes.push('notBegun');
+  if (accounts.every((account) => account === null) && counts.stored > 0) notes.push('notBegun');
   if (state.group(group) === null) notes.push('deleted');
   const balanced = isBalanced(counts) && (first === null || isBalanced(first));
   return { group, counts, opening: first, balanced, notes };
 }
 
 /** A group that had not begun was owed nothing. */
-function countsOf({ book: { stored } }: Part, book: GroupBook | null): GroupCounts {
-  return book === null ? groupCountsOf(0, EMPTY_BOOK) : groupCountsOf(stored, book);
+function countsOf({ account: { stored } }: Part, account: GroupAccountRow | null): GroupCounts {
+  return account === null ? groupCountsOf(0, EMPTY_ACCOUNT) : groupCountsOf(stored, account);
 }
 
-/** No count is negative on the wire. A book that would make one does not balance. */
-export function groupCountsOf(storedCount: number, book: GroupBook): GroupCounts {
-  const { acknowledged, atStart, before, byOffset, dead, expired, filteredOut, inFlight } = book;
-  const { purged, replayed, rewound, sentBack, sentBackDead, skipped } = book;
+/** No count is negative on the wire. An account that would make one does not balance. */
+export function groupCountsOf(storedCount: number, account: GroupAccountRow): GroupCounts {
+  const { acknowledged, atStart, before, byOffset, dead, expired, filteredOut, inFlight } = account;
+  const { purged, replayed, rewound, sentBack, sentBackDead, skipped } = account;
   const stored = Math.max(0, storedCount - before + replayed + rewound);
-  const waiting = Math.max(0, storedCount - book.notWaiting);
+  const waiting = Math.max(0, storedCount - account.notWaiting);
   const terms = { acknowledged, waiting, inFlight, dead, filteredOut, skipped, purged, expired };
   return { stored, ...terms, replayed, rewound, before, byOffset, atStart, sentBack, sentBackDead };
 }
 
 function topicCountsOf(parts: readonly Part[]): TopicCounts {
-  const all = parts.map(({ book }): TopicCounts => {
-    const { stored, retained, purged, expired, before } = book;
-    const { delayed, undecided, rolledBack, recalled, discarded } = book;
+  const all = parts.map(({ account }): TopicCounts => {
+    const { stored, retained, purged, expired, before } = account;
+    const { delayed, undecided, rolledBack, recalled, discarded } = account;
     return {
       stored,
       retained,

@@ -63,7 +63,7 @@ export interface AdminOptions {
   readonly clock: Clock;
   /** The broker's time, to be compared with the other members' clocks. Default: no comparison. */
   readonly time?: LeaderTime;
-  /** See ClockKeeperOptions. */
+  /** See ClockReconcilerOptions. */
   readonly onClockOff?: (aheadMs: number) => void;
   readonly transport: AdminTransport;
   /** The initial members, passed on to joining nodes. */

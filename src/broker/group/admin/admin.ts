@@ -36,18 +36,18 @@ import { JoinHandler } from './changes/join-handler.ts';
 import { MembershipRunner } from './changes/membership-runner.ts';
 import { NodeWork } from './changes/node-work.ts';
 import { SiteRunner } from './changes/site-runner.ts';
-import { ClockKeeper } from './keepers/clock-keeper.ts';
-import { keepDrainedFromLeading } from './keepers/drain-keeper.ts';
-import { FeatureKeeper } from './keepers/feature-keeper.ts';
-import type { LeaderTimer } from './keepers/leader-timer.ts';
-import { LeaderZoneKeeper } from './keepers/leader-zone-keeper.ts';
-import { keepLocations } from './keepers/location-keeper.ts';
-import { keepRequirement } from './keepers/requirement-keeper.ts';
-import { keepLeadersSpread } from './keepers/spread-keeper.ts';
 import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS, OWN_ACTOR } from './limits.ts';
 import { inheritedLocation } from './plan/inherited-location.ts';
 import { bestSuccessor } from './plan/plan.ts';
 import { type QuestionHandler, type QuestionHandlers, questionHandlers } from './questions.ts';
+import { ClockReconciler } from './reconcilers/clock-reconciler.ts';
+import { keepDrainedFromLeading } from './reconcilers/drain-reconciler.ts';
+import { FeatureReconciler } from './reconcilers/feature-reconciler.ts';
+import type { LeaderTimer } from './reconcilers/leader-timer.ts';
+import { LeaderZoneReconciler } from './reconcilers/leader-zone-reconciler.ts';
+import { keepLocations } from './reconcilers/location-reconciler.ts';
+import { keepRequirement } from './reconcilers/requirement-reconciler.ts';
+import { keepLeadersSpread } from './reconcilers/spread-reconciler.ts';
 import { CatchupMeter } from './view/catchup-meter.ts';
 import { GroupObserver } from './view/group-observer.ts';
 import { localHealth } from './view/local-health.ts';
@@ -70,12 +70,12 @@ export class Admin {
   readonly #runner: ChangeRunner;
   readonly #questions: QuestionHandlers;
   readonly #drain: LeaderTimer;
-  readonly #features: FeatureKeeper;
+  readonly #features: FeatureReconciler;
   readonly #requirement: LeaderTimer;
   readonly #locations: LeaderTimer;
-  readonly #leaderZones: LeaderZoneKeeper;
+  readonly #leaderZones: LeaderZoneReconciler;
   readonly #spread: LeaderTimer | undefined;
-  readonly #clocks: ClockKeeper | null;
+  readonly #clocks: ClockReconciler | null;
   #openCount = 0;
   #isClosed = false;
 
@@ -89,7 +89,7 @@ export class Admin {
     const proposer = new Proposer(replica);
     const { time = new LeaderTime(clock), onClockOff = () => undefined } = options;
     const watched = { replica, clock, transport, ownHealth, time, onClockOff };
-    this.#clocks = options.time === undefined ? null : new ClockKeeper(watched);
+    this.#clocks = options.time === undefined ? null : new ClockReconciler(watched);
     const log = new AdminLog({ replica, proposer, time, randomBytes });
     const meter = new CatchupMeter(clock);
     this.#work = new NodeWork({ replica, clock, transport, tasks });
@@ -115,7 +115,7 @@ export class Admin {
     this.#questions = questionHandlers(options, { observer, meter, joins, time });
     this.#drain = keepDrainedFromLeading(replica, clock, observer);
     this.#locations = keepLocations({ replica, clock, observer, log });
-    this.#leaderZones = new LeaderZoneKeeper({ replica, clock, observer, log });
+    this.#leaderZones = new LeaderZoneReconciler({ replica, clock, observer, log });
     const { brokerGroups } = options;
     const transfer = async (to: NodeId): Promise<void> => {
       const { kind } = await this.#runner.run({ kind: 'transfer', to }, BY_ITSELF);
@@ -123,7 +123,7 @@ export class Admin {
       if (kind === 'refused') await log.write({ kind: 'note' }, words);
     };
     this.#spread = brokerGroups && keepLeadersSpread({ replica, clock, brokerGroups, transfer });
-    this.#features = new FeatureKeeper({
+    this.#features = new FeatureReconciler({
       replica,
       clock,
       observer,
@@ -224,14 +224,14 @@ export class Admin {
   }
 
   async #doWork(request: Parameters<NodeWork['doHere']>[0]): Promise<AdminResponse> {
-    const sentence = await this.#work.doHere(request);
+    const message = await this.#work.doHere(request);
     const { index: configIndex } = this.#options.replica.status().membership;
     const plan = { hash: '', configIndex, action: `${request.kind} ${request.nodeId}`, steps: [] };
     const nothing = { phase: '', checks: [], progress: null, ticket: null };
     return {
       kind: 'changed',
       state: 'done',
-      ...sentenceFields(sentence),
+      ...sentenceFields(message),
       configIndex,
       plan,
       ...nothing,

@@ -51,7 +51,7 @@ import type { Answers } from './view/survey.ts';
 
 const MS_PER_HOUR = 3_600_000;
 
-export interface ClientTrouble {
+export interface ClientProblem {
   readonly mixed: readonly MixedSubscription[];
   /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
@@ -74,7 +74,7 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount, usages, catalogue, stall = null, standbys, archive }: ClientTrouble,
+  { mixed, parkedCount, usages, catalogue, stall = null, standbys, archive }: ClientProblem,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
@@ -338,7 +338,7 @@ function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[])
 
 /** Members of one consumer group with different filters skip each other's messages. */
 function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
-  const told: Worded[] = mixed.slice(0, MIXED_SUBSCRIPTIONS_TOLD_MAX).map(sentenceOf);
+  const told: Worded[] = mixed.slice(0, MIXED_SUBSCRIPTIONS_TOLD_MAX).map(messageAbout);
   const moreCount = mixed.length - told.length;
   if (moreCount > 0) told.push(worded('more', { count: moreCount }));
   return checkOf('sameSubscriptions', mixed.length === 0 ? 'ok' : 'warning', {
@@ -348,7 +348,7 @@ function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
   });
 }
 
-function sentenceOf({ group, topic, subscribers: [one, other] }: MixedSubscription): Worded {
+function messageAbout({ group, topic, subscribers: [one, other] }: MixedSubscription): Worded {
   return worded('mixedFilters', { group, topic, one: askPhrase(one), other: askPhrase(other) });
 }
 

@@ -63,23 +63,23 @@ export const MIXED_SUBSCRIPTIONS_TOLD_MAX = 3;
 /** Backlogs named in one sentence of `check`. */
 export const BACKLOGS_TOLD_MAX = 5;
 /** How often the leader checks whether all members support a higher feature level. */
-export const FEATURE_LOOK_PERIOD_MS = 5_000;
+export const FEATURE_POLL_PERIOD_MS = 5_000;
 /** The same period in a new group, whose first message may need the level. */
-export const FEATURE_NEW_GROUP_LOOK_MS = 100;
+export const FEATURE_NEW_GROUP_POLL_MS = 100;
 /** How long a group that was empty at the election counts as new. Slow machines need this long until all members answer. */
 export const FEATURE_NEW_GROUP_MS = 15_000;
 /** How long all members must support a level before it is raised automatically: the time to roll back an upgrade. */
 export const FEATURE_SETTLED_MS = 10 * 60 * 1_000;
 
 /** How soon a leader tries again to write a requirement that is not in the log yet. */
-export const REQUIREMENT_LOOK_MS = 500;
+export const REQUIREMENT_POLL_MS = 500;
 
 /** How often the leader looks for members whose location is not recorded yet. */
-export const LOCATION_LOOK_MS = 1_000;
+export const LOCATION_POLL_MS = 1_000;
 
 /** Returning leadership to the zones that the group prefers. */
 export const LEADER_ZONES = {
-  lookPeriodMs: 1_000,
+  pollPeriodMs: 1_000,
   /** How long a preferred voter must be healthy, so that a zone that comes and goes causes few transfers. Also the pause after a transfer. */
   fitMsMin: 30_000,
   /** The same while the leader is in none of the zones, where every write is likely to be slow. */
@@ -92,7 +92,7 @@ export const OWN_ACTOR = 'mq-raft';
 /** Spreading the leaders of several broker groups over their machines. */
 export const SPREADING = {
   /** How often a leader that could move asks the other groups. */
-  lookPeriodMs: 30_000,
+  pollPeriodMs: 30_000,
   askMs: 2_000,
   asksAtOnceCount: 8,
   /** No group moves for this long after any has begun a transfer. Well above the time that a transfer may take. */

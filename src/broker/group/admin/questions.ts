@@ -84,7 +84,7 @@ export function questionHandlers(
         const [answers, outlook] = await Promise.all([observer.answers(), options.outlook?.()]);
         const view = observer.viewWith(answers);
         const { parkedCount } = transactionCounts(replica);
-        const trouble = {
+        const error = {
           mixed: mixedSubscriptions(),
           parkedCount,
           stall: stallOf(replica.status()),
@@ -96,7 +96,7 @@ export function questionHandlers(
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
         const isRoomShort = (options.diskRoom()?.level ?? 'ok') !== 'ok';
         const report = {
-          ...examine(view, answers, own, trouble),
+          ...examine(view, answers, own, error),
           ...(outlook && {
             retention: { checks: retentionChecks(outlook, own.nowMs, isRoomShort) },
           }),

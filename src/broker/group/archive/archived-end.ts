@@ -29,10 +29,10 @@ export function unarchivedCountOf(context: Context): number {
 
 /** The age of the oldest message that the archive lacks; 0 if it has all. */
 export function unarchivedMsOf(context: Context): number {
-  const { catalog } = context.state.tables;
-  const number = catalog.numberAt(PhysicalOffset(markOf(context)?.endOffset ?? 0));
-  return number < catalog.next
-    ? Math.max(1, context.time.nowMs() - catalog.storeTimestampMs(number))
+  const { messageList } = context.state.tables;
+  const number = messageList.numberAt(PhysicalOffset(markOf(context)?.endOffset ?? 0));
+  return number < messageList.next
+    ? Math.max(1, context.time.nowMs() - messageList.storeTimestampMs(number))
     : 0;
 }
 

@@ -41,14 +41,14 @@ export class Admissions {
       const known = members.find((member) => member.brokerGroup === brokerGroup);
       if (known?.heir === '') return;
       if (known !== undefined) {
-        const sentence = `Broker group ${brokerGroup} was retired. Give the new one another group-id.`;
-        throw new BrokerError('forbidden', sentence);
+        const message = `Broker group ${brokerGroup} was retired. Give the new one another group-id.`;
+        throw new BrokerError('forbidden', message);
       }
       const numbers = members.map((member) => member.number);
       const number = former > 0 && !numbers.includes(former) ? former : Math.max(...numbers) + 1;
       if (number > CATALOGUE.brokerGroupNumberMax) {
-        const sentence = `A cluster can have had at most ${CATALOGUE.brokerGroupNumberMax} broker groups.`;
-        throw new BrokerError('forbidden', sentence);
+        const message = `A cluster can have had at most ${CATALOGUE.brokerGroupNumberMax} broker groups.`;
+        throw new BrokerError('forbidden', message);
       }
       const has = new Set(topics);
       const lacked = state
@@ -136,8 +136,8 @@ export class Admissions {
     const epochs = new Map(theirs?.spans.map(({ queueId, epoch }) => [queueId, epoch]));
     const isBehind = own.spans.some(({ queueId, epoch }) => epoch > (epochs.get(queueId) ?? -1));
     if (theirs?.topicId === own.topicId && !isBehind) return;
-    const sentence = `The fixed topic "${name}" in the catalogue is another one, or has moved since.`;
-    throw new BrokerError('forbidden', sentence);
+    const message = `The fixed topic "${name}" in the catalogue is another one, or has moved since.`;
+    throw new BrokerError('forbidden', message);
   }
 
   #entering(topic: string, closed: readonly string[], extendedUpTo: number): readonly Command[] {

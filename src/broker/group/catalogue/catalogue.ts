@@ -19,7 +19,7 @@ import { decided, type Handlers, read, type ServeContext } from '../leader/handl
 import { rejoinWaitOf } from '../leader/rejoin-wait.ts';
 import { Admissions } from './admissions.ts';
 import { Copy, type CopyTools } from './copy.ts';
-import { differencesIn, sentenceOf } from './differences.ts';
+import { differencesIn, messageAbout } from './differences.ts';
 import { Forming, hasJoined, seniorityOf } from './forming.ts';
 import { Head, positionOf, type Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
@@ -41,7 +41,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly #rounds: PeriodicTask;
   /** Since this node began to lead. */
   #roundCount = 0;
-  #trouble: BrokerError | null = null;
+  #lastError: BrokerError | null = null;
 
   constructor(context: Surroundings, tools: CopyTools) {
     this.#context = context;
@@ -166,12 +166,12 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
 
   #incomplete(): BrokerError {
     const values = { brokerGroup: this.#context.groupId, home: this.head.row.home };
-    if (this.#trouble === null) return brokerError('catalogueIncomplete', values);
-    return brokerError('catalogueCopyFailing', { ...values, why: this.#trouble });
+    if (this.#lastError === null) return brokerError('catalogueIncomplete', values);
+    return brokerError('catalogueCopyFailing', { ...values, why: this.#lastError });
   }
 
   health() {
-    const why = this.copy.refusal ?? this.#trouble;
+    const why = this.copy.refusal ?? this.#lastError;
     return {
       trouble: why?.message ?? '',
       reason: why?.reason,
@@ -199,7 +199,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         ...this.#state(),
         featureLevel: state.featureLevel,
         seniority: seniorityOf(state),
-        trouble: (this.copy.refusal ?? this.#trouble)?.message ?? '',
+        trouble: (this.copy.refusal ?? this.#lastError)?.message ?? '',
         differences: withDifferences ? differencesIn(state) : [],
       })),
       catalogueJoin: read(async (request) => {
@@ -292,7 +292,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     if ((rowOf()?.standing ?? STANDING.same) === STANDING.same) return '';
     await this.copy.revisit([key], 'settle');
     const row = rowOf();
-    return row === null ? '' : sentenceOf(key, row.standing, row.note);
+    return row === null ? '' : messageAbout(key, row.standing, row.note);
   }
 
   async #requireKnown(brokerGroup: string): Promise<void> {
@@ -305,21 +305,21 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   /** @returns the pause before the next round */
   async #round(): Promise<number> {
     const isJoined = (): boolean => hasJoined(this.head.row.phase);
-    const isEager = this.home === null && this.#roundCount++ < CATALOGUE.eagerLooksMax;
+    const isEager = this.home === null && this.#roundCount++ < CATALOGUE.eagerPollsMax;
     try {
       if (isEager) await this.#context.brokerGroups().refresh?.();
       if (this.isHere) await this.requireSole();
       else await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
       await this.copy.takeSkippedSettings();
-      this.#trouble = null;
+      this.#lastError = null;
       if (isJoined()) return 0;
     } catch (error) {
       if (!isExpected(error)) throw error;
-      if (error instanceof BrokerError) this.#trouble = error;
+      if (error instanceof BrokerError) this.#lastError = error;
     }
-    if (isEager) return CATALOGUE.eagerLookPauseMs;
+    if (isEager) return CATALOGUE.eagerPollPauseMs;
     return this.isHere || this.head.row.phase === 'none'
-      ? CATALOGUE.lookPauseMs
+      ? CATALOGUE.pollPauseMs
       : CATALOGUE.retryPauseMs;
   }
 }

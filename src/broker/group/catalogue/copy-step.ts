@@ -100,7 +100,7 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   return isOrdered || isUnset || note === '' ? taken : step(STANDING.kept, [], note);
 }
 
-/** A group that serves takes a requirement only with the checks of `cluster require` (requirement-keeper.ts). */
+/** A group that serves takes a requirement only with the checks of `cluster require` (requirement-reconciler.ts). */
 function requirementStep(
   { state, nowMs }: Copier,
   wanted: Requirement,

@@ -63,7 +63,7 @@ export function differencesIn(state: DerivedState): readonly CatalogueDifference
   for (const { key, standing, note } of state.rows(catalogueItems).rows()) {
     if (standing === STANDING.same) continue;
     if (
-      found.push({ key, sentence: sentenceOf(key, standing, note) }) >=
+      found.push({ key, sentence: messageAbout(key, standing, note) }) >=
       CATALOGUE.differencesListedMax
     )
       break;
@@ -71,7 +71,7 @@ export function differencesIn(state: DerivedState): readonly CatalogueDifference
   return found;
 }
 
-export function sentenceOf(key: string, standing: string, note: string): string {
+export function messageAbout(key: string, standing: string, note: string): string {
   if (standing === STANDING.same) return '';
   if (standing === STANDING.kept && key === REQUIREMENT_KEY)
     return `another one (catalogue: ${note})`;

@@ -129,7 +129,7 @@ export function openPlacement(topic: string): TopicPlacement {
   return { topic, topicId: '', fixedCount: 0, orderedCount: 0, home: '', ...nowhere };
 }
 
-/** They belong in one entry. A requirement has none: it is a change with checks (requirement-keeper.ts). */
+/** They belong in one entry. A requirement has none: it is a change with checks (requirement-reconciler.ts). */
 export function settingCommands(state: DerivedState, item: CatalogueItem): readonly Command[] {
   const { name } = splitKey(item.key);
   const { createdAtMs: atMs, topic, group, user, limit, membership } = item;

@@ -24,7 +24,7 @@ export const CATALOGUE = {
   deletionsRememberedMax: 10_000,
   retryPauseMs: 500,
   /** A new leader without a catalogue asks the name servers so often: groups that start together meet at once. */
-  eagerLooksMax: 20,
-  eagerLookPauseMs: 250,
-  lookPauseMs: 2_000,
+  eagerPollsMax: 20,
+  eagerPollPauseMs: 250,
+  pollPauseMs: 2_000,
 } as const;

@@ -23,8 +23,8 @@ export function checkKeys(keys: readonly string[]): void {
   const { itemsPerPageMax, keyLengthMax } = CATALOGUE;
   const isShort = (key: string): boolean => Buffer.byteLength(key) <= keyLengthMax;
   if (keys.length <= itemsPerPageMax && keys.every(isShort)) return;
-  const sentence = `Name at most ${itemsPerPageMax} items, each in at most ${keyLengthMax} bytes.`;
-  throw new BrokerError('badRequest', sentence);
+  const message = `Name at most ${itemsPerPageMax} items, each in at most ${keyLengthMax} bytes.`;
+  throw new BrokerError('badRequest', message);
 }
 
 export function readCatalogue(

@@ -1,4 +1,4 @@
-/** The end of a fail-over, at the new leader: the audit trail, the lock of the old site, and the other broker groups. */
+/** The end of a failover, at the new leader: the audit trail, the lock of the old site, and the other broker groups. */
 import { LogIndex, type Term } from '../../../base/units.ts';
 import type { FailOverFinishRequest, Kept } from '../../../protocol/requests/fail-over.ts';
 import type { Command } from '../../../store/state/features/commands.ts';

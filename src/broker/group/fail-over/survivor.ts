@@ -1,4 +1,4 @@
-/** A node's part in a forced fail-over. The command decides (cli/site/fail-over/), and the core acts (raft/fail-over.ts). */
+/** A node's part in a forced failover. The command decides (cli/site/fail-over/), and the core acts (raft/fail-over.ts). */
 import { FAIL_OVERS_MAX, incarnationOfOffset } from '../../../protocol/fork-offsets.ts';
 import {
   FAIL_OVER_TEXT_LENGTH_MAX,
@@ -59,7 +59,7 @@ function standingOf({ replica, settings, state }: Context): NodeStanding {
       `The members of broker group ${groupId} have no regions, so it cannot fail over. \`mq-raft unsafe-recover\` continues from single directories.`,
     );
   }
-  const { catalog } = state.tables;
+  const { messageList } = state.tables;
   let incarnationMax = incarnationOf(term);
   for (const { first } of state.rows(ownSpans).rows()) {
     incarnationMax = Math.max(incarnationMax, incarnationOfOffset(first));
@@ -78,7 +78,11 @@ function standingOf({ replica, settings, state }: Context): NodeStanding {
     ...(loss !== undefined && { loss }),
     lastTerm: replica.log.durable.last.term,
     isServing: replica.leadership() !== null,
-    kept: { lastIndex, messageCount: catalog.next, lastStoredAtMs: catalog.newestStoreTimestampMs },
+    kept: {
+      lastIndex,
+      messageCount: messageList.next,
+      lastStoredAtMs: messageList.newestStoreTimestampMs,
+    },
     members: membership.members.map((member) => ({
       nodeId: member.nodeId,
       raftAddress: member.raftAddress,
@@ -114,7 +118,7 @@ export function checkTexts(...texts: readonly string[]): void {
   if (texts.every(({ length }) => length >= 1 && length <= FAIL_OVER_TEXT_LENGTH_MAX)) return;
   throw new BrokerError(
     'badRequest',
-    `The texts of a fail-over have 1 to ${FAIL_OVER_TEXT_LENGTH_MAX} characters.`,
+    `The texts of a failover have 1 to ${FAIL_OVER_TEXT_LENGTH_MAX} characters.`,
   );
 }
 

@@ -10,8 +10,8 @@ import type { Timer } from '../../../io/clock.ts';
 import { securityText } from '../../../protocol/requests/security.ts';
 import { isMember, isVoter } from '../../../raft/membership.ts';
 import { AUDIT_LINES_MAX } from '../../../store/state/limits.ts';
+import { userText } from '../../common/authorized-users.ts';
 import { FRESHNESS, type Freshness, type Scope } from '../../common/freshness.ts';
-import { userText } from '../../common/principals.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import {

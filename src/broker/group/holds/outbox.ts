@@ -92,7 +92,7 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
       return { holdId: shownPhysicalOf(state, holdId), record };
     }),
   );
-  // A restored log gives out hold ids again, and has a new cluster id. A fail-over changes the shown ids.
+  // A restored log gives out hold ids again, and has a new cluster id. A failover changes the shown ids.
   const { clusterId, groupId } = replica.status();
   const stream = `${groupId} ${clusterId} ${brokerGroup}`;
   const to = state.rows(brokerGroups).get({ brokerGroup })?.heir || brokerGroup;

@@ -1,6 +1,6 @@
 /**
  * The time that goes into the log and by which everything falls due. It is this node's wall clock while that is steady
- * (steady-clock.ts) and near the median of the members' clocks (admin/keepers/clock-keeper.ts); otherwise it is that
+ * (steady-clock.ts) and near the median of the members' clocks (admin/reconcilers/clock-reconciler.ts); otherwise it is that
  * median. Followers keep it too, so the next leader continues with the same time.
  *
  * It pauses instead of stepping back a little. It steps back far only when most clocks were corrected.

@@ -115,9 +115,9 @@ export async function prepareGroupDeletion(
 export function needsSteps({ entryWorkMax, state }: Context, cut: Cut): boolean {
   const { topic, fromQueueId = 0, toQueueId = state.topic(topic)?.queueCount ?? 0 } = cut;
   if (state.featureLevel < STEPWISE_LEVEL) return false;
-  const { consumerOffsets, topicBooks } = state.tables;
+  const { consumerOffsets, topicAccounts } = state.tables;
   const topicNumber = state.topicNumber(topic);
-  const groupCount = topicBooks.get(topicNumber)?.groupCount ?? 0;
+  const groupCount = topicAccounts.get(topicNumber)?.groupCount ?? 0;
   const work =
     groupCount * (toQueueId - fromQueueId) * (WORK.group + WORK.loss) +
     consumerOffsets.inFlightCountOf(topicNumber) * WORK.delivery;

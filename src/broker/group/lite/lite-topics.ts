@@ -44,20 +44,20 @@ import { checkType } from '../produce/message-type.ts';
 import { checkWritable } from '../produce/send-message.ts';
 import { liteChangeOf } from './lite-change.ts';
 import { LiteExpiry } from './lite-expiry.ts';
-import { type LiteClient, LiteKeeper } from './lite-keeper.ts';
 import { placeInHome } from './lite-place.ts';
+import { type LiteClient, LiteReconciler } from './lite-reconciler.ts';
 import { LiteUses } from './lite-uses.ts';
 
 export class LiteTopics implements LeaderTask {
   readonly #context: GroupContext;
   readonly #uses = new LiteUses();
-  readonly #keeper: LiteKeeper;
+  readonly #reconciler: LiteReconciler;
   /** By home, consumer group and client: the order keys of its subscribed lite topics. */
   readonly #orderKeys = new LruCache<string, ReadonlySet<number>>(LIMITS.clientsKnownMax);
 
   constructor(context: GroupContext) {
     this.#context = context;
-    this.#keeper = new LiteKeeper(context, {
+    this.#reconciler = new LiteReconciler(context, {
       uses: this.#uses,
       expiry: new LiteExpiry(context),
       leave: (client) => this.#leave(client),
@@ -67,11 +67,11 @@ export class LiteTopics implements LeaderTask {
   /** Clears the cache, since another leader may have changed the subscriptions. */
   start(): void {
     this.#orderKeys.clear();
-    this.#keeper.start();
+    this.#reconciler.start();
   }
 
   stop(): void {
-    this.#keeper.stop();
+    this.#reconciler.stop();
   }
 
   handlers(): Handlers<'liteSync'> {

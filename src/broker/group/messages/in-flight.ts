@@ -62,7 +62,7 @@ export function handleOf(state: DerivedState, name: DeliveryName): string {
   return encodeReceiptHandle({ ...name, queueOffset: QueueOffset(shown) });
 }
 
-/** @returns null unless the handle is one of ours for this group and topic, and no fail-over has lost its message */
+/** @returns null unless the handle is one of ours for this group and topic, and no failover has lost its message */
 export function handleFor(
   state: DerivedState,
   request: { readonly group: string; readonly topic: string },

@@ -85,11 +85,9 @@ function waitsBeforeSeal(
   const needed = isFirst ? [...survey.heard.keys()] : [from, to];
   const isSilent = [from, to].some((group) => !survey.heard.has(group));
   if (survey.silences.length > 0 && (isFirst || isSilent)) return survey.silences;
-  const trouble = survey.heard.get(to)?.trouble ?? 'has retired';
-  if (trouble !== '') {
-    return [
-      { what: `broker group ${to}, which ${trouble}`, remedy: `mq-raft check --group ${to}` },
-    ];
+  const error = survey.heard.get(to)?.trouble ?? 'has retired';
+  if (error !== '') {
+    return [{ what: `broker group ${to}, which ${error}`, remedy: `mq-raft check --group ${to}` }];
   }
   const behind = needed.filter((group) => held.get(group)?.topicId !== placement.topicId);
   return behind.map((group) => placementWait(topic, group));

@@ -83,9 +83,9 @@ function standingOf(context: GroupContext): Omit<Holdings, 'holdings'> {
   const { clock, counters, state, time } = context;
   const nowMs = clock.monotonicMs();
   const rates = [...counters.traffic.topics().keys()].map((t) => counters.traffic.rateOf(t, nowMs));
-  const windowEndMs = state.tables.catalog.newestStoreTimestampMs + DEDUP_WINDOW_MS;
+  const windowEndMs = state.tables.messageList.newestStoreTimestampMs + DEDUP_WINDOW_MS;
   return {
-    trouble: troubleOf(context),
+    trouble: obstacleOf(context),
     perMinute: Math.round(sum(rates) * SECONDS_PER_MINUTE),
     owedTo: outboundTargets(state),
     ...(awaitsArchive(context) && { awaitsArchive: true }),
@@ -93,7 +93,7 @@ function standingOf(context: GroupContext): Omit<Holdings, 'holdings'> {
   };
 }
 
-function troubleOf({ awaitsRejoin, gate, replica }: GroupContext): string {
+function obstacleOf({ awaitsRejoin, gate, replica }: GroupContext): string {
   if (awaitsRejoin()) return rejoinWaitText(replica);
   try {
     gate.requireRoom();

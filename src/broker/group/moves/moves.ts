@@ -198,10 +198,8 @@ export class Moves {
     }
     for (const group of new Set(moves.flatMap(({ to }) => to))) {
       if (!survey.heard.has(group)) requireAll(survey);
-      const trouble = this.#member(group).isLeaving
-        ? 'is leaving'
-        : survey.heard.get(group)?.trouble;
-      if (trouble !== '') throw refusal(topic, `broker group ${group} ${trouble}`);
+      const error = this.#member(group).isLeaving ? 'is leaving' : survey.heard.get(group)?.trouble;
+      if (error !== '') throw refusal(topic, `broker group ${group} ${error}`);
     }
     return moves;
   }
@@ -327,8 +325,8 @@ export class Moves {
           return openIn.includes(brokerGroup) || queues.some(({ to }) => to === brokerGroup);
         });
     if (arriving === undefined) return row;
-    const sentence = `Topic "${arriving}" is moving to ${brokerGroup}. Wait, or end that with: mq-raft topic move ${arriving} --cancel`;
-    throw new BrokerError('forbidden', sentence);
+    const message = `Topic "${arriving}" is moving to ${brokerGroup}. Wait, or end that with: mq-raft topic move ${arriving} --cancel`;
+    throw new BrokerError('forbidden', message);
   }
 
   #member(brokerGroup: string) {

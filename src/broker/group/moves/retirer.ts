@@ -1,7 +1,7 @@
 /**
  * Empties the broker groups that are leaving, and retires each when nothing is left in it. Runs in the catalogue's leader.
  *
- * Invariant: a group gets its heir only after two looks in a row have found nothing, each begun with every group's copy of
+ * Invariant: a group gets its successor only after two looks in a row have found nothing, each begun with every group's copy of
  * the catalogue up to date. The second sees what was under way during the first.
  */
 
@@ -219,7 +219,7 @@ export class Retirer {
     const waits = [...silences];
     const { knownNamelessPullers = [], namelessPullers = [] } = heard.get(leaving) ?? {};
     const warnings = knownNamelessPullers.map((group) => namelessWarning(group, leaving));
-    // The name of a home goes to its heir, which could not tell their offsets from those of its own queues.
+    // The name of a home goes to its successor, which could not tell their offsets from those of its own queues.
     for (const group of new Set(isHome ? [...namelessPullers, ...knownNamelessPullers] : [])) {
       waits.push({
         what: `the consumers of ${group}, whose client does not send the broker name, to stop pulling from ${leaving}`,
@@ -307,7 +307,7 @@ export class Retirer {
         phase: 'done',
         details: worded('heir', { heir }),
       };
-      // The catalogue's group cannot retire, so an heir never needs one itself.
+      // The catalogue's group cannot retire, so a successor never needs one itself.
       await log.write([{ kind: 'brokerGroupPut', brokerGroup, ...row, heir }, log.note(note)]);
     });
     return [];

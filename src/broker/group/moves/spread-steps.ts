@@ -67,18 +67,18 @@ export class SpreadSteps {
     if (behind.length > 0) return behind.map((group) => placementWait(topic, group));
     const closing = open.filter((group) => !targets.includes(group));
     if (closing.length === 0) return [];
-    const troubles = targets.flatMap((group): readonly Wait[] => {
-      const trouble = survey.heard.get(group)?.trouble ?? 'has retired';
-      return trouble === ''
+    const errors = targets.flatMap((group): readonly Wait[] => {
+      const error = survey.heard.get(group)?.trouble ?? 'has retired';
+      return error === ''
         ? []
         : [
             {
-              what: `broker group ${group}, which ${trouble}`,
+              what: `broker group ${group}, which ${error}`,
               remedy: `mq-raft check --group ${group}`,
             },
           ];
     });
-    if (troubles.length > 0) return troubles;
+    if (errors.length > 0) return errors;
     const waits = await this.#prepare(facts, targets);
     if (waits.length > 0) return waits;
     if (home !== '' && placement.home !== home) return this.#announce(facts, home);

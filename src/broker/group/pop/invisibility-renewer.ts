@@ -166,7 +166,7 @@ export class InvisibilityRenewer implements LeaderTask {
     );
   }
 
-  /** A fail-over may have lost its acknowledgement, which the client will not repeat. A delivery id begins with its term. */
+  /** A failover may have lost its acknowledgement, which the client will not repeat. A delivery id begins with its term. */
   #isOfLostSite({ deliveryId }: InFlight): boolean {
     const { incarnation } = this.#context.state.forks;
     return incarnation > 0 && Number.parseInt(deliveryId, 36) < firstTermOf(incarnation);

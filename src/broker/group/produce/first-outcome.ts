@@ -17,7 +17,7 @@ import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { OUTCOMES } from '../transactions/end-transaction.ts';
 import type { Attempt, MessagePlace } from './pending-send.ts';
 
-export interface OutcomeJudge {
+export interface OutcomeContext {
   readonly state: DerivedState;
   readonly nowMs: number;
   readonly transactions: TransactionSettings;
@@ -30,9 +30,9 @@ export interface OutcomeJudge {
 export function firstOutcomesOf(
   { message, sender }: Attempt,
   copies: readonly StoredMessage[],
-  judge: OutcomeJudge,
+  context: OutcomeContext,
 ): readonly MessagePlace[] {
-  const { state } = judge;
+  const { state } = context;
   const { topic, messageId, isTraced: isClassic = false } = message;
   const queued = copies.filter((copy) => !isHeld(copy) && isInQueue(state, topic, copy));
   const passed = copies.filter((copy) => isHeld(copy) && isPassedOn(state, topic, copy));
@@ -56,7 +56,7 @@ export function firstOutcomesOf(
         hold === null
           ? wasDelivered(copy, [...queued, ...passed]) &&
             (isSameRequest || !mayBeCarried(state, message))
-          : holdStands(hold, message, isSameRequest, judge);
+          : holdStands(hold, message, isSameRequest, context);
       if (stands)
         outcomes.push({ ...heldPlaceOf(state, { topic, messageId, holdId }, queueId), ...first });
     } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy, copies, state))) {
@@ -122,7 +122,7 @@ function holdStands(
   { holdId, holdKind, outcome, rounds, dueMs }: Hold,
   message: OutgoingMessage,
   isSameRequest: boolean,
-  { state, nowMs, transactions }: OutcomeJudge,
+  { state, nowMs, transactions }: OutcomeContext,
 ): boolean {
   if (holdKind === HOLD_KIND.ended) {
     const isCommittedCopy = (place: MessagePlace) =>

@@ -134,8 +134,8 @@ export class RecentSends {
     }
     const { taken } = attempt;
     const { time, transactions } = this.#options;
-    const judge = { state: this.#replica.state, nowMs: time.nowMs(), transactions };
-    const all = firstOutcomesOf(attempt, copies, judge);
+    const context = { state: this.#replica.state, nowMs: time.nowMs(), transactions };
+    const all = firstOutcomesOf(attempt, copies, context);
     // An object that two sends have stored is sent on purpose. The log shows that also when their nodes have stopped.
     attempt.isRepeat ||= attempt.isClassic && new Set(all.map(sendOf)).size > 1;
     const outcomes = attempt.isRepeat ? all.filter((each) => !isOfOtherSend(each)) : all;

@@ -1,7 +1,7 @@
 /** Reads and validates the drafts of a request (protocol/message-draft.ts). Plain ones are not decoded. */
 import { viewOf } from '../../../base/bytes.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
-import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
+import type { ByteRange } from '../../../protocol/message/message-index-fields.ts';
 import { type MessageLayout, QUEUE_ID_AT } from '../../../protocol/message/message-record.ts';
 import { ANY_QUEUE, hasPlainHead } from '../../../protocol/message-draft.ts';
 import { IndexTerms, idHashOf } from '../../../store/state/tables/messages/index-terms.ts';
@@ -15,7 +15,7 @@ import { refuse } from './proposed-sends.ts';
 
 interface DraftsToSend extends SendDraftsRequest {
   /** Where the id lies within each draft, if this process wrote and validated the drafts. The codec does not carry it. */
-  readonly checkedIds?: readonly (ByteSpan | null)[];
+  readonly checkedIds?: readonly (ByteRange | null)[];
   /** By user, from this leader's own check of principals (cluster/rule-versions.ts). The codec does not carry it. */
   readonly refusals?: ReadonlyMap<string, BrokerError>;
 }
@@ -61,7 +61,7 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
       refusal: null,
     };
     try {
-      // Access control has judged the topics that the request names. Validation refuses a send with several topics.
+      // Access control has authorized the topics that the request names. Validation refuses a send with several topics.
       if (!topics.has(topic)) throw invalidDraft('is for a topic that the request does not name');
       const mayCopy = drafted === undefined || isUnchanged(drafted, layout);
       const id = mayCopy ? plainIdOf(view, layout, checkedIds?.[number]) : null;
@@ -98,7 +98,7 @@ function isUnchanged({ count }: DraftedSend, layout: MessageLayout): boolean {
 function plainIdOf(
   view: DataView,
   layout: MessageLayout,
-  known?: ByteSpan | null,
+  known?: ByteRange | null,
 ): PlainProperties | null {
   if (known) {
     const [from, to] = [layout.at + known.from, layout.at + known.to];

@@ -17,13 +17,13 @@ export type SendRightsOptions = Pick<GroupContext, 'state' | 'fence' | 'brokerGr
 export class SendRights {
   readonly #options: SendRightsOptions;
   readonly #isLeaving: boolean;
-  readonly #heir: string;
+  readonly #successor: string;
 
   constructor(options: SendRightsOptions) {
     const own = options.state.rows(brokerGroups).get({ brokerGroup: options.groupId });
     this.#options = options;
     this.#isLeaving = own?.isLeaving ?? false;
-    this.#heir = own?.heir ?? '';
+    this.#successor = own?.heir ?? '';
   }
 
   /** Applies to new messages. A duplicate gets its receipt wherever it is found. */
@@ -43,7 +43,7 @@ export class SendRights {
       return brokerError('topicBecomingFixed', { topic });
     }
     const closed = layout?.placement.closed ?? [];
-    if (this.#heir !== '') return topicClosed(topic, this.#heir);
+    if (this.#successor !== '') return topicClosed(topic, this.#successor);
     const wouldCreate = this.#isLeaving && state.topic(topic) === null;
     if (!wouldCreate && !closed.includes(groupId)) return null;
     if (isOrderedSend(send)) {

@@ -1,8 +1,8 @@
 /**
  * The queue locks of a fixed topic are kept by the broker group that answers to the name of its home. When that name
- * passes to an heir, members may still hold locks of the retired group, or get them from a node that has not heard yet.
+ * passes to a successor, members may still hold locks of the retired group, or get them from a node that has not heard yet.
  *
- * Invariant: until those can no longer be in use, the heir gives a member a new lock only if the retired group does too.
+ * Invariant: until those can no longer be in use, the successor gives a member a new lock only if the retired group does too.
  */
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -40,14 +40,14 @@ export async function unclaimedQueues(
   const layout = state.layout(topic);
   if (!isFixed(layout)) return queueIds;
   const { home } = layout.placement;
-  const keepers = [home, ...state.heirsOf(home)];
-  if (isForHeir === true ? !keepers.includes(groupId) : keepers.at(-1) !== groupId) {
+  const holders = [home, ...state.successorsOf(home)];
+  if (isForHeir === true ? !holders.includes(groupId) : holders.at(-1) !== groupId) {
     throw new BrokerError(
       'timeout',
-      `Broker group ${keepers.at(-1)} keeps the queue locks of topic "${topic}".`,
+      `Broker group ${holders.at(-1)} keeps the queue locks of topic "${topic}".`,
     );
   }
-  const before = keepers[keepers.indexOf(groupId) - 1];
+  const before = holders[holders.indexOf(groupId) - 1];
   if (before === undefined) return queueIds;
   const untilMs = (await inheritedAtMs(context, before)) + LIMITS.handOverMs;
   if (time.nowMs() >= untilMs) return queueIds;

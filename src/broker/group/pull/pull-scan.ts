@@ -78,7 +78,7 @@ export function spanEndOf(state: DerivedState, { epoch = 0, queueId, topic }: Pu
 }
 
 /**
- * In a queue that has moved, only the whole chain of spans tells where a pending reset leads. A fail-over may have lost
+ * In a queue that has moved, only the whole chain of spans tells where a pending reset leads. A failover may have lost
  * that the queue is pulled here, and then only an earlier span has the reset.
  */
 export function mustResolveReset(state: DerivedState, queue: PulledQueue): boolean {

@@ -24,7 +24,7 @@ import type { GroupQueue } from '../messages/queues.ts';
 import { firstLeftOf, hasOffset } from './pull-scan.ts';
 
 /**
- * Whether a member may have a position in a queue that the log does not show as pulled: a fail-over may have lost its first
+ * Whether a member may have a position in a queue that the log does not show as pulled: a failover may have lost its first
  * pull, or pop consumers have taken over while it paused. A reset or a replay then stays pending until a member has come.
  */
 export function mayHaveUnseenMember(state: DerivedState, group: string, topic: string): boolean {

@@ -222,7 +222,7 @@ async function popMode(request: PopModeRequest, context: GroupContext): Promise<
   const { group, topic, wanted } = request;
   checkGroupName(group);
   if (state.topic(topic) === null) throw topicNotFound(topic);
-  if (wanted !== null) await setAtHeir(request, context);
+  if (wanted !== null) await setAtSuccessor(request, context);
   const topicNumber = state.topicNumber(topic);
   const isPop = state.rows(popModes).get({ topicNumber, group }) !== null;
   if (wanted === null || wanted === isPop) return isPop;
@@ -232,7 +232,7 @@ async function popMode(request: PopModeRequest, context: GroupContext): Promise<
 }
 
 /** The catalogue's group answers to this group's name once this one has retired, so it needs the mode too. */
-async function setAtHeir(
+async function setAtSuccessor(
   request: PopModeRequest,
   { brokerGroups, catalogue }: GroupContext,
 ): Promise<void> {

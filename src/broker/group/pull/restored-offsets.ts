@@ -35,7 +35,7 @@ export class RestoredOffsets {
   }
 }
 
-/** Whether the group was restored and has not rejoined yet. A fail-over gives out no offset twice. */
+/** Whether the group was restored and has not rejoined yet. A failover gives out no offset twice. */
 export function isRestored({ awaitsRejoin, replica }: GroupContext): boolean {
   return awaitsRejoin() && isSuccessor(replica.status().clusterId);
 }

@@ -1,5 +1,5 @@
 /**
- * Serves a pull from one span of a fixed queue (ADR-23), or after a fail-over. The request and its answer have shown
+ * Serves a pull from one span of a fixed queue (ADR-23), or after a failover. The request and its answer have shown
  * offsets; the services behind this file see local ones. Where a pull goes next is decided by the node that was asked
  * (cluster/queue-pulls.ts).
  */

@@ -29,7 +29,7 @@ interface Look<Result> {
 
 export class PacedScan<Result> {
   readonly #options: PacedScanOptions<Result>;
-  #look: Look<Result> | null = null;
+  #poll: Look<Result> | null = null;
   #looking: Promise<Result> | null = null;
   #isClosed = false;
 
@@ -39,12 +39,12 @@ export class PacedScan<Result> {
 
   /** The result of the last scan. One that needs no pause has ended when `latest` returns. */
   get known(): Result | null {
-    return this.#look?.result ?? null;
+    return this.#poll?.result ?? null;
   }
 
   latest(): Promise<Result> {
     const { clock, outdatedMsMax = Number.POSITIVE_INFINITY, version } = this.#options;
-    const known = this.#look;
+    const known = this.#poll;
     const isOfNow =
       known !== null && (known.version === version() || clock.monotonicMs() < known.untilMs);
     if (isOfNow) return Promise.resolve(known.result);
@@ -77,7 +77,7 @@ export class PacedScan<Result> {
       workMs += nowMs - sliceAtMs;
       if (step.done === true) {
         const untilMs = nowMs + Math.max(LIMITS.ageMsMin, workMs / LIMITS.workShareMax);
-        this.#look = { result: step.value, version, untilMs, workMs };
+        this.#poll = { result: step.value, version, untilMs, workMs };
         return step.value;
       }
       await new Promise<void>((resolve) => void clock.setTimer(0, resolve));

@@ -1,5 +1,5 @@
 /**
- * Stores the messages of a log that a fail-over lost. A message keeps its id, born time and properties, so a later retry
+ * Stores the messages of a log that a failover lost. A message keeps its id, born time and properties, so a later retry
  * of its producer is recognised. A delayed one keeps its due time; an undecided one is checked with its producer again.
  *
  * Invariant: each is stored once, because `resendAdvance` is in the same entry, and one request runs at a time.
@@ -188,7 +188,7 @@ class Resend {
     if (found.createdOffset >= forkOffset && !allowsNewTopics) {
       throw new BrokerError(
         'forbidden',
-        `Topic "${topic}" was created after the fail-over, and may not be the one that had the message. If it is, add --into-new-topics.`,
+        `Topic "${topic}" was created after the failover, and may not be the one that had the message. If it is, add --into-new-topics.`,
       );
     }
     checkWritable(found.config);
@@ -205,7 +205,7 @@ class Resend {
     if (refusal !== null) throw refusal;
   }
 
-  /** The fail-over may have lost the commands that the first such message needed. */
+  /** The failover may have lost the commands that the first such message needed. */
   async #prepareQueue({ messageGroup, priority = 0, topic }: OutgoingMessage): Promise<void> {
     const { metadata, state } = this.#context;
     if (messageGroup !== undefined) {

@@ -1,4 +1,4 @@
-/** The extent of the terms of this log: recorded once after each fail-over, and read from the log for the time since. */
+/** The extent of the terms of this log: recorded once after each failover, and read from the log for the time since. */
 import { assert } from '../../../base/assert.ts';
 import { LogIndex, Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';

@@ -54,8 +54,8 @@ export async function standingsOfOthers(context: Context): Promise<Standings> {
     });
   }
   if (retired.has(groupId)) {
-    const sentence = `Broker group ${groupId} has retired, and cannot rejoin. To read its backup, restore it without --rejoin.`;
-    throw new BrokerError('forbidden', sentence);
+    const message = `Broker group ${groupId} has retired, and cannot rejoin. To read its backup, restore it without --rejoin.`;
+    throw new BrokerError('forbidden', message);
   }
   const standings = new Map<string, AnswerTo<CatalogueStandingRequest>>();
   for (const [brokerGroup, answer] of answers) {

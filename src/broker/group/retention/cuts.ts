@@ -32,7 +32,7 @@ export class CutBatches {
     const state = this.#state;
     const queueCount = state.topic(topic)?.queueCount ?? 0;
     const full: (readonly Cut[])[] = [];
-    const groupCount = state.tables.topicBooks.get(state.topicNumber(topic))?.groupCount ?? 0;
+    const groupCount = state.tables.topicAccounts.get(state.topicNumber(topic))?.groupCount ?? 0;
     const weight = 1 + groupCount / GROUPS_PER_QUEUE_COST;
     let fromQueueId = 0;
     let countBefore = this.#queueCount;

@@ -30,7 +30,7 @@ export class RetentionOutlook {
       version: () =>
         `${state.appliedIndex} ${Math.floor(clock.monotonicMs() / LAG_WATCH.ageMsMin)}`,
     });
-    context.gate.explainFullDisk(() => this.#holderSentence());
+    context.gate.explainFullDisk(() => this.#holderMessage());
   }
 
   handlers(): Handlers<'retentionOutlook'> {
@@ -67,7 +67,7 @@ export class RetentionOutlook {
   }
 
   /** Empty if nobody holds the log. */
-  #holderSentence(): Worded {
+  #holderMessage(): Worded {
     if (!new Needs(this.#context.state.tables).keepsAny) return verbatim('');
     runInBackground(async () => void (await this.latest()));
     const holders = this.#scan.known?.holders;
@@ -75,11 +75,11 @@ export class RetentionOutlook {
       return joined('paragraph', [verbatim(''), worded('checkNamesHolders')]);
     const [first] = holders;
     if (first === undefined) return verbatim('');
-    const sentences = [
+    const messages = [
       worded('unconsumedKept', { holder: holderPhrase(first), remedy: wayOutPhrase(first) }),
       ...(first.isOverdue ? [] : [worded('retentionKeepsToo')]),
       ...(holders.length > 1 ? [worded('checkNamesOthers')] : []),
     ];
-    return joined('paragraph', [verbatim(''), ...sentences]);
+    return joined('paragraph', [verbatim(''), ...messages]);
   }
 }

@@ -25,7 +25,7 @@ import { linksBefore, requireLayout, spanResetKey } from './span-states.ts';
 type Lane = Readonly<Record<'group' | 'topic' | 'topicId', string>>;
 type Part = SpanResetRequest['queues'][number];
 
-interface ChainSpan extends SpanState {
+interface ResetSpan extends SpanState {
   readonly brokerGroup: string;
 }
 
@@ -74,7 +74,7 @@ async function chainsOf(
   lane: Lane,
   queueIds: readonly number[],
   to: ResetTarget,
-): Promise<readonly (readonly ChainSpan[])[]> {
+): Promise<readonly (readonly ResetSpan[])[]> {
   const { groupId, state } = context;
   const { queues } = requireLayout(state, lane);
   const holders = new Set<string>();
@@ -108,7 +108,7 @@ function queueIsMoving(topic: string, queueId: number): BrokerError {
   return brokerError('queueMoving', { queueId, topic });
 }
 
-function planOf(chain: readonly ChainSpan[], target: ResetTarget, nowMs: number): QueuePlan {
+function planOf(chain: readonly ResetSpan[], target: ResetTarget, nowMs: number): QueuePlan {
   const last = chain.at(-1)!; // the owner has a span
   const firstBy = (name: 'min' | 'nextOffset' | 'atTime'): number =>
     (chain.find((span) => span[name] < span.end) ?? last)[name];

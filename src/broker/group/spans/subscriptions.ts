@@ -80,8 +80,8 @@ export async function recordSubscriptions(
 ): Promise<readonly number[]> {
   const { metadata, proposer } = context;
   if (subscriptions.length > SUBSCRIPTION_TELLING.perCallMax) {
-    const sentence = `Tell ${SUBSCRIPTION_TELLING.perCallMax} subscriptions at most.`;
-    throw new BrokerError('badRequest', sentence);
+    const message = `Tell ${SUBSCRIPTION_TELLING.perCallMax} subscriptions at most.`;
+    throw new BrokerError('badRequest', message);
   }
   for (const { group, topic } of subscriptions) {
     checkGroupName(group);

@@ -38,7 +38,7 @@ export class StandbyLag {
   #isMarking = false;
   /** Set while a new leader waits for its standbys to say where they are. */
   #firstWordUntilMs: number | null = null;
-  #nextLook: Promise<void> | null = null;
+  #nextPoll: Promise<void> | null = null;
   #onLook = (): void => {};
 
   constructor(options: StandbyLagOptions) {
@@ -72,10 +72,10 @@ export class StandbyLag {
   /** What a send should wait for before it is refused; null: nothing. */
   waitOf(count: number): Promise<void> | null {
     if (this.#firstWordUntilMs === null || this.#fits(count)) return null;
-    this.#nextLook ??= new Promise((resolve) => {
+    this.#nextPoll ??= new Promise((resolve) => {
       this.#onLook = resolve;
     });
-    return this.#nextLook;
+    return this.#nextPoll;
   }
 
   /** Call `admit` in the same turn. @throws BrokerError standbyBehind */
@@ -113,13 +113,15 @@ export class StandbyLag {
     const { replica, time } = this.#options;
     const positions = this.#isLeading ? this.#positions.all() : [];
     if (positions.length === 0) return null;
-    const { catalog } = replica.state.tables;
+    const { messageList } = replica.state.tables;
     const members = positions.map(({ nodeId, region, isConnected, isExact, messageCount }) => {
-      const lagMessages = Math.max(0, catalog.next - messageCount);
+      const lagMessages = Math.max(0, messageList.next - messageCount);
       // Retention may have removed the oldest. Those are at least as old as what it has kept.
-      const oldest = Math.max(messageCount, catalog.first);
+      const oldest = Math.max(messageCount, messageList.first);
       const storedAtMs =
-        oldest < catalog.next ? catalog.storeTimestampMs(oldest) : catalog.newestStoreTimestampMs;
+        oldest < messageList.next
+          ? messageList.storeTimestampMs(oldest)
+          : messageList.newestStoreTimestampMs;
       const lagMs = lagMessages === 0 ? 0 : Math.max(0, Math.round(time.nowMs() - storedAtMs));
       return { nodeId, region, isConnected, isExact, lagMessages, lagMs };
     });
@@ -127,7 +129,7 @@ export class StandbyLag {
   }
 
   get #storedCount(): number {
-    return this.#options.replica.state.tables.catalog.next;
+    return this.#options.replica.state.tables.messageList.next;
   }
 
   /** Looks at the standbys only if the last look says no, which keeps the cost off the path of most sends. */
@@ -150,10 +152,10 @@ export class StandbyLag {
     const { membership } = this.#options.replica.status().membership;
     const countMax = membership.policy?.standbyLagMaxMessages ?? null;
     this.#countMax = standbysOf(membership).length > 0 ? countMax : null;
-    this.#look();
+    this.#poll();
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock } = this.#options;
     this.#timer?.cancel();
     const positions = this.#refresh();
@@ -164,12 +166,12 @@ export class StandbyLag {
     runInBackground(() => this.#positions.readOld());
     runInBackground(() => this.#mark(positions));
     const delayMs =
-      this.#firstWordUntilMs === null ? STANDBYS.lookPeriodMs : STANDBYS.firstWordLookMs;
-    this.#timer = clock.setTimer(delayMs, () => this.#look());
+      this.#firstWordUntilMs === null ? STANDBYS.pollPeriodMs : STANDBYS.firstWordPollMs;
+    this.#timer = clock.setTimer(delayMs, () => this.#poll());
   }
 
   #wake(): void {
-    this.#nextLook = null;
+    this.#nextPoll = null;
     this.#onLook();
   }
 

@@ -1,6 +1,6 @@
 /**
  * How many of the group's messages each standby has on disk, as one leadership knows it. Messages are counted as the
- * catalog numbers them: every message record of the log, from the first for ever.
+ * message list numbers them: every message record of the log, from the first for ever.
  *
  * Invariant: a count is never higher than the truth, and covers only messages that are applied here.
  */
@@ -87,10 +87,13 @@ export class StandbyPositions {
 
   #count(nodeId: NodeId, index: LogIndex, endOffset: PhysicalOffset): void {
     const { state } = this.#replica;
-    // The catalog cannot count before the start of the log.
+    // The message list cannot count before the start of the log.
     if (index === 0 || index + 1 < state.logStart.index) return;
     if (this.#counted.get(nodeId)?.index === index) return;
-    this.#counted.set(nodeId, { index, messageCount: state.tables.catalog.numberAt(endOffset) });
+    this.#counted.set(nodeId, {
+      index,
+      messageCount: state.tables.messageList.numberAt(endOffset),
+    });
   }
 
   #reachedBy({ matchIndex }: PeerStatus): LogIndex {

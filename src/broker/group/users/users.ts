@@ -18,6 +18,7 @@ import type { ClusterKeys } from '../../../protocol/security/signature.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
+import { authorize } from '../../common/authorize.ts';
 import type {
   AccessExplainRequest,
   AccessPutRequest,
@@ -28,7 +29,6 @@ import type {
   UserChangeRequest,
   UserDescription,
 } from '../../common/broker-api.ts';
-import { judge } from '../../common/judge.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits.ts';
 import { isReservedKind, quoted } from '../../common/names.ts';
 import { openSecret, sealSecret } from '../../common/secret-seal.ts';
@@ -140,7 +140,7 @@ export class Users {
     const user = this.#context.state.access.user(request.user);
     if (user === null || !user.isEnabled) return { isAllowed: false, why: 'noUser', rule: null };
     const need = { resource, name: resource === 'cluster' ? '' : name, anyOf: [action] };
-    const verdict = judge(user, need, from);
+    const verdict = authorize(user, need, from);
     const rule = verdict.why === 'rule' ? describeRule(verdict.rule) : null;
     return { isAllowed: verdict.isAllowed, why: verdict.why, rule };
   }

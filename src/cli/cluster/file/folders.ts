@@ -22,7 +22,7 @@ const FILE_MODE = 0o644;
 const TOKEN_LEFT_MS_MIN = 3_600_000;
 
 /**
- * What was begun and has not been seen to serve. Without this record, a broker group that is down would look like a new
+ * Records the steps that were started and whose nodes have not served yet. Without this record, a broker group that is down would look like a new
  * one, and founders' folders for it could start a second history.
  */
 export interface Founding {

@@ -235,7 +235,7 @@ test('a heir that dies after the force is given up, and stops when it returns', 
   match(failures[0]!.message, /incarnation 3/);
 });
 
-test('two fail-overs that know nothing of each other take different numbers, and a name server stops the lower', async (t) => {
+test('two failovers that know nothing of each other take different numbers, and a name server stops the lower', async (t) => {
   const sites = await TwoSites.open(t, { voters: ['east'], standbyCount: 2 });
   await sites.kill('s2');
   // The two standbys now know different members, and `a0` sorts before both.

@@ -1,4 +1,4 @@
-/** Decides what a fail-over does with one broker group, and what it can lose. Pure. */
+/** Decides what a failover does with one broker group, and what it can lose. Pure. */
 import type { Kept, Loss } from '../../../protocol/requests/fail-over.ts';
 import { liftPhrase, type SitesReport } from '../../../protocol/requests/sites.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';

@@ -1,11 +1,11 @@
 /**
- * Carries out a fail-over. The command keeps no state: whatever an interruption leaves is found by the next survey, and
+ * Carries out a failover. The command keeps no state: whatever an interruption leaves is found by the next survey, and
  * either finished or begun again under a higher incarnation.
  */
 import { delay } from '../../../io/pause.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../protocol/broker-api.ts';
 import type { FailOverFinishRequest } from '../../../protocol/requests/fail-over.ts';
-import { heirOf } from '../../../raft/incarnation.ts';
+import { successorOf } from '../../../raft/incarnation.ts';
 import { incarnationAfter } from '../../../store/state/features/forks/seats.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import type { FinishPlan, ForcePlan } from './plan.ts';
@@ -42,11 +42,11 @@ export async function force(
     if (answer instanceof BrokerError) return answer;
     survivors.push(answer.survivor);
   }
-  const heirId = heirOf(survivors)?.nodeId;
-  const heir = nodes.find(({ nodeId }) => nodeId === heirId);
-  if (heir === undefined) return new BrokerError('internal', 'No fenced node is the heir.');
-  const request = { ...step, nodeId: heir.nodeId, id: environment.newId(), survivors, loss };
-  const forced = await ask(invocation, heir, { kind: 'failOverForce', ...request });
+  const successorId = successorOf(survivors)?.nodeId;
+  const successor = nodes.find(({ nodeId }) => nodeId === successorId);
+  if (successor === undefined) return new BrokerError('internal', 'No fenced node is the heir.');
+  const request = { ...step, nodeId: successor.nodeId, id: environment.newId(), survivors, loss };
+  const forced = await ask(invocation, successor, { kind: 'failOverForce', ...request });
   return forced instanceof BrokerError ? forced : null;
 }
 

@@ -6,7 +6,7 @@ import { recordJson } from '../../log/log-records.ts';
 import { jsonLine } from '../../output/json.ts';
 import { textOrNull } from '../../output/log-words.ts';
 import { plural, printable, timeText } from '../../output/text.ts';
-import type { JudgedItem, JudgedMessage, MessageState } from './run.ts';
+import type { AssessedItem, AssessedMessage, MessageState } from './run.ts';
 
 const STATE_TEXTS: Readonly<Record<MessageState, string>> = {
   lacking: 'lacking',
@@ -39,7 +39,7 @@ export function directoryJson(log: OldLog): string {
   });
 }
 
-export function itemText(item: JudgedItem): string {
+export function itemText(item: AssessedItem): string {
   if (item.kind === 'unreadable') {
     return `entries ${item.from} to ${item.to} are damaged or expired in every given directory\n`;
   }
@@ -57,7 +57,7 @@ export function itemText(item: JudgedItem): string {
   return `${printable(words.join('  '))}\n`;
 }
 
-function subjectText(item: Exclude<JudgedItem, { kind: 'unreadable' }>): string {
+function subjectText(item: Exclude<AssessedItem, { kind: 'unreadable' }>): string {
   if (item.kind === 'acknowledgement') return `${item.topic} by ${item.group}`;
   if (item.kind === 'decision') return `${item.topic} ${item.outcome}`;
   if (item.kind === 'change') {
@@ -67,11 +67,11 @@ function subjectText(item: Exclude<JudgedItem, { kind: 'unreadable' }>): string 
   return form === 'plain' ? topic : `${topic} ${form}`;
 }
 
-function formOf({ found: { form, role } }: JudgedMessage): string {
+function formOf({ found: { form, role } }: AssessedMessage): string {
   return role === 'sentBack' ? role : form;
 }
 
-function stateText({ reason, state }: JudgedMessage): string {
+function stateText({ reason, state }: AssessedMessage): string {
   return reason === '' ? STATE_TEXTS[state] : `${STATE_TEXTS[state]}: ${reason}`;
 }
 
@@ -80,7 +80,7 @@ function certaintyOf({ isCommitted }: { readonly isCommitted: boolean }): string
 }
 
 /** @param hasBody a message comes with its whole record, as `log dump` shows it */
-export function itemJson(item: JudgedItem, hasBody: boolean): string {
+export function itemJson(item: AssessedItem, hasBody: boolean): string {
   if (item.kind === 'unreadable') {
     return jsonLine({ kind: 'lostEntries', from: String(item.from), to: String(item.to) });
   }
@@ -144,7 +144,7 @@ export class Tally {
   };
   unreadableCount = 0;
 
-  add(item: JudgedItem): void {
+  add(item: AssessedItem): void {
     if (item.kind === 'unreadable') this.unreadableCount += item.to - item.from + 1;
     else this.counts[item.kind][item.isCommitted ? 'committed' : 'unknown']++;
     if (item.kind === 'message') this.states[item.state]++;

@@ -165,7 +165,7 @@ test('what a new pulling consumer sent back is restored, unless the message itse
   deepEqual(await idsAt(survivor, 'audit', `%DLQ%${GROUP}`), ['dead']);
 });
 
-test('a send-back is only listed if the fail-over has rewound its consumer', async () => {
+test('a send-back is only listed if the failover has rewound its consumer', async () => {
   const main = await openMainSite();
   const [{ physicalOffset } = { physicalOffset: PhysicalOffset(0) }] = await main.send({
     messageId: 'retried',
@@ -210,7 +210,7 @@ test('a recalled message is not delivered, whichever disk comes first', async ()
   }
 });
 
-test('the directory of a fail-over that has lost against another one is reconciled like any other', async () => {
+test('the directory of a failover that has lost against another one is reconciled like any other', async () => {
   const main = await openMainSite();
   const fewer = keptCountOf(main);
   await sendAll(main, 'a');
@@ -366,7 +366,7 @@ test('a message waits for its topic, and enters a new one only on request', asyn
   deepEqual(await idsAt(survivor, 'audit', 'refunds'), ['homeless']);
 });
 
-test('after a second fail-over, what was sent again and lost again is stored once', async () => {
+test('after a second failover, what was sent again and lost again is stored once', async () => {
   const first = await openMainSite();
   const firstCount = keptCountOf(first);
   await sendAll(first, 'a');

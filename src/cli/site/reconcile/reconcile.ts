@@ -18,8 +18,8 @@ import type { Invocation } from '../../invocation/invocation.ts';
 import { Progress } from '../../invocation/progress.ts';
 import type { Verb } from '../../invocation/verb.ts';
 import {
+  explainReadError,
   openStoreDirectory,
-  readingTrouble,
   type StoreDirectory,
 } from '../../log/log-directory.ts';
 import { withBrokerGroup } from '../../output/json.ts';
@@ -32,7 +32,7 @@ import {
   summaryText,
   Tally,
 } from './output.ts';
-import { type JudgedItem, reconcileBranches } from './run.ts';
+import { type AssessedItem, reconcileBranches } from './run.ts';
 
 /** The leader may read many old entries for one answer. */
 const CALL_TIMEOUT_MS = 60_000;
@@ -48,7 +48,7 @@ interface ReconcileOptions {
 export const reconcileVerb: Verb = {
   name: 'reconcile',
   short: null,
-  description: 'list what a fail-over has lost, from directories of the old site',
+  description: 'list what a failover has lost, from directories of the old site',
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
 
@@ -61,7 +61,7 @@ Examples:
       .option('--export <file>', 'also write the list as JSON lines, with the bodies')
       .option('--overwrite', 'let --export replace a file that has another list')
       .option('--resend', 'store the messages that the survivors lack')
-      .option('--into-new-topics', 'also in topics that were created after the fail-over')
+      .option('--into-new-topics', 'also in topics that were created after the failover')
       .option('--even-if-recalled', 'also delayed messages, though the list is incomplete')
       .action((names: string[], options: ReconcileOptions, self: Command) =>
         run(
@@ -142,7 +142,7 @@ async function byBrokerGroup(invocation: Invocation, directories: readonly strin
   const known = (await severalGroups(invocation, { usesClient: true })) ?? [];
   for (const directory of directories) {
     const { names } = await viewStore(invocation.environment.stores.disk, directory).catch(
-      (error: unknown) => Promise.reject(readingTrouble(error, directory)),
+      (error: unknown) => Promise.reject(explainReadError(error, directory)),
     );
     // A directory with a damaged superblock is refused by the reader, which names the cause.
     const brokerGroup =
@@ -221,7 +221,7 @@ async function read(
   } catch (error) {
     throw error instanceof NotReconcilable
       ? refusal(error.message)
-      : readingTrouble(error, directory);
+      : explainReadError(error, directory);
   }
 }
 
@@ -235,7 +235,7 @@ async function list(
   invocation: Invocation,
   { history, logs }: Comparison,
   options: ReconcileOptions,
-  onItem: (item: JudgedItem) => Promise<void>,
+  onItem: (item: AssessedItem) => Promise<void>,
 ): Promise<void> {
   const { environment, signal } = invocation;
   const { disk, scratch } = environment.stores;
@@ -278,8 +278,8 @@ async function exporting(
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     const todo = 'rerun the command: no message is stored twice';
-    const trouble = { exit: CLI_EXIT.failure, what: 'site reconcile', why: error.message, todo };
-    throw new CliError(trouble, { cause: error });
+    const problem = { exit: CLI_EXIT.failure, what: 'site reconcile', why: error.message, todo };
+    throw new CliError(problem, { cause: error });
   }
 }
 

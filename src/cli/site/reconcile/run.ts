@@ -15,13 +15,13 @@ const WAITING_ITEMS_MAX = 4_096;
 /** `imported`: it is not sent again, because `mq-raft import` copies it by itself. */
 export type MessageState = ResendOutcome['outcome'] | 'imported';
 
-export interface JudgedMessage extends LostMessage {
+export interface AssessedMessage extends LostMessage {
   readonly state: MessageState;
   /** Why it is refused. */
   readonly reason: string;
 }
 
-export type JudgedItem = Exclude<LostItem, LostMessage> | JudgedMessage;
+export type AssessedItem = Exclude<LostItem, LostMessage> | AssessedMessage;
 
 export interface RunOptions extends Omit<ListOptions, 'onItem'> {
   readonly isResending: boolean;
@@ -29,7 +29,7 @@ export interface RunOptions extends Omit<ListOptions, 'onItem'> {
   /** The list is incomplete, and the operator has not accepted that a recalled message may be delivered. */
   readonly mayLackRecalls: boolean;
   readonly ask: (request: LostResendRequest) => Promise<readonly ResendOutcome[]>;
-  readonly onItem: (item: JudgedItem) => Promise<void>;
+  readonly onItem: (item: AssessedItem) => Promise<void>;
 }
 
 export async function reconcileBranches(

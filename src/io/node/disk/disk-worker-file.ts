@@ -2,7 +2,7 @@
 import { closeSync, constants, fdatasyncSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { workerData } from 'node:worker_threads';
 import { codeOf } from '../disk-errors.ts';
-import { DISK_CALLS, WATCH_WORDS } from '../process/stall-judge.ts';
+import { DISK_CALLS, WATCH_WORDS } from '../process/stall-detector.ts';
 import { O_DIRECT } from './aligned-memory.ts';
 import type { AppendTarget } from './block-appender.ts';
 import type { SharedMemory } from './disk-shared.ts';

@@ -13,13 +13,13 @@ import {
   ENDING,
   MAIN_BEATS,
   type Stall,
-  StallJudge,
+  StallDetector,
   type StallLimits,
-} from './stall-judge.ts';
+} from './stall-detector.ts';
 
 export interface WatchPlan extends StallLimits {
   readonly memory: SharedArrayBuffer;
-  readonly lookEveryMs: number;
+  readonly pollEveryMs: number;
 }
 
 /** Time allowed for writing the fatal log line. */
@@ -35,20 +35,20 @@ const HELD_PATTERN = /^.*\) D /s;
 const standardError = withoutWaiting(STDERR);
 const plan = workerData as WatchPlan;
 const words = new Int32Array(plan.memory);
-const judge = new StallJudge(plan);
+const detector = new StallDetector(plan);
 let endingMs = 0;
-const timer = setInterval(look, plan.lookEveryMs);
+const timer = setInterval(look, plan.pollEveryMs);
 
 function look(): void {
   if (Atomics.load(words, ENDING) !== 0) {
-    endingMs += plan.lookEveryMs;
+    endingMs += plan.pollEveryMs;
     if (endingMs > ANNOUNCED_END_MS_MAX) killProcess();
     return;
   }
   const diskCalls = Atomics.load(words, DISK_CALLS);
   const mainBeats = Atomics.load(words, MAIN_BEATS);
-  const isMainHeld = judge.isMainQuiet(mainBeats) && isMainThreadHeld();
-  const stall = judge.look({ diskCalls, mainBeats, isMainHeld, sinceLastMs: plan.lookEveryMs });
+  const isMainHeld = detector.isMainQuiet(mainBeats) && isMainThreadHeld();
+  const stall = detector.look({ diskCalls, mainBeats, isMainHeld, sinceLastMs: plan.pollEveryMs });
   if (stall === null) return;
   clearInterval(timer);
   const reason = stall.kind === 'main' ? 'invariantBroken' : 'diskFailed';
@@ -57,7 +57,7 @@ function look(): void {
     time: new Date().toISOString(),
     event: 'process.fatal',
     kind: reason,
-    msg: sentenceOf(stall),
+    msg: messageAbout(stall),
     cause: null,
   };
   // A failure to write this line cannot be reported.
@@ -80,7 +80,7 @@ function isMainThreadHeld(): boolean {
   return HELD_PATTERN.test(readFileSync('/proc/self/stat', 'utf8'));
 }
 
-function sentenceOf({ kind, stuckMs }: Stall): string {
+function messageAbout({ kind, stuckMs }: Stall): string {
   switch (kind) {
     case 'diskCall':
       return `Cannot write the log: one write or sync has not ended for ${stuckMs} ms`;

@@ -10,7 +10,7 @@ import { whyNoContainers } from '../../../../test/interop/helpers/containers.ts'
 
 const watchdog = JSON.stringify(new URL('./process-watchdog.js', import.meta.url).href);
 const ending = JSON.stringify(new URL('./end-process.js', import.meta.url).href);
-const judging = JSON.stringify(new URL('./stall-judge.js', import.meta.url).href);
+const judging = JSON.stringify(new URL('./stall-detector.js', import.meta.url).href);
 
 interface Ended {
   readonly code: number | null;

@@ -4,14 +4,14 @@
  * stalls earlier (replica/disk-watchdog.ts). This thread is for when the loop hangs too, for example on a database page
  * of a stalled disk.
  *
- * A process that was stopped and continued does not count as hung: see stall-judge.ts.
+ * A process that was stopped and continued does not count as hung: see stall-detector.ts.
  */
 import { url as inspectorUrl } from 'node:inspector';
 import { Worker } from 'node:worker_threads';
 import type { WatchPlan } from './process-watchdog-thread.ts';
-import { ENDING, MAIN_BEATS, WATCH_WORDS } from './stall-judge.ts';
+import { ENDING, MAIN_BEATS, WATCH_WORDS } from './stall-detector.ts';
 
-const LOOK_EVERY_MS = 500;
+const POLL_EVERY_MS = 500;
 const BEAT_EVERY_MS = 250;
 /** Enough for a start that reads a large database. No other work blocks the event loop for seconds. */
 const MAIN_MS_MAX = 30_000;
@@ -33,7 +33,7 @@ export function startProcessWatchdog(limits: {
   const words = new Int32Array(memory);
   const plan: WatchPlan = {
     memory,
-    lookEveryMs: LOOK_EVERY_MS,
+    pollEveryMs: POLL_EVERY_MS,
     diskMsMax: limits.diskMsMax,
     // A debugger may pause the event loop indefinitely.
     mainMsMax: inspectorUrl() === undefined ? (limits.mainMsMax ?? MAIN_MS_MAX) : null,

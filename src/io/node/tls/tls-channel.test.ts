@@ -2,10 +2,10 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { type ChannelCredentials, Client, ServerCredentials, status } from '@grpc/grpc-js';
-import { type ConnectionDoor, createGrpcServer } from '../../grpc-server.ts';
+import { type ConnectionAcceptor, createGrpcServer } from '../../grpc-server.ts';
 import { type CertificatePair, createSelfSigned } from '../../x509.ts';
+import { createTlsAcceptor } from './tls-acceptor.ts';
 import { tlsChannelCredentials } from './tls-channel.ts';
-import { createTlsDoor } from './tls-door.ts';
 
 const HOUR_MS = 3_600_000;
 const CALL_TIMEOUT_MS = 20_000;
@@ -21,8 +21,8 @@ function aPair(hosts: readonly string[]): CertificatePair {
 }
 
 /** It knows no method: UNIMPLEMENTED says that it was reached. */
-async function aServer(door: ConnectionDoor | null): Promise<number> {
-  const server = createGrpcServer({ door });
+async function aServer(acceptor: ConnectionAcceptor | null): Promise<number> {
+  const server = createGrpcServer({ acceptor });
   closing.push(() => server.forceShutdown());
   return new Promise((resolve, reject) => {
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, port) => {
@@ -32,8 +32,8 @@ async function aServer(door: ConnectionDoor | null): Promise<number> {
   });
 }
 
-const doorOf = (pair: CertificatePair): ConnectionDoor =>
-  createTlsDoor({
+const acceptorOf = (pair: CertificatePair): ConnectionAcceptor =>
+  createTlsAcceptor({
     certificate: { current: pair, onChange: () => () => {} },
     takesPlainText: false,
   });
@@ -56,7 +56,7 @@ function ask(
 
 test('a node is trusted by its address or name, and by its authority', async () => {
   const pair = aPair(['127.0.0.1', 'localhost']);
-  const port = await aServer(doorOf(pair));
+  const port = await aServer(acceptorOf(pair));
   const own = tlsChannelCredentials({
     context: () => createSecureContext({ ca: pair.cert }),
     onPlainText: null,
@@ -78,14 +78,14 @@ test('the old and the new certificate of one name are trusted together', async (
   const context = () => createSecureContext({ ca: `${old.cert}${next.cert}` });
   const chosen = tlsChannelCredentials({ context, onPlainText: null });
   for (const pair of [old, next]) {
-    const port = await aServer(doorOf(pair));
+    const port = await aServer(acceptorOf(pair));
     equal((await ask(`127.0.0.1:${port}`, chosen)).code, status.UNIMPLEMENTED);
   }
 });
 
 test('a certificate of another host is refused, with the names it is for', async () => {
   const pair = aPair(['elsewhere.test']);
-  const port = await aServer(doorOf(pair));
+  const port = await aServer(acceptorOf(pair));
   const context = () => createSecureContext({ ca: pair.cert });
   const { code, details } = await ask(
     `127.0.0.1:${port}`,

@@ -1,16 +1,16 @@
 /** A front's copy of what its node enforces, and of the certificate that the node shows. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../io/clock.ts';
-import type { ConnectionDoor } from '../../../io/grpc-server.ts';
+import type { ConnectionAcceptor } from '../../../io/grpc-server.ts';
 import type { Logger } from '../../process/logger.ts';
-import { type ClientDoor, openClientDoor } from '../../process/node-tls.ts';
+import { type ClientAcceptor, openClientAcceptor } from '../../process/node-tls.ts';
 import { PLAIN_TEXT_GRACE_MS } from '../security/open-security.ts';
 import type { FrontSecurity } from './messages.ts';
 
 export class FollowedSecurity {
   #current: FrontSecurity;
   readonly #clock: Clock;
-  readonly #tls: { readonly door: ClientDoor; take(security: FrontSecurity): void } | null;
+  readonly #tls: { readonly acceptor: ClientAcceptor; take(security: FrontSecurity): void } | null;
 
   constructor(first: FrontSecurity, clock: Clock, logger: Logger) {
     this.#current = first;
@@ -22,7 +22,7 @@ export class FollowedSecurity {
     const certificate = new Followed(first.tls.pair);
     const authorities = first.tls.authorities && new Followed(first.tls.authorities);
     this.#tls = {
-      door: openClientDoor(certificate, authorities, () => this.inForce, logger),
+      acceptor: openClientAcceptor(certificate, authorities, () => this.inForce, logger),
       take: ({ tls }) => {
         if (tls !== null) certificate.take(tls.pair);
         if (tls?.authorities != null) authorities?.take(tls.authorities);
@@ -39,14 +39,14 @@ export class FollowedSecurity {
   }
 
   /** null: TLS is off. */
-  get door(): ConnectionDoor | null {
-    return this.#tls?.door ?? null;
+  get acceptor(): ConnectionAcceptor | null {
+    return this.#tls?.acceptor ?? null;
   }
 
   take(security: FrontSecurity): void {
     this.#current = security;
     this.#tls?.take(security);
-    this.#clock.setTimer(PLAIN_TEXT_GRACE_MS, () => this.#tls?.door.endPlainText());
+    this.#clock.setTimer(PLAIN_TEXT_GRACE_MS, () => this.#tls?.acceptor.endPlainText());
   }
 }
 

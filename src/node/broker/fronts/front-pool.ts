@@ -88,7 +88,7 @@ export class FrontPool {
   }
 
   /** For MergedAnswers. */
-  askers(): readonly AskProcess[] {
+  principals(): readonly AskProcess[] {
     // A front gives the answer that is declared for the request.
     return this.#serving.map(
       (front) => ((request) => front.inTime(front.link.ask('sessions', request))) as AskProcess,
@@ -156,8 +156,8 @@ export class FrontPool {
     const failed = hasServed ? 0 : failedCount + 1;
     const isUseless = this.#onStarted !== null || this.#serving.length === 0;
     if (failed >= LIMITS.failedStartsMax && isUseless) {
-      const sentence = `Front ${number} failed to start ${failed} times, last with ${how}. The log above has its reason`;
-      return onFatal(new FatalError('invariantBroken', sentence));
+      const message = `Front ${number} failed to start ${failed} times, last with ${how}. The log above has its reason`;
+      return onFatal(new FatalError('invariantBroken', message));
     }
     const wasSteady = hasServed && clock.monotonicMs() - startedAtMs >= LIMITS.steadyMs;
     const doubledMs = Math.min(wasSteady ? 0 : 2 * pausedMs, LIMITS.restartMsLast);

@@ -20,7 +20,7 @@ import { StateCopy } from '../../../broker/front/state-copy.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { InheritedSocket } from '../../../io/inherited-socket.ts';
 import { NodeClock } from '../../../io/node/node-clock.ts';
-import { withProxyProtocol } from '../../../rpc/proxy-door.ts';
+import { withProxyProtocol } from '../../../rpc/proxy-acceptor.ts';
 import { exitOnUncaught } from '../../process/exit.ts';
 import { createLogger, type Logger } from '../../process/logger.ts';
 import { VERSION } from '../../process/version.ts';
@@ -52,8 +52,8 @@ export async function runFront(): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
   const [plan]: FrontPlan[] = await once(process, 'message');
   if (plan?.version !== VERSION) {
-    const sentence = `The node runs version ${plan?.version}, but ${VERSION} is installed now. Restart the node.`;
-    throw new FatalError('badConfiguration', sentence);
+    const message = `The node runs version ${plan?.version}, but ${VERSION} is installed now. Restart the node.`;
+    throw new FatalError('badConfiguration', message);
   }
   const fields = { process: 'front', node: plan.names.nodeId, front: String(plan.number) };
   await serve(plan, new NodeClock(), createLogger(plan.logLevel, fields));
@@ -104,7 +104,7 @@ async function serve(plan: FrontPlan, clock: Clock, logger: Logger): Promise<voi
     clock,
     logger,
     inherited: connections,
-    door: withProxyProtocol(security.door, { proxyFrom: plan.proxyFrom, clock, logger }),
+    acceptor: withProxyProtocol(security.acceptor, { proxyFrom: plan.proxyFrom, clock, logger }),
     gateway: tracedGateway(drafting(gatewayOver(link, copy, clock)), clock, logger),
     quotas: new QuotaGate(front.meters, clock, lenderOver(link)),
     bodies: new ReadableBodies(threadExpander(logger)),

@@ -39,7 +39,7 @@ export class Fronts {
   }
 
   together(own: AskFront): AskFront {
-    return new MergedAnswers(own, () => this.#pool?.askers() ?? []).answer;
+    return new MergedAnswers(own, () => this.#pool?.principals() ?? []).answer;
   }
 
   /** Resolves when all fronts serve. @throws FatalError when the address cannot be listened on */

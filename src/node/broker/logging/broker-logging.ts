@@ -3,7 +3,7 @@
 import { unreachable } from '../../../base/assert.ts';
 import type { RegistrationEvent } from '../../../broker/cluster/registration.ts';
 import type { BackupServiceEvent } from '../../../replica/backup/backup-source.ts';
-import type { CheckpointEvent } from '../../../replica/consistency-check/checkpoint-judge.ts';
+import type { CheckpointEvent } from '../../../replica/consistency-check/checkpoint-verifier.ts';
 import type { DamageEvent } from '../../../replica/damage-response.ts';
 import type { PeerEvent } from '../../../replica/peers/peer-transport.ts';
 import type { RepairEvent } from '../../../replica/repair/repair-log.ts';
@@ -84,8 +84,8 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
     case 'refusedByGroup':
     case 'removedFromGroup':
     case 'superseded': {
-      const [name, sentence] = EXCLUSIONS[kind];
-      logger.error({ event: name, ...fields }, sentence);
+      const [name, message] = EXCLUSIONS[kind];
+      logger.error({ event: name, ...fields }, message);
       return;
     }
     case 'storesNotPinned':
@@ -113,8 +113,8 @@ export function logSnapshotFileEvent(logger: Logger, { path, problem }: Snapshot
 /** Events of snapshots and log compaction. */
 export function logSnapshotEvent(logger: Logger, event: SnapshotEvent): void {
   const { kind, ...fields } = event;
-  const [level, name, sentence] = SNAPSHOT_LINES[kind];
-  logger[level]({ event: name, ...fields }, sentence);
+  const [level, name, message] = SNAPSHOT_LINES[kind];
+  logger[level]({ event: name, ...fields }, message);
 }
 
 const SNAPSHOT_LINES: Readonly<

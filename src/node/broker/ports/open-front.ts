@@ -2,7 +2,7 @@
 
 import { startMessagingEndpoint } from '../../../broker/front/grpc/endpoint.ts';
 import { inheritedFd, inheritSocket } from '../../../io/node/inherited-socket.ts';
-import { withProxyProtocol } from '../../../rpc/proxy-door.ts';
+import { withProxyProtocol } from '../../../rpc/proxy-acceptor.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import type { Fronts, FrontsTools } from '../fronts/open-fronts.ts';
 import { tracedGateway } from '../open-tracing.ts';
@@ -12,7 +12,8 @@ type Names = 'bootId' | 'brokerName' | 'clusterName' | 'counters' | 'storeHost' 
 
 interface EndpointTools extends Omit<FrontsTools, 'fd' | 'names' | 'quotas'> {
   readonly fronts: Fronts;
-  readonly shared: Omit<ClassicOptions, Names | 'door' | 'gateway'> & Pick<FrontsTools, 'quotas'>;
+  readonly shared: Omit<ClassicOptions, Names | 'acceptor' | 'gateway'> &
+    Pick<FrontsTools, 'quotas'>;
   readonly grpc: FrontsTools['names'];
   readonly classic: Pick<ClassicOptions, Names>;
 }
@@ -22,8 +23,12 @@ export async function openEndpoints(
   { classic, fronts, grpc, shared, ...tools }: EndpointTools,
 ) {
   const { clock, gateway, logger, tls } = tools;
-  const door = withProxyProtocol(tls.door, { proxyFrom: options.access.proxyFrom, clock, logger });
-  const both = { ...shared, door, gateway: tracedGateway(gateway, clock, logger) };
+  const acceptor = withProxyProtocol(tls.acceptor, {
+    proxyFrom: options.access.proxyFrom,
+    clock,
+    logger,
+  });
+  const both = { ...shared, acceptor, gateway: tracedGateway(gateway, clock, logger) };
   const fd = inheritedFd(process.env, process.pid);
   if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serves an inherited socket');
   const messaging = await (options.frontCount > 0

@@ -9,12 +9,12 @@ import { MIB } from '../../../base/sizes.ts';
 import type { Gateway } from '../../../broker/cluster/gateway.ts';
 import { BrokerError } from '../../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
-import { askerOfCall } from '../../../broker/front/access/grpc-asker.ts';
+import { principalOfCall } from '../../../broker/front/access/grpc-principal.ts';
 import { adminService } from '../../../broker/front/native/admin-service.ts';
 import { brokerService } from '../../../broker/front/native/broker-service.ts';
 import type { Admin } from '../../../broker/group/admin/admin.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { type ConnectionDoor, createGrpcServer } from '../../../io/grpc-server.ts';
+import { type ConnectionAcceptor, createGrpcServer } from '../../../io/grpc-server.ts';
 import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
 import { backupService } from '../../../replica/backup/backup-service.ts';
 import { FLOW_WINDOW_SIZE_BYTES } from '../../../replica/limits.ts';
@@ -26,10 +26,10 @@ import { repairService } from '../../../replica/repair/repair-service.ts';
 import type { RunningReplica } from '../../../replica/replica-options.ts';
 import { snapshotService } from '../../../replica/snapshot/snapshot-service.ts';
 import {
-  createFramedDoor,
+  createFramedAcceptor,
   type InboundStream,
   type StreamHandlers,
-} from '../../../rpc/framed/framed-door.ts';
+} from '../../../rpc/framed/framed-acceptor.ts';
 import { bind, type RpcService } from '../../../rpc/server.ts';
 import { sourceOf } from '../../../store/log/repair/repair-source.ts';
 import { exitWith } from '../../process/exit.ts';
@@ -84,10 +84,10 @@ export function forNodes(
       ...rest: readonly unknown[]
     ) => {
       try {
-        const asker = askerOfCall(access, call);
+        const principal = principalOfCall(access, call);
         if (isForOperators)
-          access.requireBulkRead(await access.onRaftPort(asker, FIRST_LEVEL), { kind: path });
-        else access.requireNode(asker, { kind: path });
+          access.requireBulkRead(await access.onRaftPort(principal, FIRST_LEVEL), { kind: path });
+        else access.requireNode(principal, { kind: path });
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
         const code = error.code === 'timeout' ? status.UNAVAILABLE : status.PERMISSION_DENIED;
@@ -104,7 +104,7 @@ export function forNodes(
 
 export interface PeerPortTools {
   readonly admin: Pick<Admin, 'answer'>;
-  readonly door: ConnectionDoor | null;
+  readonly acceptor: ConnectionAcceptor | null;
   readonly access: AccessGate;
 }
 
@@ -113,7 +113,7 @@ export async function listenForPeers(
   transport: GrpcPeerTransport,
   gateway: Pick<Gateway, 'answer'>,
   others: readonly PeerService[],
-  { admin, door, access }: PeerPortTools,
+  { admin, acceptor, access }: PeerPortTools,
 ): Promise<Server> {
   const guarded = (each: PeerService) => ({ ...each, implementation: forNodes(access, each) });
   const streaming = [brokerService(gateway, access), guarded(transport.peerService())];
@@ -121,7 +121,7 @@ export async function listenForPeers(
     ...PEER_SERVER_OPTIONS,
     'grpc.max_receive_message_length': REQUEST_SIZE_BYTES_MAX,
     flowWindowSizeBytes: FLOW_WINDOW_SIZE_BYTES,
-    door: createFramedDoor(door, streamHandlersOf(streaming)),
+    acceptor: createFramedAcceptor(acceptor, streamHandlersOf(streaming)),
   });
   for (const each of [...streaming, adminService(admin, access), ...others.map(guarded)]) {
     server.addService(each.definition, each.implementation);

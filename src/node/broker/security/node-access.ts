@@ -123,8 +123,8 @@ function reportUnreadable(error: unknown): never {
 /** Ends the process, so that no action goes unrecorded. */
 function exitForAudit(error: unknown): never {
   if (!(error instanceof DiskError)) exitWith(error);
-  const sentence = `Cannot write the audit trail: ${error.message}`;
-  exitWith(new FatalError('diskFailed', sentence, { cause: error }));
+  const message = `Cannot write the audit trail: ${error.message}`;
+  exitWith(new FatalError('diskFailed', message, { cause: error }));
 }
 
 type Port = 'grpc' | 'raft' | 'remoting' | 'http';

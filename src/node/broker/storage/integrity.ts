@@ -6,8 +6,8 @@ import { FatalError } from '../../../base/errors.ts';
 import type { IntegrityReport } from '../../../broker/group/admin/view/node-report.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { CheckpointJudge } from '../../../replica/consistency-check/checkpoint-judge.ts';
 import { CheckpointProposer } from '../../../replica/consistency-check/checkpoint-proposer.ts';
+import { CheckpointVerifier } from '../../../replica/consistency-check/checkpoint-verifier.ts';
 import { type Divergence, divergenceText } from '../../../replica/consistency-check/divergence.ts';
 import { createGrpcWitnesses } from '../../../replica/consistency-check/grpc-witnesses.ts';
 import {
@@ -64,7 +64,7 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
   replica.repair.onRestartNeeded((damage) => response.endWhenSpared(damage));
   const onDamage = (damage: LogDamage): void => replica.repair.report(damage);
   const scrubber = scrubberOf(parts, onEvent, onDamage);
-  const judge = new CheckpointJudge({
+  const verifier = new CheckpointVerifier({
     ...common,
     witnesses: createGrpcWitnesses(),
     onDamage,
@@ -76,19 +76,19 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
     ...common,
     limits: { records: CHECKPOINT_RECORDS, sizeBytes: CHECKPOINT_SIZE_BYTES },
     onDamage,
-    onRangeRead: (digest) => judge.onRangeRead(digest),
-    onClaimed: (index) => judge.onClaimed(index),
+    onRangeRead: (digest) => verifier.onRangeRead(digest),
+    onClaimed: (index) => verifier.onClaimed(index),
   });
   const verify = verifyService({
     ...common,
-    standingAt: (index) => judge.standingAt(index),
+    standingAt: (index) => verifier.standingAt(index),
     withScratch: (work) => withScratch(parts, work),
-    snapshots: replica.snapshotKeeper?.files ?? null,
+    snapshots: replica.snapshotService?.files ?? null,
     onDamage,
     checkpoint: () => proposer.checkpoint(),
   });
   scrubber?.start();
-  judge.start();
+  verifier.start();
   const { directory } = options;
   logger.debug({ event: 'soundness.started', directory }, 'Looks after its log');
   return {
@@ -97,14 +97,14 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
       ...logReportOf(scrubber, replica.repair.status),
       checkpoints: {
         lastIndex: replica.state.checkpoints().at(-1)?.index ?? null,
-        agreedIndex: judge.agreedIndex,
-        divergence: judge.divergence,
+        agreedIndex: verifier.agreedIndex,
+        divergence: verifier.divergence,
       },
     }),
     scrubNow: () => scrubNow(scrubber),
     stop: async () => {
       response.stop();
-      await Promise.all([scrubber?.stop(), verify.stop(), proposer.stop(), judge.stop()]);
+      await Promise.all([scrubber?.stop(), verify.stop(), proposer.stop(), verifier.stop()]);
     },
   };
 }
@@ -160,8 +160,8 @@ async function condemn(
   if (divergence.kind === 'state') {
     const derived = new DerivedDirectory(disk, directory);
     await derived.condemn(await derived.current(), what);
-    const sentence = `${what}. This node ends, and rebuilds its state from its log when it starts again`;
-    return new FatalError('logDamaged', sentence);
+    const message = `${what}. This node ends, and rebuilds its state from its log when it starts again`;
+    return new FatalError('logDamaged', message);
   }
   await noteDivergence(disk, directory, what);
   return new FatalError('logDamaged', `${what}. This node must be rebuilt with an empty directory`);

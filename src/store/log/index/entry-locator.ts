@@ -24,7 +24,7 @@ import type { SegmentIndex } from './segment-index.ts';
 import { SparseIndex, type SparseIndexParts } from './sparse-index.ts';
 
 /** Consecutive entries of one segment. */
-export interface Span {
+export interface EntryRange {
   readonly before: Tip;
   readonly last: Tip;
   /** Where the first entry starts. */
@@ -136,8 +136,11 @@ export class EntryLocator {
    * The span that holds the entry, and the following ones for as long as `isWanted` says so.
    * Empty if the entry is not in the log; shorter if the log changes meanwhile.
    */
-  async spans(first: EntryPlace, isWanted: (next: Span) => boolean): Promise<readonly Span[]> {
-    const spans: Span[] = [];
+  async spans(
+    first: EntryPlace,
+    isWanted: (next: EntryRange) => boolean,
+  ): Promise<readonly EntryRange[]> {
+    const spans: EntryRange[] = [];
     for (let place = first; this.has(place); ) {
       const isRecent = isAfter(place, this.table.base);
       for (const span of isRecent ? this.#recentSpans(place) : await this.#oldSpans(place)) {
@@ -149,7 +152,7 @@ export class EntryLocator {
     return spans;
   }
 
-  *#recentSpans(place: EntryPlace): Iterable<Span> {
+  *#recentSpans(place: EntryPlace): Iterable<EntryRange> {
     const { table } = this;
     const first =
       'index' in place ? place.index : (table.indexAt(place.offset) ?? table.firstIndex);
@@ -162,13 +165,13 @@ export class EntryLocator {
   }
 
   /** Up to the end of one page of marks. */
-  async #oldSpans(place: EntryPlace): Promise<Iterable<Span>> {
+  async #oldSpans(place: EntryPlace): Promise<Iterable<EntryRange>> {
     const segment = this.index.segmentAt(place);
     const page = await this.index.pageAt(segment, place);
     return this.#spansOfPage(segment, page, page.lastBefore(place));
   }
 
-  *#spansOfPage(segment: SegmentIndex, page: Marks, from: number): Iterable<Span> {
+  *#spansOfPage(segment: SegmentIndex, page: Marks, from: number): Iterable<EntryRange> {
     let before = segment.tipOf(page.at(from));
     for (let at = from + 1; at < page.count; at++) {
       const last = segment.tipOf(page.at(at));

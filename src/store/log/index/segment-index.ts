@@ -19,7 +19,7 @@ import {
 import { isSameMark, type Mark, Marks } from './marks.ts';
 
 /** The entries from the end of the index to a new mark. */
-export interface IndexedSpan extends Omit<IndexHead, 'before' | 'fences'> {}
+export interface IndexedRange extends Omit<IndexHead, 'before' | 'fences'> {}
 
 export interface IndexFile {
   readonly disk: Pick<Disk, 'read' | 'writeFile'>;
@@ -112,7 +112,7 @@ export class SegmentIndex implements IndexHead {
   }
 
   /** @param pageSpanSizeBytes a page that covers this much of the segment is full */
-  add(span: IndexedSpan, pageSpanSizeBytes: number): void {
+  add(span: IndexedRange, pageSpanSizeBytes: number): void {
     const pages = this.#pages;
     assert(pages !== null && !this.isComplete, 'only an incomplete index grows');
     let page = pages.at(-1);

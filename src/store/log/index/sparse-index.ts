@@ -12,7 +12,7 @@ import type { Tip } from '../commit-log.ts';
 import { INDEX_PAGES_CACHED_MAX, type IndexSizes } from '../limits.ts';
 import type { LogPaths } from '../segments/log-paths.ts';
 import { type EntryPlace, lastBefore, type Marks } from './marks.ts';
-import { type IndexedSpan, SegmentIndex } from './segment-index.ts';
+import { type IndexedRange, SegmentIndex } from './segment-index.ts';
 
 export interface SparseIndexParts {
   readonly disk: Pick<Disk, 'read' | 'writeFile' | 'remove'>;
@@ -61,7 +61,7 @@ export class SparseIndex {
    * @param before the last entry that is indexed so far, or the base
    * @returns whether it is time to `save`
    */
-  add(before: Tip, span: IndexedSpan): boolean {
+  add(before: Tip, span: IndexedRange): boolean {
     const { disk, segmentSizeBytes, sizes } = this.#parts;
     let segment = this.#segments.at(-1);
     if (segment === undefined || segment.isComplete) {

@@ -11,21 +11,25 @@ import { PhysicalOffset } from '../../../base/units.ts';
 import type { EntryDesc } from '../../../raft/entry.ts';
 import { VERIFIED_BLOCK_SIZE_BYTES as BLOCK_SIZE_BYTES, VERIFIED_ENTRIES_MAX } from '../limits.ts';
 import type { ReadBytes } from '../segments/read-ahead.ts';
-import type { EntryLocator, Span } from './entry-locator.ts';
+import type { EntryLocator, EntryRange } from './entry-locator.ts';
 
 /** @throws CorruptionError unless the bytes have the headers of that span, and the payloads of its wanted entries */
-type VerifySpan = (bytes: Uint8Array, span: Span, isWanted: (entry: EntryDesc) => boolean) => void;
+type VerifyRange = (
+  bytes: Uint8Array,
+  span: EntryRange,
+  isWanted: (entry: EntryDesc) => boolean,
+) => void;
 
 export class VerifiedReads {
   readonly #locator: EntryLocator;
   readonly #read: ReadBytes;
-  readonly #verify: VerifySpan;
+  readonly #verify: VerifyRange;
   /** By the span's offset and last header checksum, oldest first. */
   readonly #blockCrcs = new Map<string, Promise<readonly number[]>>();
   /** Large spans are loaded one at a time, so that many scattered reads need the memory of one. */
   #loading: Promise<unknown> = Promise.resolve();
 
-  constructor(locator: EntryLocator, read: ReadBytes, verify: VerifySpan) {
+  constructor(locator: EntryLocator, read: ReadBytes, verify: VerifyRange) {
     this.#locator = locator;
     this.#read = read;
     this.#verify = verify;
@@ -55,7 +59,7 @@ export class VerifiedReads {
     return bytes.subarray(offset - start, wantedEnd - start);
   }
 
-  async #verifyBlocks(part: Uint8Array, span: Span, firstBlock: number): Promise<void> {
+  async #verifyBlocks(part: Uint8Array, span: EntryRange, firstBlock: number): Promise<void> {
     const wanted = await this.#blockCrcsOf(span);
     if (blockCrcsIn(part).every((crc, i) => crc === wanted[firstBlock + i])) return;
     throw new CorruptionError(
@@ -63,7 +67,7 @@ export class VerifiedReads {
     );
   }
 
-  #blockCrcsOf(span: Span): Promise<readonly number[]> {
+  #blockCrcsOf(span: EntryRange): Promise<readonly number[]> {
     const key = `${span.offset} ${span.last.headerCrc}`;
     const known = this.#blockCrcs.get(key);
     if (known !== undefined) return known;

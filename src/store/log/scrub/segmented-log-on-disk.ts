@@ -11,8 +11,8 @@ import { type Disk, DiskError } from '../../../io/disk.ts';
 import type { CheckOutcome, LogDamage, LogOnDisk, SegmentExtent } from '../log-on-disk.ts';
 import { SCRUB_READ_ENTRIES_MAX } from './limits.ts';
 import {
-  type Judgement,
-  judge,
+  type Assessment,
+  assess,
   rangeOf,
   type Stretch,
   type StretchParts,
@@ -23,7 +23,7 @@ export interface LogOnDiskParts extends StretchParts {
   readonly disk: Pick<Disk, 'read' | 'readPastCache'>;
 }
 
-interface Look extends Judgement {
+interface Look extends Assessment {
   readonly isFromDevice: boolean;
 }
 
@@ -54,11 +54,11 @@ export class SegmentedLogOnDisk implements LogOnDisk {
       const asked = entries.slice(from - before.index - 1, read.lastIndex - before.index);
       return { kind: 'good', ...read, isFromDevice, wasFlaky, entries: asked };
     };
-    const first = await this.#look(stretch, 'device', reused);
+    const first = await this.#poll(stretch, 'device', reused);
     if (!chain.holds(last)) return { kind: 'gone' };
     if (first.problems.length === 0) return good(first, false);
-    const second = await this.#look(stretch, 'device');
-    const remembered = await this.#look(stretch, 'system');
+    const second = await this.#poll(stretch, 'device');
+    const remembered = await this.#poll(stretch, 'system');
     if (!chain.holds(last)) return { kind: 'gone' };
     if (second.problems.length === 0) return good(second, true);
     const damages = second.problems.map((problem): LogDamage => {
@@ -73,7 +73,7 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     return { kind: 'damaged', ...read, damages };
   }
 
-  async #look(stretch: Stretch, way: 'device' | 'system', reused?: Uint8Array): Promise<Look> {
+  async #poll(stretch: Stretch, way: 'device' | 'system', reused?: Uint8Array): Promise<Look> {
     const { disk } = this.#parts;
     const { path, position, sizeBytes } = stretch;
     try {
@@ -81,7 +81,7 @@ export class SegmentedLogOnDisk implements LogOnDisk {
         way === 'device'
           ? await disk.readPastCache(path, position, sizeBytes, reused)
           : { bytes: await disk.read(path, position, sizeBytes), isFromDevice: false };
-      return { ...(await judge(stretch, bytes)), isFromDevice };
+      return { ...(await assess(stretch, bytes)), isFromDevice };
     } catch (error) {
       if (!isLoss(error)) throw error;
       const found = `nothing: the disk cannot read it (${error.code})`;

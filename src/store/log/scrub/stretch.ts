@@ -38,7 +38,7 @@ export interface Problem {
   readonly found: string;
 }
 
-export interface Judgement {
+export interface Assessment {
   /** Ordered by position; empty if all is good. */
   readonly problems: readonly Problem[];
   /** Every entry of the stretch, if there is no problem. */
@@ -136,7 +136,7 @@ function walkerOver(stretch: Stretch, bytes: Uint8Array): LogWalker {
 }
 
 /** Compares bytes that were read with the chain. */
-export async function judge(stretch: Stretch, bytes: Uint8Array): Promise<Judgement> {
+export async function assess(stretch: Stretch, bytes: Uint8Array): Promise<Assessment> {
   const { segment, position, head, before } = stretch;
   const index = advance(before.index, 1);
   if (bytes.length < stretch.sizeBytes) {

@@ -81,7 +81,7 @@ export class DiskSpaceGuard {
     const level = 'ok';
     const guard = new DiskSpaceGuard(options, { level, totalBytes, freeBytes, reserveBytes });
     guard.#take(totalBytes, freeBytes);
-    guard.#lookLater();
+    guard.#pollLater();
     return guard;
   }
 
@@ -95,15 +95,15 @@ export class DiskSpaceGuard {
     this.#timer?.cancel();
   }
 
-  #lookLater(): void {
+  #pollLater(): void {
     if (this.#isClosed) return;
     this.#timer = this.#options.clock.setTimer(ROOM_SAMPLE_MS, () => {
-      void this.#look();
+      void this.#poll();
     });
   }
 
   /** Called by the timer. The next sample is scheduled only after this one. */
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { disk, directory, onEvent } = this.#options;
     try {
       const { totalBytes, freeBytes } = await disk.room(directory);
@@ -114,7 +114,7 @@ export class DiskSpaceGuard {
       if (!this.#isUnknown && !this.#isClosed) onEvent({ kind: 'roomUnknown', error });
       this.#isUnknown = true;
     }
-    this.#lookLater();
+    this.#pollLater();
   }
 
   #take(totalBytes: number, freeBytes: number): void {

@@ -30,7 +30,7 @@ export interface BaseEvidence {
 }
 
 /** @param path only used in messages */
-export function judgeBase(evidence: BaseEvidence, path: string): FoundBase {
+export function assessBase(evidence: BaseEvidence, path: string): FoundBase {
   const { file, storeUuid, generations, hasFirstSegment } = evidence;
   const decoded = decodeBaseFile(file);
   if (decoded.kind === 'base') {

@@ -24,7 +24,7 @@ import {
   type Superblock,
 } from '../segments/superblock.ts';
 import { encodeRing, FIRST_NOTE } from '../segments/sync-watermark.ts';
-import { baseEvidence, judgeBase, segmentsIn } from './found-base.ts';
+import { assessBase, baseEvidence, segmentsIn } from './found-base.ts';
 
 export interface LogIdentity {
   readonly clusterId: string;
@@ -100,7 +100,7 @@ export async function openStore(
   checkSameIdentity(request, superblock.identity);
   const evidence = await baseEvidence(disk, paths);
   const baseFile = await readOrEmpty(disk, paths.base);
-  const found = judgeBase({ file: baseFile, storeUuid, ...evidence }, paths.base);
+  const found = assessBase({ file: baseFile, storeUuid, ...evidence }, paths.base);
   if (found.kind === 'refuse') {
     const what = `Cannot open the log in ${paths.directory}: ${found.problem}`;
     throw new FatalError('logDamaged', `${what}. Restore this node or let it rejoin empty`);

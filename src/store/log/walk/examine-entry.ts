@@ -22,7 +22,7 @@ export interface Predecessor {
   readonly headerCrc: number | null;
 }
 
-/** What was found at a position where an entry should start. */
+/** The result of examining a position where an entry should start. */
 export type Finding =
   | FoundEntry
   | { readonly kind: 'unreadable' }

@@ -23,8 +23,8 @@ import type { KvStore } from '../../state/kv/kv-store.ts';
 import { openDerivedState } from '../../state/open-derived-state.ts';
 import { SnapshotInstaller } from '../../state/snapshot/install-snapshot.ts';
 import { readSnapshot } from '../../state/snapshot/read-snapshot.ts';
-import { decodeCatalogMeta } from '../../state/tables/messages/message-catalog.ts';
 import type { LostMessages, LostOffsets } from '../../state/tables/messages/message-indexer.ts';
+import { decodeMessageListMeta } from '../../state/tables/messages/message-list.ts';
 import { decodeTopic } from '../../state/tables/topics/topic-table.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
 import type { WalkedEntry } from '../inspect/walk-options.ts';
@@ -188,7 +188,7 @@ async function lostMessagesOf({
   const { snapshot, union, lost } = plan;
   if (lost.length === 0) return null;
   const { appliedIndex, logStart } = snapshot.info;
-  const counted = await catalogIn(disk, plan);
+  const counted = await messageListIn(disk, plan);
   let readCount = 0;
   let newestMs = counted.floorStoreTimestampMs;
   await union.read(
@@ -211,14 +211,16 @@ async function lostMessagesOf({
   };
 }
 
-async function catalogIn(
+async function messageListIn(
   disk: ReadDisk,
   { snapshot }: LossPlan,
-): Promise<ReturnType<typeof decodeCatalogMeta>> {
+): Promise<ReturnType<typeof decodeMessageListMeta>> {
   for await (const part of readSnapshot(chunksOf(disk, snapshot))) {
     const row =
-      part.kind === 'rows' ? part.rows.decode().find(({ key }) => key === TABLE.catalogMeta) : null;
-    if (row !== null && row !== undefined) return decodeCatalogMeta(row.value);
+      part.kind === 'rows'
+        ? part.rows.decode().find(({ key }) => key === TABLE.messageListMeta)
+        : null;
+    if (row !== null && row !== undefined) return decodeMessageListMeta(row.value);
   }
   return { next: 0, newestStoreTimestampMs: 0, first: 0, floorStoreTimestampMs: 0 };
 }

@@ -32,7 +32,7 @@ export function holdingOf({ survivor, marks }: DirectoryLog, range: EntryRange):
 }
 
 /** @param declaredLost members that the operator knows will never come back */
-export function judgeLoss(
+export function assessLoss(
   holdings: readonly Holding[],
   declaredLost: readonly NodeId[],
 ): LossVerdict {

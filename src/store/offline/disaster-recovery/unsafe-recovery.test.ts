@@ -365,7 +365,7 @@ test('a standby keeps its location and the aims of its group, and drops the rule
   equal(problemOf(plan.membership), null);
 });
 
-test('a directory that a fail-over has shut out can start again once it is recovered', async () => {
+test('a directory that a failover has shut out can start again once it is recovered', async () => {
   const disk = new MemoryDisk();
   await aGroupStore(disk, '/a', n1, aGroupLog(3));
   await disk.writeFile('/a/SUPERSEDED', Buffer.from('why'));

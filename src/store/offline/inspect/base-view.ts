@@ -3,7 +3,7 @@ import { MEMBERSHIP_SIZE_BYTES_MAX } from '../../../protocol/log/membership-code
 import type { Tip } from '../../log/commit-log.ts';
 import { type BaseRecord, baseCopies, tipOfBase } from '../../log/segments/log-base.ts';
 import type { LogPaths } from '../../log/segments/log-paths.ts';
-import { baseEvidence, type FoundBase, judgeBase } from '../../log/startup/found-base.ts';
+import { assessBase, baseEvidence, type FoundBase } from '../../log/startup/found-base.ts';
 import { fileHead, type ReadDisk } from './read-disk.ts';
 
 /** More than two copies with the largest membership there can be. */
@@ -25,7 +25,7 @@ export async function viewBase(
 ): Promise<BaseView> {
   const { sizeBytes, bytes: file } = await fileHead(disk, paths.base, BASE_SIZE_BYTES_MAX);
   const evidence = await baseEvidence(disk, paths);
-  const found = judgeBase({ file, storeUuid, ...evidence }, paths.base);
+  const found = assessBase({ file, storeUuid, ...evidence }, paths.base);
   return { sizeBytes, copies: baseCopies(file), found, generations: evidence.generations };
 }
 

@@ -167,7 +167,7 @@ class Lister {
   }
 
   /**
-   * Whether the consumer gets the message again that it has sent back: that is lost too, or the fail-over rewinds the
+   * Whether the consumer gets the message again that it has sent back: that is lost too, or the failover rewinds the
    * consumer to an offset that it saved before. A copy that the member made may be of another broker group's message.
    */
   #comesAgain(copy: StoredMessage, forkOffset: PhysicalOffset): boolean {

@@ -158,7 +158,7 @@ test('committed entries are lost where the standby kept the tail of a deposed le
   equal((await lossOf(historyOf(standby), { log: main })).text, 'fgh?');
 });
 
-test('each directory is compared with the fail-over that ended its incarnation', async () => {
+test('each directory is compared with the failover that ended its incarnation', async () => {
   const second = after(failedOver(KEPT), firstTermOf(1) + 1, 'mno');
   const third = historyOf(after(failedOver(second, 2), firstTermOf(2) + 1, 'st'));
   const lostTwice = [after(KEPT, 1, 'fghijkl'), after(second, firstTermOf(1) + 1, 'pq')];
@@ -170,7 +170,7 @@ test('each directory is compared with the fail-over that ended its incarnation',
   await rejects(lossOf(historyOf(second), { log: rival }), /another history/);
 });
 
-test('terms that had expired at the fail-over count as kept; an unrecorded fork is refused', async () => {
+test('terms that had expired at the failover count as kept; an unrecorded fork is refused', async () => {
   const kept = after(KEPT, 2, 'fg');
   const history = historyOf(failedOver(kept), kept.lastIndex);
   equal((await lossOf(history, { log: KEPT })).text, '');

@@ -104,7 +104,7 @@ function knownOf({ before, runs }: OldLog): readonly EntryRun[] {
 
 /**
  * From here on its entries are the tail of a deposed leader, and nobody was told that they are stored. Only a commit in
- * the same incarnation proves that: a fail-over replaces committed entries too.
+ * the same incarnation proves that: a failover replaces committed entries too.
  */
 function voidFrom(log: OldLog, logs: readonly OldLog[], history: SurvivingHistory): number {
   const incarnation = incarnationOfLog(log);

@@ -1,4 +1,4 @@
-/** What a fail-over has cost, record by record. */
+/** What a failover has cost, record by record. */
 import type { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
 import type { Command } from '../../state/features/commands.ts';
 import type { EntryRange } from '../disaster-recovery/entry-marks.ts';

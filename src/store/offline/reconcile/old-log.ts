@@ -160,13 +160,13 @@ async function requireSameHistory(
   const incarnation = incarnationOf(last.term);
   if (incarnation > history.incarnation) {
     throw new NotReconcilable(
-      `${directory} knows of a later fail-over than the broker group that answers, which may be the old site`,
+      `${directory} knows of a later failover than the broker group that answers, which may be the old site`,
     );
   }
   if (incarnation === history.incarnation) {
     if (shared === null || incarnationOf(shared.term) !== incarnation) throw other;
   } else if (history.forkAfter(incarnation) === null) {
-    throw new NotReconcilable(`${directory} ends before a fail-over whose place was not recorded`);
+    throw new NotReconcilable(`${directory} ends before a failover whose place was not recorded`);
   }
   const run = history.runs.find(({ term }) => term === shared?.term);
   if (run === undefined || shared === null) return;

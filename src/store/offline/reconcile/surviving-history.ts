@@ -1,4 +1,4 @@
-/** What the group that survived a fail-over says about its log, as far as an old directory is compared with it. */
+/** What the group that survived a failover says about its log, as far as an old directory is compared with it. */
 import { LogIndex, type Term } from '../../../base/units.ts';
 import type { TermHistory, TermRun } from '../../../protocol/requests/reconcile.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';

@@ -76,7 +76,7 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
 }
 
 /**
- * In a copy, a deleted item loses its row in the same entry. So a deletion that is copied again after a fail-over does
+ * In a copy, a deleted item loses its row in the same entry. So a deletion that is copied again after a failover does
  * not hit a later topic of that name.
  *
  * @param recordCrc of the command, so that two histories have different marks

@@ -599,10 +599,10 @@ test('a command of a later program is no damage', () => {
     ['an unknown field', commandRecord('12067a046e616d65'), /a field .*takes a newer mq-raft/],
     ['a higher level', commandRecord('12050a03706179', 7), /feature level 7/],
   ];
-  for (const [what, record, sentence] of cases) {
+  for (const [what, record, message] of cases) {
     assert.throws(
       () => decodeCommandRecord(record),
-      (error) => error instanceof NewerRecord && sentence.test(error.message),
+      (error) => error instanceof NewerRecord && message.test(error.message),
       what,
     );
   }
@@ -614,7 +614,7 @@ test('numbers beyond 2^53 are refused', () => {
   assert.throws(() => decodeCommandRecord(commandRecord(body)), /a number out of range/);
 });
 
-/** Of a program that is two levels ahead: a later field, a later variant, and a later command. */
+/** The formats of a program that is two levels ahead: a later field, a later variant, and a later command. */
 const laterFormat = commandFormat(
   'later',
   60,

@@ -7,11 +7,11 @@ import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
 import {
   dayRules,
-  groupBooks,
+  groupAccounts,
   losses,
   lossNumbers,
   periods,
-  topicBooks,
+  topicAccounts,
 } from '../tables/account/forms.ts';
 import { queueFloors } from '../tables/consumers/queue-floors.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
@@ -119,7 +119,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'text group, max attempts u32, fifo u8, created at u64; since level 3, omitted for a configured group: last mark of use u64, u8 1 if created automatically',
   },
   {
-    letter: TABLE.catalogMeta,
+    letter: TABLE.messageListMeta,
     name: 'journal',
     since: 1,
     snapshot: 'state',
@@ -203,7 +203,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: '`01`',
   },
   {
-    letter: TABLE.catalogChunk,
+    letter: TABLE.messageListChunk,
     name: 'journal chunks',
     since: 1,
     snapshot: 'part',
@@ -326,8 +326,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   incarnationEnds,
   queueEnds,
   periods,
-  topicBooks,
-  groupBooks,
+  topicAccounts,
+  groupAccounts,
   losses,
   lossNumbers,
   inheritedAccounts,

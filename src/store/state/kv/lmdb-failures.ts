@@ -74,8 +74,8 @@ export class LmdbFailures {
 
   damaged(details: string): FatalError {
     if (this.#final !== null) return this.#final;
-    const sentence = `The database in ${this.#directory} is damaged: ${details}`;
-    this.#final = new FatalError('logDamaged', sentence);
+    const message = `The database in ${this.#directory} is damaged: ${details}`;
+    this.#final = new FatalError('logDamaged', message);
     this.#options.onDamage?.(this.#final);
     return this.#final;
   }

@@ -1,6 +1,6 @@
 /**
  * Makes derived state at an index out of a snapshot and the entries that the log still has: the rows of
- * the snapshot as they are, and consume queues, keys and catalog from the messages of the entries, whose
+ * the snapshot as they are, and consume queues, keys and message list from the messages of the entries, whose
  * commands are not applied again. The rows are those of a replica that has applied everything.
  *
  * The meta row comes last: a store without it is never used.
@@ -97,7 +97,7 @@ export class SnapshotInstaller {
     this.#next = advance(index, 1);
   }
 
-  /** What was added and is not committed is in memory. */
+  /** Added rows stay in memory until they are committed. */
   get isFull(): boolean {
     return this.#overlay.changeCount >= INSTALL_COMMIT_ROWS;
   }

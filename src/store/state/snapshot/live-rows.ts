@@ -14,13 +14,13 @@ import { CLUSTER_ROWS, type TableSet } from '../tables/define-table.ts';
 import { hashedFrom } from '../tables/messages/hash-runs.ts';
 import { idKey, outcomeOffset } from '../tables/messages/key-index.ts';
 import {
-  CATALOG_UNITS_PER_CHUNK,
-  type CatalogUnit,
-  catalogChunkKey,
-  catalogUnitsOf,
-  decodeCatalogMeta,
+  decodeMessageListMeta,
+  MESSAGE_LIST_UNITS_PER_CHUNK,
+  type MessageListUnit,
+  messageListChunkKey,
+  messageListUnitsOf,
   unitPlaces,
-} from '../tables/messages/message-catalog.ts';
+} from '../tables/messages/message-list.ts';
 import { decodeTopic } from '../tables/topics/topic-table.ts';
 
 const TOPIC_NUMBER_SIZE_BYTES = 4;
@@ -47,7 +47,7 @@ export function* visitRows(view: KvView, tables: TableSet): Generator<KvRow | nu
       yield topicAt === null || liveTopics.has(readU32Key(key, numberAt)) ? row : null;
     }
   }
-  yield* catalogBeforeLogStart(view, catalogBounds(view));
+  yield* messageListBeforeLogStart(view, messageListBounds(view));
   yield* visitWindowIds(view, liveTopics);
 }
 
@@ -56,49 +56,49 @@ export function* visitWindowIds(
   view: KvView,
   liveTopics: ReadonlySet<number>,
 ): Generator<KvRow | null> {
-  for (const unit of unhashedWindowUnits(view, catalogBounds(view))) {
+  for (const unit of unhashedWindowUnits(view, messageListBounds(view))) {
     yield liveTopics.has(unit.topicNumber) ? idRowOf(view, unit) : null;
   }
 }
 
 /** null unless the message stands for its id. */
-function idRowOf(view: KvView, { id, physicalOffset, topicNumber }: CatalogUnit): KvRow | null {
+function idRowOf(view: KvView, { id, physicalOffset, topicNumber }: MessageListUnit): KvRow | null {
   if (id === null) return null;
   const key = idKey(topicNumber, id);
   const value = view.get(key);
   return value !== null && outcomeOffset(value) === physicalOffset ? { key, value } : null;
 }
 
-interface CatalogBounds {
+interface MessageListBounds {
   readonly first: number;
   readonly windowHead: number;
 }
 
-function catalogBounds(view: KvView): CatalogBounds {
-  const meta = view.get(TABLE.catalogMeta);
+function messageListBounds(view: KvView): MessageListBounds {
+  const meta = view.get(TABLE.messageListMeta);
   const windowMeta = view.get(TABLE.windowMeta);
   if (meta === null || windowMeta === null) return { first: 0, windowHead: 0 };
-  const { first } = decodeCatalogMeta(meta);
+  const { first } = decodeMessageListMeta(meta);
   return { first, windowHead: new RowReader(windowMeta).u64() };
 }
 
-/** The catalog entries of messages that have left the log: as far as the window reaches, in whole chunks. */
-function* catalogBeforeLogStart(
+/** The message list entries of messages that have left the log: as far as the window reaches, in whole chunks. */
+function* messageListBeforeLogStart(
   view: KvView,
-  { first, windowHead }: CatalogBounds,
+  { first, windowHead }: MessageListBounds,
 ): Generator<KvRow> {
-  const from = Math.floor(Math.min(first, windowHead) / CATALOG_UNITS_PER_CHUNK);
-  for (let number = from; number * CATALOG_UNITS_PER_CHUNK < first; number++) {
-    const key = catalogChunkKey(number);
-    const chunk = catalogChunk(view, number);
-    const unitCount = first - number * CATALOG_UNITS_PER_CHUNK;
-    const end = unitPlaces(chunk)[Math.min(unitCount, CATALOG_UNITS_PER_CHUNK)];
+  const from = Math.floor(Math.min(first, windowHead) / MESSAGE_LIST_UNITS_PER_CHUNK);
+  for (let number = from; number * MESSAGE_LIST_UNITS_PER_CHUNK < first; number++) {
+    const key = messageListChunkKey(number);
+    const chunk = messageListChunk(view, number);
+    const unitCount = first - number * MESSAGE_LIST_UNITS_PER_CHUNK;
+    const end = unitPlaces(chunk)[Math.min(unitCount, MESSAGE_LIST_UNITS_PER_CHUNK)];
     yield { key, value: chunk.subarray(0, end) };
   }
 }
 
 /** Messages of the window before the log start. Those in the hash index have no row for their id. */
-function* unhashedWindowUnits(view: KvView, bounds: CatalogBounds): Generator<CatalogUnit> {
+function* unhashedWindowUnits(view: KvView, bounds: MessageListBounds): Generator<MessageListUnit> {
   const { windowHead } = bounds;
   const hashed = view.get(hashedFrom.letter);
   const first = Math.min(
@@ -106,14 +106,14 @@ function* unhashedWindowUnits(view: KvView, bounds: CatalogBounds): Generator<Ca
     hashed === null ? bounds.first : new RowReader(hashed).u64(),
   );
   if (first <= windowHead) return;
-  for (const { key, value } of catalogBeforeLogStart(view, { first, windowHead })) {
-    const number = readU64Key(key, TABLE.catalogChunk.length) * CATALOG_UNITS_PER_CHUNK;
-    yield* catalogUnitsOf(value).slice(Math.max(0, windowHead - number));
+  for (const { key, value } of messageListBeforeLogStart(view, { first, windowHead })) {
+    const number = readU64Key(key, TABLE.messageListChunk.length) * MESSAGE_LIST_UNITS_PER_CHUNK;
+    yield* messageListUnitsOf(value).slice(Math.max(0, windowHead - number));
   }
 }
 
-function catalogChunk(view: KvView, number: number): Uint8Array {
-  const chunk = view.get(catalogChunkKey(number));
+function messageListChunk(view: KvView, number: number): Uint8Array {
+  const chunk = view.get(messageListChunkKey(number));
   assert(chunk !== null, 'the catalog reaches back as far as the window', () => ({ number }));
   return chunk;
 }

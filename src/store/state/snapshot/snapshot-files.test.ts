@@ -23,7 +23,7 @@ function filesOn(disk: MemoryDisk): Promise<SnapshotFiles> {
   });
 }
 
-/** Of several chunks. */
+/** A state that fills several chunks. */
 async function largeState(
   topicCount = 8_000,
 ): Promise<{ readonly state: DerivedState; readonly log: TestLog }> {

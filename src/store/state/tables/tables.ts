@@ -6,9 +6,9 @@ import type { RowWriter } from '../kv/row-codec.ts';
 import type { LogStart, Meta } from '../meta-row.ts';
 import { AccessTable } from './access/access-table.ts';
 import { Calendar } from './account/calendar.ts';
-import { GroupBooks } from './account/group-books.ts';
+import { GroupAccountTable } from './account/group-accounts.ts';
 import { LossTable } from './account/loss-table.ts';
-import { TopicBooks } from './account/topic-books.ts';
+import { TopicAccountTable } from './account/topic-accounts.ts';
 import { AdminTable } from './admin/admin-table.ts';
 import { CheckpointTable } from './checkpoints/checkpoint-table.ts';
 import { ConsumerOffsetTable } from './consumers/consumer-offset-table.ts';
@@ -22,7 +22,7 @@ import { ConsumeQueues } from './messages/consume-queues.ts';
 import { DedupWindow, type DedupWindowBounds } from './messages/dedup-window.ts';
 import { HashIndex } from './messages/hash-index.ts';
 import { KeyIndex } from './messages/key-index.ts';
-import { MessageCatalog } from './messages/message-catalog.ts';
+import { MessageList } from './messages/message-list.ts';
 import { MessageOrder } from './messages/message-order.ts';
 import { RecentIds } from './messages/recent-ids.ts';
 import { RowTrim } from './messages/row-trim.ts';
@@ -47,15 +47,15 @@ export interface Tables {
   readonly holds: HoldTable;
   readonly lite: LiteTopicTable;
   readonly purge: Purge;
-  readonly catalog: MessageCatalog;
+  readonly messageList: MessageList;
   readonly trim: RowTrim;
   readonly admin: AdminTable;
   readonly access: AccessTable;
   readonly quotas: QuotaTable;
   readonly checkpoints: CheckpointTable;
   readonly calendar: Calendar;
-  readonly topicBooks: TopicBooks;
-  readonly groupBooks: GroupBooks;
+  readonly topicAccounts: TopicAccountTable;
+  readonly groupAccounts: GroupAccountTable;
   readonly losses: LossTable;
   /** What the current entry has changed. The state machine empties it. */
   readonly changes: Change[];
@@ -71,10 +71,10 @@ export function openTables(
   windowBounds: DedupWindowBounds,
   forms: TableSet,
 ): Tables {
-  const catalog = new MessageCatalog(overlay, rows);
-  const window = new DedupWindow(overlay, rows, catalog, windowBounds);
-  const hashes = new HashIndex(overlay, rows, catalog);
-  const keys = new KeyIndex(overlay, rows, catalog, hashes);
+  const messageList = new MessageList(overlay, rows);
+  const window = new DedupWindow(overlay, rows, messageList, windowBounds);
+  const hashes = new HashIndex(overlay, rows, messageList);
+  const keys = new KeyIndex(overlay, rows, messageList, hashes);
   const queues = new ConsumeQueues(overlay, rows);
   const order = new MessageOrder(overlay, queues);
   const changes: Change[] = [];
@@ -84,14 +84,14 @@ export function openTables(
   const consumerOffsets: ConsumerOffsetTable = new ConsumerOffsetTable(overlay, rows, order, {
     floors,
     featureLevel: () => admin.featureLevel,
-    onBegin: (key) => books.groupBooks.open(key),
+    onBegin: (key) => accounts.groupAccounts.open(key),
     onRewind: ({ group, topicNumber }) => {
       const topic = topics.byNumber(topicNumber)?.config.topic;
       if (topic !== undefined) changes.push({ kind: 'rewind', group, topic });
     },
   });
   const holds = new HoldTable(overlay, rows, topics);
-  const books = openBooks(overlay, rows, { topics, queues, holds, consumerOffsets });
+  const accounts = openAccounts(overlay, rows, { topics, queues, holds, consumerOffsets });
   const rowTables = new Map<object, unknown>();
   return {
     changes,
@@ -102,15 +102,15 @@ export function openTables(
     order,
     keys,
     hashes,
-    recentIds: new RecentIds(catalog, window),
-    catalog,
+    recentIds: new RecentIds(messageList, window),
+    messageList,
     window,
-    trim: new RowTrim(overlay, rows, { catalog, window, keys, queues }),
+    trim: new RowTrim(overlay, rows, { messageList, window, keys, queues }),
     consumerOffsets,
     floors,
     subscribers: new SubscriberTable(overlay, rows),
     holds,
-    ...books,
+    ...accounts,
     lite: new LiteTopicTable(overlay, rows),
     purge: new Purge(overlay, consumerOffsets, forms),
     admin,
@@ -127,7 +127,7 @@ export function openTables(
   };
 }
 
-function openBooks(
+function openAccounts(
   overlay: Overlay,
   rows: RowWriter,
   {
@@ -136,7 +136,12 @@ function openBooks(
   }: Pick<Tables, 'topics' | 'queues' | 'holds' | 'consumerOffsets'>,
 ) {
   const calendar = new Calendar(overlay, rows);
-  const topicBooks = new TopicBooks(overlay, rows, { ...others, calendar });
-  const groupBooks = new GroupBooks(overlay, rows, { ...others, calendar, topicBooks, offsets });
-  return { calendar, topicBooks, groupBooks, losses: new LossTable(overlay, rows, calendar) };
+  const topicAccounts = new TopicAccountTable(overlay, rows, { ...others, calendar });
+  const groupAccounts = new GroupAccountTable(overlay, rows, {
+    ...others,
+    calendar,
+    topicAccounts,
+    offsets,
+  });
+  return { calendar, topicAccounts, groupAccounts, losses: new LossTable(overlay, rows, calendar) };
 }

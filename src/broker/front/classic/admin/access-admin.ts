@@ -206,8 +206,8 @@ function textsIn(json: Json, name: string): readonly string[] {
   throw invalid(`"${name}" is no list of texts.`);
 }
 
-function invalid(sentence: string): Refusal {
-  return new Refusal(CODE.invalidParameter, sentence);
+function invalid(message: string): Refusal {
+  return new Refusal(CODE.invalidParameter, message);
 }
 
 function capital(word: string): string {

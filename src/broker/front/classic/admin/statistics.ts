@@ -4,7 +4,7 @@ import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { GROUP_TOPIC, STATISTIC } from '../../../../protocol/remoting/requests.ts';
 import { ask } from '../../../common/broker-api.ts';
 import { quoted } from '../../../common/names.ts';
-import type { Flow, Span } from '../../../common/recent-traffic.ts';
+import type { Flow, Period } from '../../../common/recent-traffic.ts';
 import { jsonAnswer, Refusal } from '../answer.ts';
 import { type Environment, type Handler, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
@@ -43,7 +43,7 @@ export const viewStatistic: Handler = async ({ fields }, _, environment) => {
       `There is no statistic "${quoted(name)}" of "${quoted(key)}". These are kept: ${[...STATISTICS.keys()].join(', ')}.`,
     );
   }
-  const of = (span: Span) => figuresOf(flow, statistic[1], span, environment);
+  const of = (period: Period) => figuresOf(flow, statistic[1], period, environment);
   return jsonAnswer({ statsMinute: of('minute'), statsHour: of('hour'), statsDay: of('day') });
 };
 
@@ -70,8 +70,8 @@ function flowOf([kind, , form]: Statistic, key: string, { clusterName }: Environ
   return consumerGroup === undefined ? null : { kind, topic, group: consumerGroup };
 }
 
-function figuresOf(flow: Flow, unit: Unit, span: Span, { clock, counters }: Environment) {
-  const volume = counters.traffic.recent.volumeOf(flow, span, clock.monotonicMs());
+function figuresOf(flow: Flow, unit: Unit, period: Period, { clock, counters }: Environment) {
+  const volume = counters.traffic.recent.volumeOf(flow, period, clock.monotonicMs());
   const sum = volume[unit];
   const avgpt = sum === 0 ? 0 : sum / volume.messageCount;
   return { sum, tps: (sum * SECOND_MS) / volume.lengthMs, avgpt };

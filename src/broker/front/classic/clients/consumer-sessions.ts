@@ -17,7 +17,7 @@ export function classicConsumers(members: LocalMembers): ConsumerSource {
       }
     },
     *clients() {
-      for (const { address, asker, heartbeat, program } of members.peers) {
+      for (const { address, principal, heartbeat, program } of members.peers) {
         if (heartbeat === null) continue;
         const { clientId, consumerGroups, producerGroups } = heartbeat;
         const [language, version] = [program.language, releaseOf(program.version)];
@@ -27,7 +27,7 @@ export function classicConsumers(members: LocalMembers): ConsumerSource {
           address,
           language,
           version,
-          ...(asker?.kind === 'user' && { user: asker.name }),
+          ...(principal?.kind === 'user' && { user: principal.name }),
         } as const;
         for (const group of producerGroups) {
           if (group !== INNER_PRODUCER) yield { ...client, role: 'producer', group, topics: [] };

@@ -1,7 +1,7 @@
 /** One connection of a classic client. */
 import type { CertificateIdentity } from '../../../../io/certificate-identity.ts';
 import type { Frame } from '../../../../protocol/remoting/frame.ts';
-import type { Asker } from '../../access/access-gate.ts';
+import type { Principal } from '../../access/access-gate.ts';
 import type { Recipient } from '../../sessions/told-receipts.ts';
 import type { Heartbeat } from './heartbeat-body.ts';
 import type { LastSends } from './last-sends.ts';
@@ -13,7 +13,7 @@ export interface Peer {
   /** The last heartbeat; null before the first. */
   heartbeat: Heartbeat | null;
   /** Who signed the last heartbeat. Left out: there was none, or the node has no access control. */
-  asker?: Asker;
+  principal?: Principal;
   /** Ends the watch on that user's rights. */
   unwatch?: () => void;
   /** Language and version in the last heartbeat. */

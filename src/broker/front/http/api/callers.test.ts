@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { test } from 'node:test';
 import { type Right, refusalOf, TOKEN_HEADER } from './callers.ts';
 
-const DOOR = { isGuarded: false, token: 'secret', hostNames: ['n1.shop.example'] };
+const ACCEPTOR = { isGuarded: false, token: 'secret', hostNames: ['n1.shop.example'] };
 const OWN = { host: '127.0.0.1:9910', [TOKEN_HEADER]: 'secret' };
 
 interface Case {
@@ -116,7 +116,7 @@ const CASES: readonly Case[] = [
 for (const { from = '127.0.0.1', headers, isGuarded = false, refusal, right, what } of CASES) {
   test(`${what}: ${refusal === null ? 'may' : 'may not'} ${right}`, () => {
     const request = { headers, socket: { remoteAddress: from } } as IncomingMessage;
-    const why = refusalOf(request, right, { ...DOOR, isGuarded });
+    const why = refusalOf(request, right, { ...ACCEPTOR, isGuarded });
     if (refusal === null) equal(why, null);
     else match(why?.message ?? '', refusal);
   });

@@ -14,7 +14,7 @@ export type Right = 'look' | 'change';
 
 export const TOKEN_HEADER = 'x-mq-raft-token';
 
-export interface Door {
+export interface CallerTrust {
   /** The caller may make changes from another machine. */
   readonly isGuarded: boolean;
   /** The CSRF token that this caller was given. */
@@ -26,17 +26,17 @@ export interface Door {
 type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
 
 /** @returns null if the caller is allowed */
-export function refusalOf(request: Request, right: Right, door: Door): BrokerError | null {
+export function refusalOf(request: Request, right: Right, trust: CallerTrust): BrokerError | null {
   const { headers } = request;
-  if (!isNameOfNode(hostOf(headers), door)) {
+  if (!isNameOfNode(hostOf(headers), trust)) {
     return brokerError('pageHostUnknown', { host: String(headers.host) });
   }
   if (isFromOtherSite(headers)) return brokerError('pageOtherSite');
   if (right === 'look') return null;
-  if (!door.isGuarded && !isOnThisMachine(request)) {
+  if (!trust.isGuarded && !isOnThisMachine(request)) {
     return brokerError('pageChangeRemote');
   }
-  return hasToken(headers, door.token) ? null : brokerError('pageOutdated');
+  return hasToken(headers, trust.token) ? null : brokerError('pageOutdated');
 }
 
 /** The address of such a request is the proxy's, and says nothing about the caller. */
@@ -62,7 +62,7 @@ function hostOf({ host = '' }: IncomingHttpHeaders): string {
  * Guards against DNS rebinding: a site can point its own name at this machine. Such names contain dots; IP addresses and names
  * without a dot cannot be abused that way.
  */
-function isNameOfNode(host: string, { hostNames }: Door): boolean {
+function isNameOfNode(host: string, { hostNames }: CallerTrust): boolean {
   return isIP(host) !== 0 || !host.includes('.') || hostNames.includes(host);
 }
 

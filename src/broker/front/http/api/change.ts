@@ -2,12 +2,12 @@
 import * as z from 'zod';
 import type { Changes } from '../../../../page/api.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import type { Asker } from '../../access/access-gate.ts';
+import type { Principal } from '../../access/access-gate.ts';
 
 export interface Author {
   /** The name recorded in the broker group's lock and events. */
   readonly actor: string;
-  readonly asker: Asker;
+  readonly principal: Principal;
 }
 
 export type AnyChange = (order: unknown, author: Author) => Promise<object>;

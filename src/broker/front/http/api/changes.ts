@@ -103,9 +103,9 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
   const { callMs, changeMs: timeoutMs } = API_LIMITS;
   return {
     ...catalogueChanges(sources),
-    send: change<'send', typeof testMessage>(testMessage, async (order, { actor, asker }) => {
+    send: change<'send', typeof testMessage>(testMessage, async (order, { actor, principal }) => {
       const messages = [messageOf(order)];
-      const request = chargedTo(asker, { kind: 'send', clientId: actor, messages });
+      const request = chargedTo(principal, { kind: 'send', clientId: actor, messages });
       const deadlineAtMonotonicMs = sources.clock.monotonicMs() + API_LIMITS.listMs;
       const { signal } = new AbortController();
       await sources.gateway.call(request, { deadlineAtMonotonicMs, signal });

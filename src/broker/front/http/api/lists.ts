@@ -2,7 +2,7 @@
 import { partsOf } from '../../../../client/every-group.ts';
 import { silentGroup } from '../../../../protocol/failure-reason.ts';
 import { API_LIMITS } from '../limits.ts';
-import type { ClusterAsker, SilentGroup } from './page-sources.ts';
+import type { ClusterSource, SilentGroup } from './page-sources.ts';
 
 export function fits(name: string, find: string): boolean {
   return name.toLowerCase().includes(find.trim().toLowerCase());
@@ -25,7 +25,7 @@ export function allSilent(...lists: readonly (readonly SilentGroup[])[]): readon
 
 /** @throws BrokerError when no broker group answers */
 export async function askEach<Part>(
-  { groups }: ClusterAsker,
+  { groups }: ClusterSource,
   ask: (brokerGroup: string) => Promise<Part>,
 ): Promise<{ readonly parts: readonly Part[]; readonly silent: readonly SilentGroup[] }> {
   const silent: SilentGroup[] = [];

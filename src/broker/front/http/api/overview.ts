@@ -169,13 +169,13 @@ function nodeRow(
   const isLearner = member?.role === 'learner' && report?.role !== 'leader';
   const located = sites?.members.find((each) => each.nodeId === nodeId);
   const role = isLearner ? 'learner' : (report?.role ?? member?.role ?? '');
-  const trouble =
+  const error =
     report?.checkpoints.divergence ?? report?.repair?.damage ?? report?.scrub?.damage ?? '';
   const state = shownState(node, leader);
   // What a starting node says only repeats its state and its task.
   const silence =
     state === 'starting' ? { message: '' } : { message: node.why, reason: node.reason };
-  const why = report === null ? silence : { message: trouble };
+  const why = report === null ? silence : { message: error };
   return {
     grpc,
     http,

@@ -8,7 +8,7 @@ import { AdminError } from '../../../../protocol/admin/admin.ts';
 import { type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
-import { outcomeOf } from '../../access/grpc-asker.ts';
+import { outcomeOf } from '../../access/grpc-principal.ts';
 import { needsOfMessages, needsOfPage, peerOf, purposeOfPage } from '../http-access.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type Right, refusalOf } from './callers.ts';
@@ -51,7 +51,7 @@ export class PageApi {
       async (error: unknown) => {
         const failed = { peer: peerOf(request), request: request.headers };
         await this.#access.pacer.delayFor(error, failed, this.#sources.clock);
-        return troubleOf(error);
+        return errorOf(error);
       },
     );
     const text = JSON.stringify(body);
@@ -73,28 +73,28 @@ export class PageApi {
     let visitor = this.#visitors.of(request);
     const named = { kind: `${method} ${url.pathname}` };
     const checkBrowser = (right: Right): void => {
-      const door = {
+      const trust = {
         hostNames: this.#sources.hostNames,
         isGuarded: visitor.mayChange,
         token: visitor.csrfToken,
       };
-      const refusal = refusalOf(request, right, door);
-      if (refusal !== null) this.#access.refuse(visitor.asker, named, refusal);
+      const refusal = refusalOf(request, right, trust);
+      if (refusal !== null) this.#access.refuse(visitor.principal, named, refusal);
     };
     checkBrowser('look');
     const isByRules = this.#access.mode === 'enforce' && method !== 'POST';
     const needs = (isByRules ? needsOfMessages(url) : null) ?? needsOfPage(method, url.pathname);
     const caller = await this.#access.authorize(
-      visitor.asker,
+      visitor.principal,
       needs,
       named,
       purposeOfPage(method, url.pathname),
     );
     // The confirmed copy may know a user that this node lacked.
-    if (caller !== visitor.asker) visitor = this.#visitors.of(request);
+    if (caller !== visitor.principal) visitor = this.#visitors.of(request);
     if (method !== 'POST') {
       const ask = this.#questions.get(name);
-      if (ask === undefined) return trouble(404, worded('noSuchQuestion', { name }));
+      if (ask === undefined) return error(404, worded('noSuchQuestion', { name }));
       return { statusCode: 200, body: await ask(Object.fromEntries(url.searchParams), visitor) };
     }
     const done = { statusCode: 200, body: {} };
@@ -109,19 +109,21 @@ export class PageApi {
   async #change(
     name: string,
     request: IncomingMessage,
-    { asker, session }: Visitor,
+    { principal, session }: Visitor,
   ): Promise<Answer> {
     const change = this.#changes.get(name);
-    if (change === undefined) return trouble(404, worded('noSuchChange', { name }));
+    if (change === undefined) return error(404, worded('noSuchChange', { name }));
     const order = await jsonOf(request);
-    if (typeof order !== 'object') return trouble(400, worded('changeNotObject'));
+    if (typeof order !== 'object') return error(400, worded('changeNotObject'));
     const named = { ...order, kind: `POST ${API_PREFIX}${name}` };
     const act = () =>
-      change(order, { actor: `${session.user ?? 'page'}@${session.nodeId}`, asker });
+      change(order, { actor: `${session.user ?? 'page'}@${session.nodeId}`, principal });
     try {
       return {
         statusCode: 200,
-        body: await this.#access.judged(asker, 'operator', named, act, { troubleOf: outcomeOf }),
+        body: await this.#access.withAuthorization(principal, 'operator', named, act, {
+          errorOf: outcomeOf,
+        }),
       };
     } finally {
       this.#shared.forget();
@@ -148,7 +150,7 @@ async function jsonOf(request: IncomingMessage): Promise<unknown> {
   }
 }
 
-function trouble(statusCode: number, { message, reason }: Worded): Answer {
+function error(statusCode: number, { message, reason }: Worded): Answer {
   return { statusCode, body: { error: message, reason } };
 }
 
@@ -168,7 +170,7 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
 };
 
 /** Rethrows unexpected errors, which are bugs. */
-function troubleOf(error: unknown): Answer {
+function errorOf(error: unknown): Answer {
   if (!(error instanceof BrokerError) && !(error instanceof AdminError)) throw error;
   const { code, message, reason } = error;
   return {

@@ -11,7 +11,7 @@ import type { SilentGroup } from '../../../../protocol/failure-reason.ts';
 import type { AuditQuery } from '../../../../protocol/requests/audit.ts';
 import type { AnswerTo, BrokerGateway, BrokerRequest } from '../../../common/broker-api.ts';
 import type { ReadableBodies } from '../../../common/readable-bodies.ts';
-import type { Door } from './callers.ts';
+import type { CallerTrust } from './callers.ts';
 
 export interface PageFile {
   readonly contentType: string;
@@ -28,7 +28,7 @@ export interface AdminCallOptions {
 export type { SilentGroup };
 
 /** Requests to one broker group or to all. They reject with BrokerError. */
-export interface ClusterAsker {
+export interface ClusterSource {
   /** Sorted by name. */
   readonly groups: readonly string[];
   ask<R extends BrokerRequest>(
@@ -42,7 +42,7 @@ export interface ClusterAsker {
   ): Promise<{ readonly answer: AnswerTo<R>; readonly silent: readonly SilentGroup[] }>;
 }
 
-export interface PageSources extends Omit<Door, 'isGuarded'> {
+export interface PageSources extends Omit<CallerTrust, 'isGuarded'> {
   readonly clock: Clock;
   readonly bodies: ReadableBodies;
   readonly identity: {
@@ -51,7 +51,7 @@ export interface PageSources extends Omit<Door, 'isGuarded'> {
     readonly clusterId: string;
     readonly version: string;
   };
-  readonly cluster: ClusterAsker;
+  readonly cluster: ClusterSource;
   /** Routes a request as it does a client's. */
   readonly gateway: Pick<BrokerGateway, 'call'>;
   /** The status that each node reports. */

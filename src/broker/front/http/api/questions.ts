@@ -13,7 +13,7 @@ import { ContentSearch } from './content-search.ts';
 import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
 import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
-import type { ClusterAsker, PageSources, Rows } from './page-sources.ts';
+import type { ClusterSource, PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
 
@@ -128,7 +128,7 @@ async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow
 }
 
 /** null: no broker group told them. An older leader has topics, but no rates. */
-async function ratesOf(cluster: ClusterAsker) {
+async function ratesOf(cluster: ClusterSource) {
   try {
     const { answer, silent } = await cluster.askAll({ kind: 'topicRates' }, listMs);
     const byTopic = new Map(answer.topics.map((each) => [each.topic, each.storedPerMinute]));

@@ -2,14 +2,14 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '../../../../io/clock.ts';
-import type { UserAsker } from '../../access/authenticator.ts';
+import type { UserPrincipal } from '../../access/authenticator.ts';
 import { isEncrypted } from '../http-access.ts';
 import { SESSION_LIMITS as LIMITS } from '../limits.ts';
 
 const SECRET_SIZE_BYTES = 32;
 
 export interface BrowserSession {
-  readonly user: UserAsker;
+  readonly user: UserPrincipal;
   /** Sent in a header with each change; another site can neither read nor set it. */
   readonly csrfToken: string;
   readonly openedAtMonotonicMs: number;
@@ -29,7 +29,7 @@ export class Sessions {
   }
 
   /** @returns the Set-Cookie header */
-  open(request: IncomingMessage, user: UserAsker): string {
+  open(request: IncomingMessage, user: UserPrincipal): string {
     this.close(request);
     for (const [key, session] of this.#open) if (this.#isExpired(session)) this.#open.delete(key);
     const own = [...this.#open].filter(([, session]) => session.user.name === user.name);

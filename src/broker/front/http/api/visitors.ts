@@ -6,15 +6,15 @@ import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { onCluster, onTopic } from '../../../../protocol/security/access.ts';
 import { parseToken } from '../../../../protocol/security/access-token.ts';
 import { signatureOfSecret } from '../../../../protocol/security/signature.ts';
-import type { AccessGate, Asker } from '../../access/access-gate.ts';
+import type { AccessGate, Principal } from '../../access/access-gate.ts';
 import { ipOfPeer } from '../../access/authenticator.ts';
-import { askerOfRequest, peerOf } from '../http-access.ts';
+import { peerOf, principalOfRequest } from '../http-access.ts';
 import { isProxied } from './callers.ts';
 import type { PageSources } from './page-sources.ts';
 import { Sessions } from './sessions.ts';
 
 export interface Visitor {
-  readonly asker: Asker;
+  readonly principal: Principal;
   readonly mayChange: boolean;
   readonly mayRead: (topic: string) => boolean;
   readonly csrfToken: string;
@@ -49,25 +49,26 @@ export class Visitors {
     const [access, { identity, token }] = [this.#access, this.#sources];
     const from = ipOfPeer(peerOf(request));
     const session = this.#sessions.use(request);
-    const asker = session === null ? askerOfRequest(access, request) : { ...session.user, from };
-    const isKnown = access.objectionTo(asker, 'anyUser') === null;
+    const principal =
+      session === null ? principalOfRequest(access, request) : { ...session.user, from };
+    const isKnown = access.objectionTo(principal, 'anyUser') === null;
     if (!isKnown) this.#sessions.close(request);
     const isEnforced = access.mode === 'enforce';
     const isTrustedAddress = !isEnforced && !isProxied(request) && access.isAdminNetwork(from);
-    const mayChange = isTrustedAddress || access.objectionTo(asker, 'operator') === null;
+    const mayChange = isTrustedAddress || access.objectionTo(principal, 'operator') === null;
     const csrfToken = session?.csrfToken ?? token;
     const mustSignIn = isEnforced && !isKnown;
     return {
-      asker,
+      principal,
       mayChange,
       mayRead: (topic) =>
-        !isEnforced || access.objectionTo(asker, [onTopic(topic, 'sub')]) === null,
+        !isEnforced || access.objectionTo(principal, [onTopic(topic, 'sub')]) === null,
       csrfToken,
       session: {
         ...identity,
         version: mustSignIn ? '' : identity.version,
         token: mayChange ? csrfToken : null,
-        user: isKnown && asker.kind === 'user' ? asker.name : null,
+        user: isKnown && principal.kind === 'user' ? principal.name : null,
         hasAccessControl: access.mode !== 'off',
         mustSignIn,
         maySignOut: isKnown && session !== null,
@@ -86,21 +87,21 @@ export class Visitors {
       parseToken(form.data.user) ??
       signatureOfSecret(form.data);
     const needs = [onCluster('get')];
-    const claimed = access.askerOf(proof, peerOf(request));
+    const claimed = access.principalOf(proof, peerOf(request));
     access.requireCurrent(claimed, 'operator', 'diagnosis');
-    const asker = await access.authorize(claimed, needs, SIGN_IN, 'diagnosis');
-    const objection = access.objectionTo(asker, needs);
-    if (objection !== null || asker.kind !== 'user') {
-      return access.refuse(asker, SIGN_IN, objection ?? brokerError('nodeSignIn'));
+    const principal = await access.authorize(claimed, needs, SIGN_IN, 'diagnosis');
+    const objection = access.objectionTo(principal, needs);
+    if (objection !== null || principal.kind !== 'user') {
+      return access.refuse(principal, SIGN_IN, objection ?? brokerError('nodeSignIn'));
     }
-    await access.record(asker, SIGN_IN, 'done');
-    return this.#sessions.open(request, asker);
+    await access.record(principal, SIGN_IN, 'done');
+    return this.#sessions.open(request, principal);
   }
 
   /** @returns the Set-Cookie header */
-  async signOut(request: IncomingMessage, { asker, session }: Visitor): Promise<string> {
+  async signOut(request: IncomingMessage, { principal, session }: Visitor): Promise<string> {
     const cookie = this.#sessions.close(request);
-    if (session.maySignOut) await this.#access.record(asker, { kind: 'signOut' }, 'done');
+    if (session.maySignOut) await this.#access.record(principal, { kind: 'signOut' }, 'done');
     return cookie;
   }
 }

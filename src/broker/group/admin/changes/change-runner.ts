@@ -44,7 +44,7 @@ import { stallCheck } from '../plan/site-checks.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
 import { type GroupView, memberOf } from '../view/group-view.ts';
 import { type AdminLog, detailsFrom, type Words } from './admin-log.ts';
-import { doneSentence, type MembershipRunner, type Undertaking } from './membership-runner.ts';
+import { doneMessage, type MembershipRunner, type Undertaking } from './membership-runner.ts';
 import type { NodeWork } from './node-work.ts';
 import type { SiteRunner } from './site-runner.ts';
 
@@ -105,7 +105,7 @@ export class ChangeRunner {
       return { kind: 'refused', plan: planOf(change, observer.glance()), checks };
     }
     const wasOurs = replica.state.admin.lock?.operationId === operationId;
-    const view = change.kind === 'lift' ? observer.glance() : await this.#look(options);
+    const view = change.kind === 'lift' ? observer.glance() : await this.#poll(options);
     const plan = planOf(change, view);
     const checks = checksOf(change, view, options, plan, operationId);
     const words = wordsOf(change, options, plan);
@@ -122,7 +122,7 @@ export class ChangeRunner {
         );
       // A switch-over always ends at another leader than the one that began it.
       if (change.kind === 'switchOver' && wasOurs)
-        return done(decision, doneSentence(change, options));
+        return done(decision, doneMessage(change, options));
       return alreadySo(decision, change);
     }
     if (change.kind === 'rollingRestart') {
@@ -139,7 +139,7 @@ export class ChangeRunner {
     return this.#changeOther(change, decision);
   }
 
-  async #look({ dryRun }: ChangeOptions): Promise<GroupView> {
+  async #poll({ dryRun }: ChangeOptions): Promise<GroupView> {
     const { observer } = this.#options;
     const view = await observer.look();
     return !dryRun && (await this.#sweepLock(view)) ? observer.look() : view;
@@ -214,7 +214,7 @@ export class ChangeRunner {
 
   async #resume(pauses: readonly Resumed[], decision: Decision): Promise<AdminResponse> {
     const { log, rejoin } = this.#options;
-    const sentences: Worded[] = [
+    const messages: Worded[] = [
       worded('resumed', {
         pauses: joined(
           'conjunction',
@@ -226,13 +226,13 @@ export class ChangeRunner {
     for (const pause of pauses) {
       if (pause === 'queues') {
         const details = verbatim(await rejoin());
-        sentences.push(details);
+        messages.push(details);
         await log.write({ kind: 'note' }, { ...words, details });
       } else if (pause === 'freeStarts')
         await log.write({ kind: 'note' }, { ...words, action: END_REWINDS_ACTION });
       else await log.write(pauseOperation(pause, false), { ...words, details: worded(pause) });
     }
-    return done(decision, joined('sentences', sentences));
+    return done(decision, joined('sentences', messages));
   }
 
   async #changeOther(change: OtherChange, decision: Decision): Promise<AdminResponse> {
@@ -254,11 +254,11 @@ export class ChangeRunner {
         const departure = await observer.departureOf(nodeId);
         const successor = nodeId === view.self ? bestSuccessor(view, [nodeId]) : null;
         if (successor !== null) await observer.handOver(successor);
-        const sentence = drainSentence(nodeId, departure);
+        const message = drainMessage(nodeId, departure);
         return departure === null || departure.state === 'left'
-          ? done(decision, sentence)
+          ? done(decision, message)
           : {
-              ...changed('pending', sentence, view, decision.plan, decision.checks),
+              ...changed('pending', message, view, decision.plan, decision.checks),
               phase: 'leave',
             };
       }
@@ -269,9 +269,9 @@ export class ChangeRunner {
       case 'scrub': {
         await write({ kind: 'note' }, 'begun');
         try {
-          const sentence = await work.doOn(change, view);
+          const message = await work.doOn(change, view);
           await write({ kind: 'note' }, 'done');
-          return done(decision, sentence);
+          return done(decision, message);
         } catch (error) {
           // A failed job gets a closing audit line too, with its error code.
           if (error instanceof AdminError) await write({ kind: 'note' }, error.code);
@@ -335,20 +335,20 @@ function wordsOf(change: AdminChange, options: ChangeOptions, plan: Plan): Omit<
   };
 }
 
-function done({ view, plan, checks }: Decision, sentence: Worded): ChangedResponse {
-  return changed('done', sentence, view, plan, checks);
+function done({ view, plan, checks }: Decision, message: Worded): ChangedResponse {
+  return changed('done', message, view, plan, checks);
 }
 
 function alreadySo({ view, plan }: Decision, change: AdminChange): ChangedResponse {
-  const sentence =
+  const message =
     change.kind === 'drain'
-      ? drainSentence(change.nodeId, memberOf(view, change.nodeId)?.health?.departure ?? null)
+      ? drainMessage(change.nodeId, memberOf(view, change.nodeId)?.health?.departure ?? null)
       : worded('alreadySo', { action: actionOf(change) });
-  return changed('alreadySo', sentence, view, plan, []);
+  return changed('alreadySo', message, view, plan, []);
 }
 
 /** @param departure null if the node is down or does not report it */
-function drainSentence(nodeId: NodeId, departure: Departure | null): Worded {
+function drainMessage(nodeId: NodeId, departure: Departure | null): Worded {
   const { state, userCount } = departure ?? { state: 'left', userCount: 0 };
   const users = worded(userCount === 1 ? 'oneClientLeft' : 'clientsLeft', { count: userCount });
   if (state === 'left') {
@@ -365,7 +365,7 @@ function drainSentence(nodeId: NodeId, departure: Departure | null): Worded {
 
 function changed(
   state: ChangedResponse['state'],
-  sentence: Worded,
+  message: Worded,
   view: GroupView,
   plan: Plan,
   checks: readonly Check[],
@@ -375,7 +375,7 @@ function changed(
   return {
     kind: 'changed',
     state,
-    ...sentenceFields(sentence),
+    ...sentenceFields(message),
     phase: '',
     configIndex,
     ...shown,

@@ -68,7 +68,7 @@ export class JoinHandler {
         details: worded('storeAt', { storeUuid, raftAddress }),
       },
     );
-    if (outcome !== 'done') throw refusal(tokenSentence(outcome, request));
+    if (outcome !== 'done') throw refusal(tokenMessage(outcome, request));
     await this.#pin(request);
     return this.#grant();
   }
@@ -205,7 +205,7 @@ function otherStore({ nodeId, storeUuid: agreed }: Member, storeUuid: string): s
   );
 }
 
-function tokenSentence(outcome: Exclude<AdminOutcome, 'done'>, { nodeId }: JoinRequest): string {
+function tokenMessage(outcome: Exclude<AdminOutcome, 'done'>, { nodeId }: JoinRequest): string {
   const again = `A new token is printed by \`mq-raft add ${nodeId}\`.`;
   switch (outcome) {
     case 'noToken':
@@ -225,6 +225,6 @@ function tokenSentence(outcome: Exclude<AdminOutcome, 'done'>, { nodeId }: JoinR
   }
 }
 
-function refusal(sentence: string): AdminError {
-  return new AdminError('joinRefused', sentence);
+function refusal(message: string): AdminError {
+  return new AdminError('joinRefused', message);
 }

@@ -205,7 +205,7 @@ export class MembershipRunner {
       plan,
       checks,
       progress,
-      ...sentenceFields(sentenceOf(progress, view)),
+      ...sentenceFields(messageAbout(progress, view)),
       configIndex: view.configIndex,
       ticket: undertaking.ticket,
     };
@@ -277,7 +277,7 @@ export class MembershipRunner {
       phase: '',
       plan,
       progress: null,
-      ...sentenceFields(withBuilding(doneSentence(change, options), courseOf(change, view), view)),
+      ...sentenceFields(withBuilding(doneMessage(change, options), courseOf(change, view), view)),
       configIndex: view.configIndex,
       checks: [],
       ticket: undertaking.ticket,
@@ -315,7 +315,7 @@ function withBuilding(done: Worded, { joiners }: Course, view: GroupView): Worde
   return joined('clauses', [done, ...building.map((nodeId) => worded('isBuilding', { nodeId }))]);
 }
 
-function sentenceOf({ nodeId, state, lagBytes }: CatchupReport, view: GroupView): Worded {
+function messageAbout({ nodeId, state, lagBytes }: CatchupReport, view: GroupView): Worded {
   if (state === 'caughtUp' && memberOf(view, nodeId)?.isBuilding)
     return worded('isBuilding', { nodeId });
   switch (state) {
@@ -333,7 +333,7 @@ function sentenceOf({ nodeId, state, lagBytes }: CatchupReport, view: GroupView)
   }
 }
 
-export function doneSentence(change: DesiredMembership, options: ChangeOptions): Worded {
+export function doneMessage(change: DesiredMembership, options: ChangeOptions): Worded {
   const [actor, outcome] = [options.user ?? options.actor, outcomeOf(change)];
   return actor === '' ? outcome : worded('askedBy', { outcome, actor });
 }

@@ -53,7 +53,7 @@ export class SiteRunner {
     const { view, plan, checks, words } = decided;
     const signature = { actor: options.user ?? options.actor, atMs: time.nowMs() };
     const after = membershipAfter(change, view.membership, signature);
-    const sentence = siteOutcome(change, after);
+    const message = siteOutcome(change, after);
     const note = (phase: string, text?: Worded) =>
       log.write({ kind: 'note' }, { ...words, phase, details: detailsFrom(text, words.details) });
     if (change.kind !== 'lift') await note('begun', siteDraft(change, view).sentence);
@@ -73,13 +73,13 @@ export class SiteRunner {
       configIndex = outcome.index;
     }
     await this.#untilServing(configIndex, view);
-    await note('done', sentence);
+    await note('done', message);
     const warnings = checks.filter(({ verdict }) => verdict === 'warning');
     const nothing = { phase: '', progress: null, ticket: null };
     return {
       kind: 'changed',
       state: 'done',
-      ...sentenceFields(sentence),
+      ...sentenceFields(message),
       configIndex,
       plan,
       checks: warnings,

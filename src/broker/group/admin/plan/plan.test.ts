@@ -154,7 +154,7 @@ const desired: fc.Arbitrary<DesiredMembership> = fc.oneof(
   }),
 );
 
-function judge(
+function assess(
   change: AdminChange,
   view: GroupView,
   allow: readonly Allowance[] = ALLOWANCES,
@@ -176,7 +176,7 @@ test('a change that passes leaves a group that can decide before, during and aft
     fc.property(scene, desired, (where, change) => {
       const view = viewOf(where);
       const course = courseOf(change, view);
-      if (course.isReached || hasFailed(judge(change, view))) {
+      if (course.isReached || hasFailed(assess(change, view))) {
         refused += 1;
         return;
       }
@@ -212,7 +212,7 @@ test('without an allowance no change survives fewer failures, or leaves an even 
       const view = viewOf(where);
       const course = courseOf(change, view);
       const isOfVoters = course.votersAfter.join() !== course.votersNow.join();
-      if (!isOfVoters || course.isReached || hasFailed(judge(change, view, []))) return;
+      if (!isOfVoters || course.isReached || hasFailed(assess(change, view, []))) return;
       const up = upIn(view);
       if (change.kind === 'replace') {
         ok(!up.has(change.oldNodeId), 'a node that works is kept');
@@ -283,7 +283,7 @@ test('several in one command are one change, however they are typed', () => {
       );
       const typedElse = { ...change, nodeIds };
       deepEqual(planOf(typedElse, view), planOf(change, view));
-      deepEqual(judge(typedElse, view), judge(change, view));
+      deepEqual(assess(typedElse, view), assess(change, view));
       deepEqual(desiredMembershipOf(actionOf(typedElse)), desiredMembershipOf(actionOf(change)));
     }),
     { numRuns: 500 },
@@ -319,7 +319,7 @@ test('three become five although the new ones count as down, and not while an ol
   const promote = { kind: 'promote', nodeIds: NODES.slice(3, 5) } as const;
   const failedWith = (downCount: number) => {
     const down = NODES.map((_, i) => i > 0 && i <= downCount);
-    return failedIn(judge(promote, viewOf({ ...WELL, learnerCount: 2, down }), []));
+    return failedIn(assess(promote, viewOf({ ...WELL, learnerCount: 2, down }), []));
   };
   deepEqual(failedWith(0), []);
   deepEqual(failedWith(1), ['quorumDuring', 'quorumAfter']);
@@ -328,7 +328,7 @@ test('three become five although the new ones count as down, and not while an ol
 test('a check that fails says what was seen, what it must be, and the way out; no two say the same', () => {
   fc.assert(
     fc.property(scene, desired, (where, change) => {
-      const checks = judge(change, viewOf(where), []);
+      const checks = assess(change, viewOf(where), []);
       for (const { verdict, observed, limit, remedy } of checks) {
         ok(observed.length > 0 && limit.length > 0);
         equal(remedy.length > 0, verdict !== 'ok');
@@ -405,7 +405,7 @@ test('a slow disk is refused unless it is allowed, a sick one always', () => {
   };
   const risks = ALLOWANCES.filter((one) => one !== 'slowDisk');
   const failed = (view: GroupView, allow: readonly Allowance[]) =>
-    failedIn(judge({ kind: 'promote', nodeIds: [N4] }, view, allow)).includes('targetDiskSpeed');
+    failedIn(assess({ kind: 'promote', nodeIds: [N4] }, view, allow)).includes('targetDiskSpeed');
   equal(failed(disk(1, false), []), false);
   equal(failed(disk(80, false), risks), true);
   equal(failed(disk(80, false), ['slowDisk']), false);
@@ -416,7 +416,7 @@ test('of a replacement the disk counts when it has copied the log: copying makes
   const slow = { ...HEALTH, syncMsP99: 80 };
   const failed = (changes: Partial<MemberView>) =>
     failedIn(
-      judge(REPLACE, changedMember(viewOf(WELL), N4, { health: slow, ...changes }), []),
+      assess(REPLACE, changedMember(viewOf(WELL), N4, { health: slow, ...changes }), []),
     ).includes('targetDiskSpeed');
   equal(failed({ lagBytes: HANDOVER_LAG_BYTES_MAX + 1 }), false);
   equal(failed({ lagBytes: 0 }), true);
@@ -436,10 +436,10 @@ test('a voter that is building gets no leadership, and no other leaves that the 
   const withBuilding = (voterCount: number) =>
     changedMember(viewOf({ ...WELL, voterCount }), n2, { isBuilding: true });
   equal(bestSuccessor(withBuilding(3), []), N3);
-  deepEqual(failedIn(judge({ kind: 'transfer', to: n2 }, withBuilding(3))), ['transferTarget']);
-  deepEqual(failedIn(judge({ kind: 'drain', nodeId: N3 }, withBuilding(3))), ['eligibleLeader']);
+  deepEqual(failedIn(assess({ kind: 'transfer', to: n2 }, withBuilding(3))), ['transferTarget']);
+  deepEqual(failedIn(assess({ kind: 'drain', nodeId: N3 }, withBuilding(3))), ['eligibleLeader']);
   const remove = (voterCount: number) =>
-    failedIn(judge({ kind: 'remove', nodeIds: [N3] }, withBuilding(voterCount)));
+    failedIn(assess({ kind: 'remove', nodeIds: [N3] }, withBuilding(voterCount)));
   ok(remove(3).includes('eligibleLeader'));
   deepEqual(remove(5), []);
 });

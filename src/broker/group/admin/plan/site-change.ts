@@ -74,7 +74,7 @@ export function siteDraft(change: SiteChange, { membership, isCommitted }: Group
   const isKnown =
     change.kind !== 'locate' || membership.members.some(({ nodeId }) => nodeId === change.nodeId);
   const isSame = describesSame(membership, membershipAfter(change, membership));
-  const sentence = sentenceOf(change, membership);
+  const sentence = messageAbout(change, membership);
   return { kind: 'sites', sentence, isDone: isKnown && isSame && isCommitted } as const;
 }
 
@@ -90,7 +90,7 @@ export function siteOutcome(change: SiteChange, after: Membership): Worded {
   return worded('declared', { policy: policyPhrase(after.policy ?? {}) ?? worded('nothing') });
 }
 
-function sentenceOf(change: SiteChange, now: Membership): Worded {
+function messageAbout(change: SiteChange, now: Membership): Worded {
   const after = membershipAfter(change, now);
   const { commitsInTwo: rule, lifted } = now.policy ?? {};
   if (change.kind === 'lift') {

@@ -128,7 +128,7 @@ export class GroupObserver {
       case 'aborted':
         throw adminError('transferTimedOut', { nodeId: to });
       case 'refused':
-        // A drained leader also transfers by itself (drain-keeper.ts). The request is repeated at the next leader.
+        // A drained leader also transfers by itself (drain-reconciler.ts). The request is repeated at the next leader.
         if (outcome.why === 'notLeader' || outcome.why === 'inProgress') throw new LeadershipLost();
         throw adminError('transferRefused', { nodeId: to, why: outcome.why });
       default:

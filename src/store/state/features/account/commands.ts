@@ -10,9 +10,9 @@ export function beginCounting(tables: Tables, atMs: number): void {
   tables.holds.settle();
   tables.calendar.begin(atMs);
   for (const { number: topicNumber } of tables.topics.all()) {
-    tables.topicBooks.open(topicNumber);
+    tables.topicAccounts.open(topicNumber);
     for (const group of new Set(tables.consumerOffsets.groupsOf(topicNumber))) {
-      tables.groupBooks.open({ topicNumber, group }, true);
+      tables.groupAccounts.open({ topicNumber, group }, true);
     }
   }
 }
@@ -35,8 +35,9 @@ export const sentBack = defineCommand(sentBackFormat, {
   apply: (tables, { group, topic, isDead, atMs }): { readonly kind: 'sentBack' } => {
     const topicNumber = tables.topics.get(topic)?.number;
     tables.calendar.pass(atMs);
-    const book = topicNumber === undefined ? null : tables.groupBooks.turn({ topicNumber, group });
-    if (book !== null) book[isDead ? 'sentBackDead' : 'sentBack']++;
+    const account =
+      topicNumber === undefined ? null : tables.groupAccounts.turn({ topicNumber, group });
+    if (account !== null) account[isDead ? 'sentBackDead' : 'sentBack']++;
     return { kind: 'sentBack' };
   },
   digest: (words) => words.u32(241),

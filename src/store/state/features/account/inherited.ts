@@ -1,4 +1,4 @@
-/** What retired broker groups had counted, kept by their heir. `apply` only stores it (broker/group/account/inherited.ts). */
+/** What retired broker groups had counted, kept by their successor. `apply` only stores it (broker/group/account/inherited.ts). */
 import { INHERITANCE_LEVEL, inheritedRow } from '../../../../protocol/requests/account.ts';
 import { field, flag, list, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -28,7 +28,7 @@ const accountInheritFormat = commandFormat(
     brokerGroup: field(1, text),
     /** Removes what an earlier attempt has left. */
     isFirst: field(2, flag),
-    /** `identity` tells the topic or consumer group from a later one of that name; 0: the heir did not have it. */
+    /** `identity` tells the topic or consumer group from a later one of that name; 0: the successor did not have it. */
     rows: field(3, list({ ...inheritedRow, identity: field(6, u64) })),
   },
   { since: INHERITANCE_LEVEL },

@@ -1,7 +1,7 @@
 /** Counts and records the messages that leave a topic before a consumer group has finished them. */
 import { type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import type { LossCause } from '../../../../protocol/requests/account.ts';
-import type { BookKey, OpenBook } from '../../tables/account/group-books.ts';
+import type { AccountKey, OpenAccount } from '../../tables/account/group-accounts.ts';
 import { NO_QUEUE, type Reason } from '../../tables/account/loss-table.ts';
 import type { ProgressKey } from '../../tables/consumers/progress-key.ts';
 import type { LocalRange, Moved } from '../../tables/consumers/progress-state.ts';
@@ -34,7 +34,7 @@ const TERM_BY_CAUSE = {
   import: 'skipped',
   groupDeleted: 'skipped',
   topicDeleted: 'purged',
-} as const satisfies Record<LossCause, keyof OpenBook>;
+} as const satisfies Record<LossCause, keyof OpenAccount>;
 
 /** Also moves the calendar to the time of the command. One that was decided before the counting began may have none. */
 export function occasionOf(
@@ -68,9 +68,9 @@ export function removeOldest(
   const uncounted = queues.filter(
     ({ queueId, min }) => floors.finishedBefore(topic.number, queueId) < min,
   );
-  if (tables.topicBooks.turn(topic.number, messageCount) !== null) {
+  if (tables.topicAccounts.turn(topic.number, messageCount) !== null) {
     const isExpiry = TERM_BY_CAUSE[occasion.cause] === 'expired';
-    tables.topicBooks.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
+    tables.topicAccounts.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
     // Their order depends on when this replica started, and losses are numbered.
     const sorted = uncounted.toSorted((a, b) => a.queueId - b.queueId);
     if (sorted.length > 0) countRemoved(tables, topic, sorted, occasion);
@@ -82,25 +82,25 @@ export function removeOldest(
 }
 
 /** Call it before the topic is deleted. */
-export function closeTopicBooks(tables: Tables, topic: Topic, occasion: Occasion): void {
+export function closeTopicAccounts(tables: Tables, topic: Topic, occasion: Occasion): void {
   const { number: topicNumber } = topic;
-  if (tables.topicBooks.get(topicNumber) === null) return;
+  if (tables.topicAccounts.get(topicNumber) === null) return;
   tables.holds.settle();
-  const { delayed, undecided } = tables.topicBooks.measure(topicNumber);
+  const { delayed, undecided } = tables.topicAccounts.measure(topicNumber);
   const queueIds = queuesWithBacklog(tables, topicNumber);
   if (queueIds.length > 0) {
-    const groups = tables.groupBooks.groupsOf(topicNumber);
+    const groups = tables.groupAccounts.groupsOf(topicNumber);
     for (const group of groups.length > 0 ? groups : unread(tables, topic)) {
       recordBacklog(tables, { topicNumber, group }, queueIds, occasion);
     }
   }
   recordHeld(tables, topic, delayed + undecided, occasion);
-  tables.groupBooks.drop(topicNumber);
-  tables.topicBooks.drop(topicNumber);
+  tables.groupAccounts.drop(topicNumber);
+  tables.topicAccounts.drop(topicNumber);
 }
 
-/** Call it before the group is deleted. Its book stays where its offsets do. */
-export function closeGroupBooks(
+/** Call it before the group is deleted. Its account stays where its offsets do. */
+export function closeGroupAccounts(
   tables: Tables,
   { group, withOffsets }: { readonly group: string; readonly withOffsets: boolean },
   occasion: Occasion,
@@ -114,34 +114,34 @@ export function closeGroupBooks(
     const isKept = withOffset.has(topicNumber) && !withOffsets;
     // Rows of a deleted topic may or may not be purged by now.
     if (isKept || tables.topics.byNumber(topicNumber) === null) continue;
-    closeGroupBook(tables, { topicNumber, group }, occasion);
+    closeGroupAccount(tables, { topicNumber, group }, occasion);
   }
 }
 
-export function closeGroupBook(tables: Tables, key: BookKey, occasion: Occasion): void {
-  if (tables.groupBooks.get(key) === null) return;
+export function closeGroupAccount(tables: Tables, key: AccountKey, occasion: Occasion): void {
+  if (tables.groupAccounts.get(key) === null) return;
   recordBacklog(tables, key, queuesWithBacklog(tables, key.topicNumber), occasion);
-  tables.groupBooks.close(key);
+  tables.groupAccounts.close(key);
 }
 
 /** @param occasion null: a pulling member has consumed what the group passed */
 export function countMoved(
   tables: Tables,
   key: ProgressKey,
-  book: OpenBook,
+  account: OpenAccount,
   { passed, rewoundCount }: Moved,
   occasion: Occasion | null,
 ): void {
   // A delivery that races with a move can leave a wrong count in a waiting row. The next move corrects it.
   const count = Math.max(0, passed.count) + Math.max(0, -rewoundCount);
-  book.rewound += Math.max(0, rewoundCount) + Math.max(0, -passed.count);
+  account.rewound += Math.max(0, rewoundCount) + Math.max(0, -passed.count);
   if (occasion === null) {
-    book.acknowledged += count;
-    book.byOffset += count;
+    account.acknowledged += count;
+    account.byOffset += count;
     return;
   }
-  book[TERM_BY_CAUSE[occasion.cause]] += count;
-  if (occasion.cause === 'start') book.atStart += count;
+  account[TERM_BY_CAUSE[occasion.cause]] += count;
+  if (occasion.cause === 'start') account.atStart += count;
   record(tables, key, passed, occasion);
 }
 
@@ -165,20 +165,20 @@ function countRemoved(
 ): void {
   const { number: topicNumber } = topic;
   const gone = new Map(queues.map(({ queueId, messageCount }) => [queueId, messageCount]));
-  const groups = tables.groupBooks.groupsOf(topicNumber);
+  const groups = tables.groupAccounts.groupsOf(topicNumber);
   for (const group of groups.length > 0 ? groups : unread(tables, topic)) {
     for (const { queueId, min, messageCount } of queues) {
       const key = { topicNumber, group, queueId };
       const range = unfinished(tables, key, QueueOffset(min - messageCount), min);
       if (range.count === 0) continue;
-      const book = group === NOBODY ? null : tables.groupBooks.turn(key, gone);
-      if (book === null) record(tables, key, range, occasion);
-      else countMoved(tables, key, book, { passed: range, rewoundCount: 0 }, occasion);
+      const account = group === NOBODY ? null : tables.groupAccounts.turn(key, gone);
+      if (account === null) record(tables, key, range, occasion);
+      else countMoved(tables, key, account, { passed: range, rewoundCount: 0 }, occasion);
     }
   }
 }
 
-/** For a topic without books. Members that broadcast keep their own offsets, so what they miss is not known. */
+/** For a topic without accounts. Members that broadcast keep their own offsets, so what they miss is not known. */
 function unread(tables: Tables, { config }: Topic): readonly string[] {
   return tables.subscribers.groupsOf(config.topic).length === 0 ? [NOBODY] : [];
 }
@@ -194,7 +194,7 @@ function queuesWithBacklog({ floors, queues, topics }: Tables, topicNumber: numb
 
 function recordBacklog(
   tables: Tables,
-  { topicNumber, group }: BookKey,
+  { topicNumber, group }: AccountKey,
   queueIds: readonly number[],
   occasion: Occasion,
 ): void {

@@ -39,9 +39,9 @@ export const deliver = defineCommand(deliverFormat, {
       // It was decided before the queue went to members that pull.
       if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
       const range = tables.queues.range(topic.number, queue.queueId);
-      const book = tables.groupBooks.turn(key);
+      const account = tables.groupAccounts.turn(key);
       const done = tables.consumerOffsets.deliver(key, command, queue, range);
-      const counted = done.passedCount === 0 ? null : (book ?? tables.groupBooks.turn(key));
+      const counted = done.passedCount === 0 ? null : (account ?? tables.groupAccounts.turn(key));
       if (counted !== null && done.passedCount > 0) counted.filteredOut += done.passedCount;
       else if (counted !== null) counted.rewound -= done.passedCount;
       return done.accepted;
@@ -67,7 +67,7 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
       return { kind: 'acknowledged', outcomes: command.deliveries.map(() => 'gone') };
     const { group, atMs } = command;
     if (atMs !== undefined) tables.calendar.set(atMs);
-    const book = tables.groupBooks.turn({ topicNumber: topic.number, group });
+    const account = tables.groupAccounts.turn({ topicNumber: topic.number, group });
     let endedCount = 0;
     const outcomes = command.deliveries.map((delivery): HandleOutcome => {
       const key = { group, topicNumber: topic.number, queueId: delivery.queueId };
@@ -75,8 +75,8 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
       if (outcome === 'ok') endedCount++;
       return outcome;
     });
-    if (book !== null && command.isDead === true) book.dead += endedCount;
-    else if (book !== null) book.acknowledged += endedCount;
+    if (account !== null && command.isDead === true) account.dead += endedCount;
+    else if (account !== null) account.acknowledged += endedCount;
     return { kind: 'acknowledged', outcomes };
   },
   digest: (words, { outcomes }) => {
@@ -134,11 +134,11 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     const range = tables.queues.range(topic.number, queueId);
     const key = { group, topicNumber: topic.number, queueId };
     if (atMs !== undefined) tables.calendar.pass(atMs);
-    const known = tables.groupBooks.turn(key);
+    const known = tables.groupAccounts.turn(key);
     const moved = tables.consumerOffsets.reset(key, command.queueOffset, range, command.isSkipping);
-    const book = known ?? tables.groupBooks.turn(key);
+    const account = known ?? tables.groupAccounts.turn(key);
     const occasion = cause === undefined ? null : occasionOf(tables, command, cause, place);
-    if (book !== null) countMoved(tables, key, book, moved, occasion);
+    if (account !== null) countMoved(tables, key, account, moved, occasion);
     return { kind: 'offsetSaved' };
   },
   digest: (words) => words.u32(11),

@@ -1,5 +1,5 @@
 /**
- * A pull consumer may have passed a message because it had sent it back, and a fail-over may have lost that copy. So it
+ * A pull consumer may have passed a message because it had sent it back, and a failover may have lost that copy. So it
  * returns to its saved offset, as if a reset to that were pending (pulling-view.ts).
  *
  * A rewind writes one row for its topic, however many queues and consumer groups that has. A queue whose own row has a

@@ -58,7 +58,7 @@ export function noteRestore(tables: Tables, action: string): void {
   if (action !== OFFLINE_ACTION.restore && action !== OFFLINE_ACTION.recover) return;
   if (tables.admin.featureLevel < RESTORE_POINTS_LEVEL) return;
   const rows = tables.of(restorePoints);
-  rows.put({ ...KEY_OF_LOG, offset: tables.catalog.next, isBack: false });
+  rows.put({ ...KEY_OF_LOG, offset: tables.messageList.next, isBack: false });
   // The digest depends on the order.
   const topics = tables.topics.all().toSorted((a, b) => a.number - b.number);
   for (const { number: topicNumber, config } of topics) {

@@ -26,7 +26,7 @@ export const subscriptionPut = defineCommand(subscriptionPutFormat, {
     const topicNumber = tables.topics.get(topic)?.number;
     if (tables.groups.get(group) !== null && topicNumber !== undefined) {
       if (atMs !== undefined) tables.calendar.pass(atMs);
-      if (!isBroadcasting) tables.groupBooks.open({ topicNumber, group });
+      if (!isBroadcasting) tables.groupAccounts.open({ topicNumber, group });
       tables.subscribers.put(group, topic, isBroadcasting);
       tables.changes.push({ kind: 'rewind', group, topic });
     }

@@ -62,9 +62,9 @@ export const redeliver = defineCommand(redeliverFormat, {
     if (command.queueOffset < tables.floors.minOf(key, min))
       return { kind: 'redelivered', outcome: 'gone' };
     tables.calendar.pass(command.atMs);
-    const book = tables.groupBooks.turn(key);
+    const account = tables.groupAccounts.turn(key);
     const isGiven = tables.consumerOffsets.giveAgain(key, command, min);
-    if (isGiven && book !== null) book.replayed++;
+    if (isGiven && account !== null) account.replayed++;
     // This settles a message that was sent back. A dead letter that was not redelivered may be replayed again.
     if (isGiven || command.attempts > 0) noteReplay(tables, letterOf(command));
     return { kind: 'redelivered', outcome: isGiven ? 'ok' : 'held' };

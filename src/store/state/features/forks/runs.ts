@@ -35,7 +35,7 @@ export class Runs {
     return local + this.#step * this.incarnationAt(local);
   }
 
-  /** The inverse of `shown`; null if the offset was lost in a fail-over. */
+  /** The inverse of `shown`; null if the offset was lost in a failover. */
   survivor(shown: number): number | null {
     for (const { incarnation } of [...this.#ends, { incarnation: this.current }]) {
       const local = shown - this.#step * incarnation;

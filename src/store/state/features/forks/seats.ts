@@ -1,6 +1,6 @@
 /**
- * Every member with a region has a seat, and a fail-over takes an incarnation number that belongs to the seat of one of
- * its survivors. So two fail-overs that share no survivor never take the same number (ADR-26).
+ * Every member with a region has a seat, and a failover takes an incarnation number that belongs to the seat of one of
+ * its survivors. So two failovers that share no survivor never take the same number (ADR-26).
  *
  * Seats follow from the committed memberships, so nodes agree on them even if their logs end at different changes.
  */

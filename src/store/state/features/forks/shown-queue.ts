@@ -1,6 +1,6 @@
 /**
  * Translates between the local offsets of a queue, which are dense, and those that clients see. They differ after the
- * queue has moved (own-spans.ts), and after a fail-over (protocol/fork-offsets.ts). Pure.
+ * queue has moved (own-spans.ts), and after a failover (protocol/fork-offsets.ts). Pure.
  *
  * Invariants: a message keeps its shown offset for ever, and no other message has had it in any history of the queue. A
  * shown offset that names no message leads to a local one before every message that was stored later.
@@ -15,19 +15,19 @@ import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
 import { OPEN } from '../placement/own-spans.ts';
 import type { Runs } from './runs.ts';
 
-type Span = Pick<OwnSpan, 'first' | 'localFirst' | 'localEnd'>;
+type SpanOffsets = Pick<OwnSpan, 'first' | 'localFirst' | 'localEnd'>;
 
 /** A queue of a spread topic. */
-export const WHOLE_QUEUE: Span = { first: 0, localFirst: 0, localEnd: OPEN };
+export const WHOLE_QUEUE: SpanOffsets = { first: 0, localFirst: 0, localEnd: OPEN };
 
 /** Valid until the next entry is applied. */
 export class ShownQueue {
-  readonly #spans: readonly Span[];
+  readonly #spans: readonly SpanOffsets[];
   readonly #runs: Runs;
   readonly #next: number;
 
   /** @param own by epoch @param next the local offset that the next message gets */
-  constructor(own: readonly Span[], runs: Runs, next: number) {
+  constructor(own: readonly SpanOffsets[], runs: Runs, next: number) {
     this.#spans = own;
     this.#runs = runs;
     this.#next = next;
@@ -54,7 +54,7 @@ export class ShownQueue {
    * An offset outside the span counts as its nearest end. The end follows the last message without a jump: the next
    * span, in another broker group, may begin there.
    */
-  shownIn(span: Span, local: number): QueueOffset {
+  shownIn(span: SpanOffsets, local: number): QueueOffset {
     const { first, localFirst, localEnd } = span;
     const at = Math.max(localFirst, Math.min(local, localEnd));
     const last = Math.min(at, localEnd - 1, this.#next - 1);
@@ -63,7 +63,7 @@ export class ShownQueue {
   }
 
   /** In an open span the result may lie beyond the end of the queue. */
-  localIn({ first, localFirst, localEnd }: Span, shown: number): QueueOffset {
+  localIn({ first, localFirst, localEnd }: SpanOffsets, shown: number): QueueOffset {
     const { current } = this.#runs;
     let local = localFirst + shown - first;
     if (shown >= first && current > incarnationOfOffset(first)) {
@@ -75,13 +75,13 @@ export class ShownQueue {
     return QueueOffset(Math.max(localFirst, Math.min(local, localEnd)));
   }
 
-  /** Where the span after a sealed one begins: above all that a fail-over may have cut off this one. */
-  firstAfter({ first, localFirst, localEnd }: Span): QueueOffset {
+  /** Where the span after a sealed one begins: above all that a failover may have cut off this one. */
+  firstAfter({ first, localFirst, localEnd }: SpanOffsets): QueueOffset {
     return shownOf(first, localEnd - localFirst, this.#runs.current);
   }
 }
 
-/** A span keeps the jumps of the spans before it. A fail-over takes a number above those of all broker groups. */
+/** A span keeps the jumps of the spans before it. A failover takes a number above those of all broker groups. */
 function shownOf(first: number, count: number, incarnation: number): QueueOffset {
   return QueueOffset(first + count + STEP * Math.max(0, incarnation - incarnationOfOffset(first)));
 }

@@ -42,8 +42,8 @@ export function endIncarnation(
     incarnation,
     end: next.payloadOffset,
     nextIndex: next.index,
-    messageCount: tables.catalog.next,
-    lastStoredAtMs: tables.catalog.newestStoreTimestampMs,
+    messageCount: tables.messageList.next,
+    lastStoredAtMs: tables.messageList.newestStoreTimestampMs,
   });
   const rows = tables.of(queueEnds);
   // The digest depends on the order.

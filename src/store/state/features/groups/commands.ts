@@ -2,7 +2,7 @@
 
 import { PAUSE_LEVEL } from '../../../../protocol/requests/metadata.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
-import type { BookKey } from '../../tables/account/group-books.ts';
+import type { AccountKey } from '../../tables/account/group-accounts.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import {
   GROUP_USE_LEVEL,
@@ -10,7 +10,7 @@ import {
   groupPutFormat,
 } from '../../tables/groups/group-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { closeGroupBooks, occasionOf } from '../account/leaving.ts';
+import { closeGroupAccounts, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
@@ -105,7 +105,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
   summary: 'deletes a consumer group, with or without its offsets',
   apply: (tables, command, place): GroupDeletedResult => {
     const { group, withOffsets } = command;
-    closeGroupBooks(tables, command, occasionOf(tables, command, 'groupDeleted', place));
+    closeGroupAccounts(tables, command, occasionOf(tables, command, 'groupDeleted', place));
     const existed = tables.groups.delete(group);
     if (existed) abandonTopicsOf(tables, group, place.offset);
     tables.of(exclusiveGroups).delete({ group });
@@ -125,7 +125,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
   digest: (words, { existed }) => words.u32(existed ? 64 : 63),
 });
 
-export function forgetOffsets(tables: Tables, key: BookKey): void {
+export function forgetOffsets(tables: Tables, key: AccountKey): void {
   tables.consumerOffsets.forgetGroup(key.group, key.topicNumber);
   tables.of(pulledQueues).clear(key);
   tables.of(queueLocks).clear(key);

@@ -202,11 +202,11 @@ function countEnded(
   const topic = tables.topics.get(command.topic);
   if (topic === null || count === 0) return;
   if (atMs !== undefined) tables.calendar.pass(atMs);
-  tables.topicBooks.turn(topic.number);
-  if (outcome === ROLLED_BACK) tables.topicBooks.add(topic.number, 'rolledBack', count);
-  if (outcome === RECALLED) tables.topicBooks.add(topic.number, 'recalled', count);
+  tables.topicAccounts.turn(topic.number);
+  if (outcome === ROLLED_BACK) tables.topicAccounts.add(topic.number, 'rolledBack', count);
+  if (outcome === RECALLED) tables.topicAccounts.add(topic.number, 'recalled', count);
   if (cause === undefined) return;
-  tables.topicBooks.add(topic.number, 'discarded', count);
+  tables.topicAccounts.add(topic.number, 'discarded', count);
   recordHeld(tables, topic, count, occasionOf(tables, command, cause, place));
 }
 

@@ -126,12 +126,12 @@ export class Needs {
 
   /** Whether the floors show it, so that no group need be asked. They say nothing about a reader that is still to come. */
   #isFinishedByAll({ number }: Topic, queueId: number, beforeOffset: number): boolean {
-    const { floors, groupBooks, groups, queues } = this.#tables;
+    const { floors, groupAccounts, groups, queues } = this.#tables;
     const floor = QueueOffset(floors.finishedBefore(number, queueId));
     if (floor <= queues.range(number, queueId).min) return false;
     if ((queues.unit(number, queueId, floor)?.physicalOffset ?? NOTHING) < beforeOffset)
       return false;
-    for (const group of groupBooks.namesOf(number)) if (groups.get(group) !== null) return true;
+    for (const group of groupAccounts.namesOf(number)) if (groups.get(group) !== null) return true;
     return false;
   }
 

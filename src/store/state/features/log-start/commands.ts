@@ -60,7 +60,7 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
       messageCount += removed.messageCount;
       deliveryCount += removed.deliveryCount;
     }
-    tables.catalog.advanceFirst(offset);
+    tables.messageList.advanceFirst(offset);
     tables.keys.forgetRepeats(offset);
     tables.topics.forgetDeleted(offset);
     return { kind: 'logStartAdvanced', advanced: true, messageCount, deliveryCount };

@@ -55,10 +55,10 @@ export function applyMessage(
   }
 
   tables.calendar.pass(storeTimestampMs);
-  tables.topicBooks.turn(topic.number);
+  tables.topicAccounts.turn(topic.number);
   if (!message.isHeld) tables.queues.append(topic.number, queueId, queueOffset, message);
   if (tables.admin.featureLevel >= hashRuns.since) tables.hashes.begin();
-  tables.catalog.append(topic.number, message, terms.read(bytes, view, message));
+  tables.messageList.append(topic.number, message, terms.read(bytes, view, message));
   tables.window.follow();
   tables.recentIds.follow(topic.number, terms);
   tables.hashes.follow(topic.number, terms);

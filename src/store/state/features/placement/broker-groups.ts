@@ -46,13 +46,18 @@ export const brokerGroupPut = defineCommand(brokerGroupPutFormat, {
 });
 
 /** The broker groups that have answered to this name since it retired, the present one last. Empty: it has not retired. */
-export function heirsOf(tables: Tables, brokerGroup: string): readonly string[] {
-  const heirs: string[] = [];
-  const heirOf = (name: string) => tables.of(brokerGroups).get({ brokerGroup: name })?.heir ?? '';
-  for (let heir = heirOf(brokerGroup); heir !== '' && !heirs.includes(heir); heir = heirOf(heir)) {
-    heirs.push(heir);
+export function successorsOf(tables: Tables, brokerGroup: string): readonly string[] {
+  const successors: string[] = [];
+  const successorOf = (name: string) =>
+    tables.of(brokerGroups).get({ brokerGroup: name })?.heir ?? '';
+  for (
+    let successor = successorOf(brokerGroup);
+    successor !== '' && !successors.includes(successor);
+    successor = successorOf(successor)
+  ) {
+    successors.push(successor);
   }
-  return heirs;
+  return successors;
 }
 
 export interface ListedGroup {

@@ -18,7 +18,7 @@ export const histories = defineTable({
   valueColumns: { isFormer: flagColumn },
 });
 
-/** `ID`, or `ID~INCARNATION` after a fail-over. A cluster id has no tilde. */
+/** `ID`, or `ID~INCARNATION` after a failover. A cluster id has no tilde. */
 const HISTORY = /^([^~]*)(?:~([1-9]\d{0,6}))?$/;
 
 /** Names the history of a broker group's log. A log that has lost its end must get a new name. */

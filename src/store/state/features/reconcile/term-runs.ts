@@ -1,5 +1,5 @@
 /**
- * Where the terms around each fail-over begin and end. An old directory may return after retention has removed those
+ * Where the terms around each failover begin and end. An old directory may return after retention has removed those
  * entries, and only this tells which of its own the group has kept.
  */
 import { RECONCILE_LEVEL, termRun } from '../../../../protocol/requests/reconcile.ts';
@@ -31,7 +31,7 @@ const termRunsPutFormat = commandFormat(
 );
 
 export const termRunsPut = defineCommand(termRunsPutFormat, {
-  summary: 'records the first and last entry of the terms around a fail-over',
+  summary: 'records the first and last entry of the terms around a failover',
   apply: (tables, { runs }) => {
     for (const run of runs) tables.of(termRuns).put(run);
     return { kind: 'termRunsPut' } as const;

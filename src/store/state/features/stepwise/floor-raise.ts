@@ -59,7 +59,7 @@ export const floorRaise = defineCommand(floorRaiseFormat, {
     const needs = isOrdered ? null : new Needs(tables);
     const raise = new Raise(tables, topic, occasionOf(tables, command, cause, place), {
       workLeft: command.workMax,
-      keeper: needs?.keeps(command.topic) === true ? needs : null,
+      keptNeeds: needs?.keeps(command.topic) === true ? needs : null,
     });
     const endId = Math.min(toQueueId, topic.config.queueCount);
     let queueId = command.fromQueueId;
@@ -83,19 +83,19 @@ class Raise {
   readonly #topic: Topic;
   readonly #occasion: Occasion;
   /** null: unconsumed messages may go. */
-  readonly #keeper: Needs | null;
+  readonly #keptNeeds: Needs | null;
 
   constructor(
     tables: Tables,
     topic: Topic,
     occasion: Occasion,
-    { workLeft, keeper }: { readonly workLeft: number; readonly keeper: Needs | null },
+    { workLeft, keptNeeds }: { readonly workLeft: number; readonly keptNeeds: Needs | null },
   ) {
     this.#tables = tables;
     this.#topic = topic;
     this.#occasion = occasion;
     this.workLeft = workLeft;
-    this.#keeper = keeper;
+    this.#keptNeeds = keptNeeds;
   }
 
   /** @returns whether nothing is left to do in the queue */
@@ -119,10 +119,10 @@ class Raise {
 
   /** @returns whether all groups have the floor `row.end` now */
   #visitGroups(row: QueueFloor, min: QueueOffset): boolean {
-    const { floors, groupBooks } = this.#tables;
+    const { floors, groupAccounts } = this.#tables;
     const countMax = Math.max(1, Math.ceil(this.workLeft / WORK.group));
     // One more, so that the last one is never reached unless no other follows.
-    const groups = groupBooks.groupsOf(row.topicNumber, row.nextGroup, countMax + 1);
+    const groups = groupAccounts.groupsOf(row.topicNumber, row.nextGroup, countMax + 1);
     for (const [at, group] of groups.entries()) {
       if (at > 0 && (this.workLeft <= 0 || at === countMax)) return this.#stopAt(row, group);
       if (!this.#visit(row, group, min)) return this.#stopAt(row, group);
@@ -139,18 +139,18 @@ class Raise {
   /** @returns false: the group keeps its messages */
   #visit({ topicNumber, queueId, end }: QueueFloor, group: string, min: QueueOffset): boolean {
     const tables = this.#tables;
-    const { calendar, consumerOffsets, groupBooks } = tables;
+    const { calendar, consumerOffsets, groupAccounts } = tables;
     const key = { topicNumber, group, queueId };
     const passed = consumerOffsets.unfinished(key, min, QueueOffset(end));
     this.workLeft -= WORK.group;
     if (passed.count === 0) return true;
-    this.isKept = this.#keeper?.isReader(group, this.#topic) === true;
+    this.isKept = this.#keptNeeds?.isReader(group, this.#topic) === true;
     if (this.isKept) return false;
-    // The first change of a book on a day reads all queues.
-    const isOfToday = groupBooks.get(key)?.period === calendar.present.period;
-    const book = groupBooks.turn(key);
-    assert(book !== null, 'a listed group has a book');
-    countMoved(tables, key, book, { passed, rewoundCount: 0 }, this.#occasion);
+    // The first change of an account on a day reads all queues.
+    const isOfToday = groupAccounts.get(key)?.period === calendar.present.period;
+    const account = groupAccounts.turn(key);
+    assert(account !== null, 'a listed group has a book');
+    countMoved(tables, key, account, { passed, rewoundCount: 0 }, this.#occasion);
     const droppedCount = consumerOffsets.dropBefore(key, QueueOffset(end));
     this.deliveryCount += droppedCount;
     this.workLeft -= WORK.loss + WORK.delivery * droppedCount;

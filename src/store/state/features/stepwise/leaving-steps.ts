@@ -6,7 +6,7 @@ import { listOf } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { STEPWISE_LEVEL } from '../../tables/consumers/queue-floors.ts';
-import { closeGroupBook, occasionOf } from '../account/leaving.ts';
+import { closeGroupAccount, occasionOf } from '../account/leaving.ts';
 import { actorField } from '../account/reason.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
@@ -63,7 +63,7 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
       if (topicNumber === undefined) continue;
       const key = { topicNumber, group };
       const hasOffset = tables.consumerOffsets.hasOffsetIn(group, topicNumber);
-      if (withOffsets || !hasOffset) closeGroupBook(tables, key, occasion);
+      if (withOffsets || !hasOffset) closeGroupAccount(tables, key, occasion);
       if (tables.groups.get(group) !== null) abandonTopic(tables, topic, place.offset);
       tables.subscribers.delete(group, topic);
       tables.of(restorePoints).clear(key);

@@ -8,7 +8,7 @@ import {
   topicRetentionPutFormat,
   topicTypesPutFormat,
 } from '../../tables/topics/formats.ts';
-import { closeTopicBooks, occasionOf } from '../account/leaving.ts';
+import { closeTopicAccounts, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
 import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
 import { defineCommand } from '../define-command.ts';
@@ -53,7 +53,7 @@ export const topicPut = defineCommand(topicPutFormat, {
     const { created } = tables.topics.put(command, offset);
     if (created) {
       tables.calendar.pass(command.atMs);
-      tables.topicBooks.open(topicNumber);
+      tables.topicAccounts.open(topicNumber);
     }
     return { kind: 'topicPut', created };
   },
@@ -83,7 +83,7 @@ export const topicDelete = defineCommand(topicDeleteFormat, {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicDeleted', existed: false };
     if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
-    closeTopicBooks(tables, topic, occasionOf(tables, command, 'topicDeleted', place));
+    closeTopicAccounts(tables, topic, occasionOf(tables, command, 'topicDeleted', place));
     tables.subscribers.deleteTopic(command.topic);
     tables.topics.delete(topic, place.offset);
     tables.queues.drop(topic.number);

@@ -1,5 +1,5 @@
 /**
- * The periods of the account. All books share them, so a day ends at one position of the log for all. Times come from
+ * The periods of the account. All accounts share them, so a day ends at one position of the log for all. Times come from
  * the records.
  *
  * Invariant: there is a period once the feature level of the account is active, and none before.

@@ -1,5 +1,5 @@
 /**
- * Rows of the account (ADR-27). Time is divided into periods: one begins with the first counted record of a day. A book
+ * Rows of the account (ADR-27). Time is divided into periods: one begins with the first counted record of a day. An account
  * has a row with its present counts, and one for the beginning of each kept period in which it changed.
  */
 import {
@@ -55,7 +55,7 @@ export type DayRule = RowOf<typeof dayRules.keyColumns> & RowOf<typeof dayRules.
 /** In force before the first rule. */
 export const UTC_DAYS: DayRule = { fromDay: 0, startMs: DAY_MS, timeZone: 'UTC' };
 
-export const topicBooks = defineTable({
+export const topicAccounts = defineTable({
   letter: '@',
   name: 'topic books',
   since: ACCOUNT_LEVEL,
@@ -78,10 +78,10 @@ export const topicBooks = defineTable({
     discarded: u64Column,
   },
 });
-export type TopicBook = RowOf<typeof topicBooks.valueColumns>;
+export type TopicAccountRow = RowOf<typeof topicAccounts.valueColumns>;
 
-/** Present counts are written when a replica happens to commit, so the digest takes them from memory (group-books.ts). */
-export const groupBooks = {
+/** Present counts are written when a replica happens to commit, so the digest takes them from memory (group-accounts.ts). */
+export const groupAccounts = {
   ...defineTable({
     letter: '[',
     name: 'group books',
@@ -112,7 +112,7 @@ export const groupBooks = {
   }),
   isCompared: false,
 };
-export type GroupBook = RowOf<typeof groupBooks.valueColumns>;
+export type GroupAccountRow = RowOf<typeof groupAccounts.valueColumns>;
 
 const lossPlace = { topic: textColumn, day: u32Column, group: textColumn, queueId: u32Column };
 

@@ -7,7 +7,7 @@ import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
 import { DedupWindow } from './dedup-window.ts';
 import { IndexTerms } from './index-terms.ts';
-import { MessageCatalog } from './message-catalog.ts';
+import { MessageList } from './message-list.ts';
 
 const BOUNDS = { countMin: 20, countMax: 150, ageMsMax: 40 };
 const OFFSET_STEP = 100;
@@ -24,8 +24,8 @@ test('the window starts at the first message that is not one too many and not to
       async (steps) => {
         const store = new MemoryKvStore();
         let overlay = new Overlay(store);
-        let catalog = new MessageCatalog(overlay, new RowWriter());
-        let window = new DedupWindow(overlay, new RowWriter(), catalog, BOUNDS);
+        let messageList = new MessageList(overlay, new RowWriter());
+        let window = new DedupWindow(overlay, new RowWriter(), messageList, BOUNDS);
         const timesMs: number[] = [];
         let timeMs = 1_000;
         let head = 0;
@@ -38,7 +38,7 @@ test('the window starts at the first message that is not one too many and not to
             queueId: 0,
             queueOffset: QueueOffset(timesMs.length - 1),
           };
-          catalog.append(1, place, new IndexTerms());
+          messageList.append(1, place, new IndexTerms());
           window.follow();
 
           const oldestMs = timesMs.at(-1)! - BOUNDS.ageMsMax;
@@ -48,12 +48,12 @@ test('the window starts at the first message that is not one too many and not to
           assert.equal(window.startOffset, (head + 1) * OFFSET_STEP);
 
           if (reopen > 0) continue;
-          catalog.writeDirty();
+          messageList.writeDirty();
           window.writeDirty();
           await store.commit(overlay.freeze());
           overlay = new Overlay(store);
-          catalog = new MessageCatalog(overlay, new RowWriter());
-          window = new DedupWindow(overlay, new RowWriter(), catalog, BOUNDS);
+          messageList = new MessageList(overlay, new RowWriter());
+          window = new DedupWindow(overlay, new RowWriter(), messageList, BOUNDS);
           assert.equal(window.startOffset, (head + 1) * OFFSET_STEP);
         }
       },

@@ -1,18 +1,18 @@
 /**
  * Which messages are recent enough to be recognised when they are sent again: the last
  * DEDUP_WINDOW_COUNT_MAX of the log that are not older than DEDUP_WINDOW_MS, and in any case the last
- * DEDUP_WINDOW_COUNT_MIN. Time is store time from the log, made monotonic by the catalog, so every
+ * DEDUP_WINDOW_COUNT_MIN. Time is store time from the log, made monotonic by the message list, so every
  * replica has the same window at the same index, and the messages of a leader whose clock is behind
  * are not old when they come.
  *
- * The window is the end of the catalog, so leaving it costs nothing but moving its start. It
+ * The window is the end of the message list, so leaving it costs nothing but moving its start. It
  * may reach back beyond the start of the log; a message that is gone from the log is stored again.
  */
 import { TABLE } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { DEDUP_WINDOW_COUNT_MAX, DEDUP_WINDOW_COUNT_MIN, DEDUP_WINDOW_MS } from '../../limits.ts';
-import type { MessageCatalog } from './message-catalog.ts';
+import type { MessageList } from './message-list.ts';
 
 const META_SIZE_BYTES = 8;
 
@@ -32,9 +32,9 @@ export const DEDUP_WINDOW_BOUNDS: DedupWindowBounds = {
 export class DedupWindow {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
-  readonly #catalog: MessageCatalog;
+  readonly #messageList: MessageList;
   readonly #bounds: DedupWindowBounds;
-  /** Number of the first message in the window, which ends with the catalog. */
+  /** Number of the first message in the window, which ends with the message list. */
   #head = 0;
   /** null until it is needed: under load the head moves with each message, and its row is no longer in memory. */
   #startOffset: number | null = null;
@@ -45,12 +45,12 @@ export class DedupWindow {
   constructor(
     overlay: Overlay,
     rows: RowWriter,
-    catalog: MessageCatalog,
+    messageList: MessageList,
     bounds: DedupWindowBounds,
   ) {
     this.#overlay = overlay;
     this.#rows = rows;
-    this.#catalog = catalog;
+    this.#messageList = messageList;
     this.#bounds = bounds;
     const meta = overlay.get(TABLE.windowMeta);
     if (meta === null) return;
@@ -65,15 +65,15 @@ export class DedupWindow {
 
   /** Messages from here on are in the window; infinite when it is empty. */
   get startOffset(): number {
-    if (this.#head >= this.#catalog.next) return Number.POSITIVE_INFINITY;
-    this.#startOffset ??= this.#catalog.physicalOffset(this.#head);
+    if (this.#head >= this.#messageList.next) return Number.POSITIVE_INFINITY;
+    this.#startOffset ??= this.#messageList.physicalOffset(this.#head);
     return this.#startOffset;
   }
 
-  /** After a message was appended to the catalog. */
+  /** After a message was appended to the message list. */
   follow(): void {
     const { countMin, countMax, ageMsMax } = this.#bounds;
-    const { next, newestStoreTimestampMs } = this.#catalog;
+    const { next, newestStoreTimestampMs } = this.#messageList;
     const oldestMs = newestStoreTimestampMs - ageMsMax;
     for (;;) {
       // The loop ends, because the newest message always stays in the window.
@@ -86,7 +86,7 @@ export class DedupWindow {
   }
 
   #isHeadBefore(ms: number): boolean {
-    if (this.#earliestMs < ms) this.#earliestMs = this.#catalog.storeTimestampMs(this.#head);
+    if (this.#earliestMs < ms) this.#earliestMs = this.#messageList.storeTimestampMs(this.#head);
     return this.#earliestMs < ms;
   }
 

@@ -13,7 +13,7 @@ import { DedupWindow } from './dedup-window.ts';
 import { HashIndex } from './hash-index.ts';
 import { liveEntriesSum, type RunShape, termHash } from './hash-runs.ts';
 import { IndexTerms, idHashOf, idTermOf } from './index-terms.ts';
-import { MessageCatalog } from './message-catalog.ts';
+import { MessageList } from './message-list.ts';
 import { RecentIds } from './recent-ids.ts';
 
 const TOPIC_NUMBER = 7;
@@ -47,22 +47,22 @@ class Replica {
   open() {
     const overlay = new Overlay(this.store);
     const rows = new RowWriter();
-    const catalog = new MessageCatalog(overlay, rows);
-    const window = new DedupWindow(overlay, rows, catalog, WINDOW);
-    const index = new HashIndex(overlay, rows, catalog, this.#shape);
-    return { overlay, catalog, window, index, ids: new RecentIds(catalog, window) };
+    const messageList = new MessageList(overlay, rows);
+    const window = new DedupWindow(overlay, rows, messageList, WINDOW);
+    const index = new HashIndex(overlay, rows, messageList, this.#shape);
+    return { overlay, messageList, window, index, ids: new RecentIds(messageList, window) };
   }
 
   append(messageId: string, keys: string): void {
-    const { catalog, window, index, ids } = this.tables;
+    const { messageList, window, index, ids } = this.tables;
     const record = Buffer.from(
       messageRecord({ topic: 't', queueId: 0, queueOffset: 0, messageId, keys }),
     );
     const message = messageIndexFieldsAt(record, viewOf(record), 0);
     const terms = new IndexTerms().read(record, viewOf(record), message);
-    catalog.append(
+    messageList.append(
       TOPIC_NUMBER,
-      { ...message, physicalOffset: PhysicalOffset(catalog.next) },
+      { ...message, physicalOffset: PhysicalOffset(messageList.next) },
       terms,
     );
     window.follow();
@@ -72,7 +72,7 @@ class Replica {
   }
 
   async restart(): Promise<void> {
-    this.tables.catalog.writeDirty();
+    this.tables.messageList.writeDirty();
     this.tables.window.writeDirty();
     await this.store.commit(this.tables.overlay.freeze());
     this.tables = this.open();
@@ -108,10 +108,10 @@ test('a hash leads to exactly its live messages, newest first, through seals, me
           }
           if (after === 'begin') for (const each of [replica, keepsAll]) each.tables.index.begin();
           if (after === 'restart') await replica.restart();
-          const { catalog, index } = replica.tables;
+          const { messageList, index } = replica.tables;
           const start = PhysicalOffset(Math.floor((keys.length * (100 - keptPercent)) / 100));
-          if (after === 'retention') catalog.advanceFirst(start);
-          const live = [...keys.keys()].filter((at) => at >= catalog.first && at >= index.from);
+          if (after === 'retention') messageList.advanceFirst(start);
+          const live = [...keys.keys()].filter((at) => at >= messageList.first && at >= index.from);
           for (const key of ['k0', 'k2', 'k39']) {
             deepEqual(
               [...index.numbersOf(hashOf(key))],
@@ -122,7 +122,7 @@ test('a hash leads to exactly its live messages, newest first, through seals, me
             deepEqual([...index.numbersOf(hashOf(`m${at}`))], live.includes(at) ? [at] : []);
           }
           const sumOf = ({ rows }: Replica) =>
-            rows.reduce((sum, row) => (sum + liveEntriesSum(row, catalog.first, SHAPE)) | 0, 0);
+            rows.reduce((sum, row) => (sum + liveEntriesSum(row, messageList.first, SHAPE)) | 0, 0);
           equal(sumOf(replica), sumOf(keepsAll));
         }
       },
@@ -133,13 +133,13 @@ test('a hash leads to exactly its live messages, newest first, through seals, me
 
 test('a lookup reads few rows of a long log, and retention removes them all', (t) => {
   const replica = new Replica(SHAPE);
-  const { index, catalog, overlay } = replica.tables;
+  const { index, messageList, overlay } = replica.tables;
   index.begin();
   for (let number = 0; number < 2_048; number++) replica.append(`m${number}`, 'frequent');
   const get = t.mock.method(overlay, 'get');
   deepEqual([...index.numbersOf(hashOf('m5'))], [5]);
   ok(get.mock.callCount() <= 24, `${get.mock.callCount()} reads for 128 blocks`);
-  catalog.advanceFirst(PhysicalOffset(2_048));
+  messageList.advanceFirst(PhysicalOffset(2_048));
   for (let entry = 0; entry < 20; entry++) index.trim();
   deepEqual(replica.rows, []);
 });
@@ -149,7 +149,7 @@ test('a trim does not read again what it has removed and not yet committed', asy
   replica.tables.index.begin();
   for (let number = 0; number < 2_048; number++) replica.append(`m${number}`, 'frequent');
   await replica.restart();
-  replica.tables.catalog.advanceFirst(PhysicalOffset(2_048));
+  replica.tables.messageList.advanceFirst(PhysicalOffset(2_048));
   replica.store.takeReadCount();
   const counts = Array.from({ length: 20 }, () => {
     replica.tables.index.trim();

@@ -1,8 +1,8 @@
 /**
- * Finds catalog numbers by the hash of an id or key, as RocketMQ's IndexFile does. A row per key would change a random
+ * Finds message list numbers by the hash of an id or key, as RocketMQ's IndexFile does. A row per key would change a random
  * page of the database for each message; here a block of messages is written at once, and removed at once.
  *
- * The newest block is in memory and is rebuilt from the catalog after a start. Full blocks are runs of level 0. Older
+ * The newest block is in memory and is rebuilt from the message list after a start. Full blocks are runs of level 0. Older
  * runs merge into larger ones, a bucket at a time, so that a lookup reads a few dozen rows however long the log is.
  *
  * Invariant: an entry of a full block is in exactly one row. If a run lacks the row of a bucket, the runs below have it.
@@ -27,7 +27,7 @@ import {
   termHash,
 } from './hash-runs.ts';
 import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
-import type { MessageCatalog } from './message-catalog.ts';
+import type { MessageList } from './message-list.ts';
 
 /** A row without entries. It says that the bucket is merged. */
 const EMPTY_ROW = Uint8Array.of(0);
@@ -36,7 +36,7 @@ const tally = new Uint32Array(1024);
 
 export class HashIndex {
   readonly #overlay: Overlay;
-  readonly #catalog: MessageCatalog;
+  readonly #messageList: MessageList;
   readonly #shape: RunShape;
   readonly #fromRow: RowTable<typeof hashedFrom.keyColumns, typeof hashedFrom.valueColumns>;
   readonly #blockSize: number;
@@ -48,9 +48,9 @@ export class HashIndex {
   /** By level: the key at which trimming goes on. A range from the start would pass all rows whose removal is not committed. */
   readonly #trimFrom = new Map<number, string>();
 
-  constructor(overlay: Overlay, rows: RowWriter, catalog: MessageCatalog, shape = RUN_SHAPE) {
+  constructor(overlay: Overlay, rows: RowWriter, messageList: MessageList, shape = RUN_SHAPE) {
     this.#overlay = overlay;
-    this.#catalog = catalog;
+    this.#messageList = messageList;
     this.#shape = shape;
     this.#blockSize = runSizeOf(shape, 0);
     this.#fromRow = new RowTable(hashedFrom, overlay, rows);
@@ -64,14 +64,14 @@ export class HashIndex {
 
   /** Indexes the next message and all after it. Idempotent. */
   begin(): void {
-    if (this.#from <= this.#catalog.next) return;
-    this.#from = this.#catalog.next;
+    if (this.#from <= this.#messageList.next) return;
+    this.#from = this.#messageList.next;
     this.#fromRow.put({ number: this.#from });
   }
 
-  /** Call it after each append to the catalog. */
+  /** Call it after each append to the message list. */
   follow(topicNumber: number, terms: IndexTerms): void {
-    const { next } = this.#catalog;
+    const { next } = this.#messageList;
     if (next <= this.#from) return;
     const tail = this.#tailBefore(next - 1);
     this.#add(tail, next - 1, topicNumber, terms);
@@ -88,7 +88,7 @@ export class HashIndex {
 
   /** Skips the runs that begin at or after `before`. */
   *#numbersNear(hash: number, before: number): Generator<number> {
-    const { next } = this.#catalog;
+    const { next } = this.#messageList;
     if (next <= this.#from) return;
     const shape = this.#shape;
     const { view, length } = this.#tailBefore(next);
@@ -102,7 +102,7 @@ export class HashIndex {
 
   /** Removes a bounded number of rows whose messages are all before the start of the log. */
   trim(): void {
-    const { first } = this.#catalog;
+    const { first } = this.#messageList;
     const deadBlocks = Math.floor(first / this.#blockSize);
     if (deadBlocks === this.#trimmedBlocks) return;
     const keys: string[] = [];
@@ -122,7 +122,7 @@ export class HashIndex {
 
   /** Number of the first message that a lookup may return. */
   get #floor(): number {
-    return Math.max(this.#from, this.#catalog.first);
+    return Math.max(this.#from, this.#messageList.first);
   }
 
   #tailBefore(end: number): ByteBuilder {
@@ -134,7 +134,7 @@ export class HashIndex {
       number < end;
       number++
     ) {
-      this.#add(this.#tail, number, this.#catalog.read(number, terms).topicNumber, terms);
+      this.#add(this.#tail, number, this.#messageList.read(number, terms).topicNumber, terms);
     }
     return this.#tail;
   }

@@ -1,5 +1,5 @@
 /**
- * The rows of the hash index (hash-index.ts). A run covers an aligned range of catalog numbers and has one row per
+ * The rows of the hash index (hash-index.ts). A run covers an aligned range of message list numbers and has one row per
  * bucket. An entry of a row is the hash of an id or key and the number of its message, relative to the run.
  */
 import { viewOf } from '../../../../base/bytes.ts';

@@ -6,7 +6,7 @@ import { ByteBuilder, commonSizeBytes } from '../../../../base/byte-builder.ts';
 import { indexOfByte } from '../../../../base/byte-scan.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import type {
-  ByteSpan,
+  ByteRange,
   MessageIndexFields,
 } from '../../../../protocol/message/message-index-fields.ts';
 import { splitKeys } from '../../../../protocol/message/message-properties.ts';
@@ -44,7 +44,7 @@ export class IndexTerms {
   }
 
   /** Takes one id, to look it up. */
-  readId(bytes: Buffer, view: DataView, id: ByteSpan): this {
+  readId(bytes: Buffer, view: DataView, id: ByteRange): this {
     this.encoded.clear();
     this.keyCount = 0;
     this.#add(bytes, view, id);
@@ -77,7 +77,7 @@ export class IndexTerms {
     this.encoded.clear().copy(view, from, to - from);
   }
 
-  #addKeys(bytes: Buffer, view: DataView, keys: ByteSpan): void {
+  #addKeys(bytes: Buffer, view: DataView, keys: ByteRange): void {
     const { from, to } = keys;
     if (indexOfByte(view, BLANK, from, to) === to) {
       this.#add(bytes, view, keys);
@@ -93,7 +93,7 @@ export class IndexTerms {
     this.keyCount++;
   }
 
-  #add(bytes: Buffer, view: DataView, { from, to }: ByteSpan): void {
+  #add(bytes: Buffer, view: DataView, { from, to }: ByteRange): void {
     const sizeBytes = to - from;
     if (sizeBytes <= INDEX_KEY_SIZE_BYTES_MAX)
       this.encoded.u8(EXACT_KIND).u8(sizeBytes).copy(view, from, sizeBytes);

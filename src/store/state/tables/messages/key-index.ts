@@ -20,7 +20,7 @@ import type { DedupWindow } from './dedup-window.ts';
 import type { HashIndex } from './hash-index.ts';
 import { termHash } from './hash-runs.ts';
 import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
-import type { CatalogHead, CatalogPlace, MessageCatalog } from './message-catalog.ts';
+import type { MessageList, MessageListHead, MessageListPlace } from './message-list.ts';
 
 const QUEUE_ID_AT = 0; // u32
 const QUEUE_OFFSET_AT = QUEUE_ID_AT + 4; // u64
@@ -35,18 +35,18 @@ export class KeyIndex {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #key = new ByteBuilder();
-  readonly #catalog: MessageCatalog;
+  readonly #messageList: MessageList;
   readonly #hashes: HashIndex;
 
-  constructor(overlay: Overlay, rows: RowWriter, catalog: MessageCatalog, hashes: HashIndex) {
-    this.#catalog = catalog;
+  constructor(overlay: Overlay, rows: RowWriter, messageList: MessageList, hashes: HashIndex) {
+    this.#messageList = messageList;
     this.#hashes = hashes;
     this.#overlay = overlay;
     this.#rows = rows;
   }
 
   /**
-   * Adds the rows of the newest message of the catalog.
+   * Adds the rows of the newest message of the message list.
    *
    * A message whose id is known inside the window is stored all the same: the leader looked before it
    * appended, and here the message has its offset already. The first outcome stays, because that is
@@ -58,13 +58,13 @@ export class KeyIndex {
   add(
     topicNumber: number,
     terms: IndexTerms,
-    outcome: CatalogPlace,
+    outcome: MessageListPlace,
     window: Pick<DedupWindow, 'startOffset'> | null,
     logStart: PhysicalOffset,
   ): void {
     const { view, length } = terms.encoded;
     const { physicalOffset } = outcome;
-    const isHashed = this.#catalog.next > this.#hashes.from;
+    const isHashed = this.#messageList.next > this.#hashes.from;
     for (let at = terms.idSizeBytes; at < length; at += termSizeBytesAt(view, at)) {
       if (!isHashed || !terms.isHashed(at)) this.#addEntry(topicNumber, view, at, physicalOffset);
     }
@@ -94,7 +94,7 @@ export class KeyIndex {
     before: PhysicalOffset | null = null,
   ): readonly PhysicalOffset[] {
     const end = before ?? Number.MAX_SAFE_INTEGER;
-    const endNumber = before === null ? this.#catalog.next : this.#catalog.numberAt(before);
+    const endNumber = before === null ? this.#messageList.next : this.#messageList.numberAt(before);
     const found = this.#findHashed(topicNumber, key, countMax, endNumber);
     const hashedCount = found.size;
     const byId = this.#offsetOf(idKey(topicNumber, key));
@@ -123,7 +123,7 @@ export class KeyIndex {
    * The message is before the start of the log, and before the window.
    * @returns whether it stood for its id
    */
-  removeId({ number, topicNumber, physicalOffset }: CatalogHead, terms: IndexTerms): boolean {
+  removeId({ number, topicNumber, physicalOffset }: MessageListHead, terms: IndexTerms): boolean {
     if (terms.idSizeBytes === 0 || number >= this.#hashes.from) return false;
     const key = this.#begin(TABLE.uniqueKey, topicNumber).copy(
       terms.encoded.view,
@@ -141,7 +141,7 @@ export class KeyIndex {
    * @param stoodForId true if known: its id then has no row among the keys
    */
   removeKeys(
-    { number, topicNumber, physicalOffset }: CatalogHead,
+    { number, topicNumber, physicalOffset }: MessageListHead,
     terms: IndexTerms,
     stoodForId: boolean,
   ): void {
@@ -164,7 +164,7 @@ export class KeyIndex {
     const hash = termHash(topicNumber, term.view, 0, term.length);
     for (const number of this.#hashes.numbersOf(hash, endNumber)) {
       if (found.size >= countMax || collisionCount > HASH_COLLISIONS_MAX) break;
-      const unit = this.#catalog.read(number, terms);
+      const unit = this.#messageList.read(number, terms);
       if (unit.topicNumber === topicNumber && terms.has(term)) found.add(unit.physicalOffset);
       else collisionCount++;
     }
@@ -185,7 +185,7 @@ export class KeyIndex {
     return key.u64(Number.MAX_SAFE_INTEGER - physicalOffset);
   }
 
-  #rowOf(outcome: CatalogPlace): Uint8Array {
+  #rowOf(outcome: MessageListPlace): Uint8Array {
     return this.#rows
       .begin(OUTCOME_SIZE_BYTES)
       .u32(outcome.queueId)

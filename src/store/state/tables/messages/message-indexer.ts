@@ -1,9 +1,9 @@
 /**
- * Makes the tables that no snapshot carries out of the messages of the log: consume queues, keys and catalog, behind
+ * Makes the tables that no snapshot carries out of the messages of the log: consume queues, keys and message list, behind
  * the rows of a snapshot, whose end they must reach.
  *
  * After a disaster recovery messages may be lost, and the log has a gap. The snapshot
- * says how many messages there were in all and where each queue ends, so catalog and queues are as long
+ * says how many messages there were in all and where each queue ends, so message list and queues are as long
  * as they were; what stands for a lost message has no id, no key and leads nowhere.
  */
 
@@ -27,7 +27,7 @@ import { DEDUP_WINDOW_BOUNDS, DedupWindow } from './dedup-window.ts';
 import { HashIndex } from './hash-index.ts';
 import { IndexTerms } from './index-terms.ts';
 import { KeyIndex } from './key-index.ts';
-import { MessageCatalog } from './message-catalog.ts';
+import { MessageList } from './message-list.ts';
 import { RowTrim } from './row-trim.ts';
 
 /** A topic number that is never assigned, so no lookup finds a lost message. */
@@ -61,7 +61,7 @@ export class MessageIndexer {
   readonly #queues: ConsumeQueues;
   readonly #keys: KeyIndex;
   readonly #hashes: HashIndex;
-  readonly #catalog: MessageCatalog;
+  readonly #messageList: MessageList;
   readonly #shortages: () => readonly QueueShortage[];
   readonly #wanted: { readonly next: number; readonly newestStoreTimestampMs: number };
 
@@ -78,11 +78,11 @@ export class MessageIndexer {
     this.#overlay = overlay;
     this.#topics = new TopicPlaces(overlay);
     this.#queues = new ConsumeQueues(overlay, this.#rows);
-    this.#catalog = new MessageCatalog(overlay, this.#rows);
-    this.#hashes = new HashIndex(overlay, this.#rows, this.#catalog);
-    this.#keys = new KeyIndex(overlay, this.#rows, this.#catalog, this.#hashes);
+    this.#messageList = new MessageList(overlay, this.#rows);
+    this.#hashes = new HashIndex(overlay, this.#rows, this.#messageList);
+    this.#keys = new KeyIndex(overlay, this.#rows, this.#messageList, this.#hashes);
     this.#shortages = this.#queues.rewind();
-    this.#wanted = this.#catalog.rewind();
+    this.#wanted = this.#messageList.rewind();
   }
 
   add({ type, payload, payloadOffset }: CommittedEntry): void {
@@ -120,14 +120,14 @@ export class MessageIndexer {
     const place = { queueId: 0, queueOffset: QueueOffset(0), physicalOffset, storeTimestampMs };
     const noTerms = new IndexTerms();
     for (let i = 0; i < messageCount; i++) {
-      this.#catalog.append(NO_TOPIC, place, noTerms);
+      this.#messageList.append(NO_TOPIC, place, noTerms);
       this.#hashes.follow(NO_TOPIC, noTerms);
     }
   }
 
   writeDirty(): void {
     this.#queues.writeDirty();
-    this.#catalog.writeDirty();
+    this.#messageList.writeDirty();
   }
 
   /** @param nextOffset where the payload of the next entry lies, or would */
@@ -136,7 +136,7 @@ export class MessageIndexer {
     for (const { topicNumber, queueId, next, wanted } of this.#shortages()) {
       if (next < wanted) this.#fillQueue(topicNumber, queueId, next, wanted);
     }
-    const { next, newestStoreTimestampMs } = this.#catalog;
+    const { next, newestStoreTimestampMs } = this.#messageList;
     refuseUnless(
       this.#shortages().length === 0 &&
         next === this.#wanted.next &&
@@ -145,8 +145,8 @@ export class MessageIndexer {
     );
     this.writeDirty();
     const trim = new RowTrim(this.#overlay, this.#rows, {
-      catalog: this.#catalog,
-      window: new DedupWindow(this.#overlay, this.#rows, this.#catalog, DEDUP_WINDOW_BOUNDS),
+      messageList: this.#messageList,
+      window: new DedupWindow(this.#overlay, this.#rows, this.#messageList, DEDUP_WINDOW_BOUNDS),
       keys: this.#keys,
       queues: this.#queues,
     });
@@ -174,7 +174,7 @@ export class MessageIndexer {
     const found = this.#topics.find(topic, placedAt);
     refuseUnless(found !== null, 'a message of a topic that the snapshot does not know');
     const terms = this.#terms.read(bytes, view, message);
-    this.#catalog.append(found.number, message, terms);
+    this.#messageList.append(found.number, message, terms);
     this.#hashes.follow(found.number, terms);
     if (!found.isLive) return;
     if (!message.isHeld) this.#addToQueue(found.number, message);

@@ -1,14 +1,14 @@
 /**
  * The ids of the de-duplication window, in memory: every send asks for its id, and nearly every id is new. Followers
- * keep the table too, so that a new leader does not have to read a million catalog units first.
+ * keep the table too, so that a new leader does not have to read a million list units first.
  *
  * A ring holds the hash of each message by its number. Messages with the same low bits are chained, newest first.
- * A match is confirmed in the catalog. The table takes 12 bytes for each message.
+ * A match is confirmed in the message list. The table takes 12 bytes for each message.
  */
 import { commonSizeBytes } from '../../../../base/byte-builder.ts';
 import type { DedupWindow } from './dedup-window.ts';
 import { IndexTerms, idHashOf } from './index-terms.ts';
-import type { CatalogHead, MessageCatalog } from './message-catalog.ts';
+import type { MessageList, MessageListHead } from './message-list.ts';
 
 const FIRST_CAPACITY = 1024;
 /** Far above the size of the window. A chain that is older still leads to messages that fail the comparison. */
@@ -16,10 +16,10 @@ const DISTANCE_MASK = 2 ** 30 - 1;
 /** Nearly each link misses the processor's cache. In a tight loop those misses overlap. */
 const UNLINKED_MAX = 512;
 const NO_ID = -1;
-const NONE: readonly CatalogHead[] = [];
+const NONE: readonly MessageListHead[] = [];
 
 export class RecentIds {
-  readonly #catalog: MessageCatalog;
+  readonly #messageList: MessageList;
   readonly #window: DedupWindow;
   readonly #candidate = new IndexTerms();
   /** Number of the next message. */
@@ -32,19 +32,19 @@ export class RecentIds {
   /** By low bits of the hash: the low bits of the newest message's number, plus one; 0 for none. */
   #newest = new Int32Array(0);
 
-  constructor(catalog: MessageCatalog, window: DedupWindow) {
-    this.#catalog = catalog;
+  constructor(messageList: MessageList, window: DedupWindow) {
+    this.#messageList = messageList;
     this.#window = window;
-    this.#next = catalog.next;
+    this.#next = messageList.next;
     this.#allocate(this.#next);
     for (let number = window.head; number < this.#next; number++) {
-      const { topicNumber } = catalog.read(number, this.#candidate);
+      const { topicNumber } = messageList.read(number, this.#candidate);
       this.#ring[hashAt(number, this.#mask)] = hashOf(topicNumber, this.#candidate);
     }
     this.#link(this.#next);
   }
 
-  /** Call it after the window has followed an append to the catalog. */
+  /** Call it after the window has followed an append to the message list. */
   follow(topicNumber: number, terms: IndexTerms): void {
     if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
     this.#ring[hashAt(this.#next++, this.#mask)] = hashOf(topicNumber, terms);
@@ -57,19 +57,19 @@ export class RecentIds {
     id: IndexTerms,
     countMax: number,
     afterOffset: number,
-  ): readonly CatalogHead[] {
+  ): readonly MessageListHead[] {
     const next = this.#next;
     if (this.#linkedEnd < next) this.#link(next);
     const hash = hashOf(topicNumber, id);
     const { head } = this.#window;
-    let found: CatalogHead[] | null = null;
+    let found: MessageListHead[] | null = null;
     let number = next;
     for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head; ) {
       number -= back;
       // Indices in this file are masked. Bit operators keep the low bits of numbers above 2^32.
       back = this.#ring[hashAt(number, this.#mask) + 1]!;
       if (this.#ring[hashAt(number, this.#mask)] !== hash) continue;
-      const unit = this.#catalog.read(number, this.#candidate);
+      const unit = this.#messageList.read(number, this.#candidate);
       if (unit.topicNumber !== topicNumber || !hasSameId(id, this.#candidate)) continue;
       if (unit.physicalOffset <= afterOffset) break;
       found ??= [];

@@ -1,6 +1,6 @@
 /**
  * Removes the rows of dead messages, a bounded number with each applied entry: keys and consume queue
- * units when they are before the start of the log; ids and catalog when they have left the de-duplication
+ * units when they are before the start of the log; ids and message list when they have left the de-duplication
  * window as well. The pace is counted in messages, which are the same on every replica.
  *
  * Dead rows are invisible, because readers check where the window and the log begin. So how far this has
@@ -16,15 +16,15 @@ import type { DedupWindow } from './dedup-window.ts';
 import { IndexTerms } from './index-terms.ts';
 import type { KeyIndex } from './key-index.ts';
 import {
-  CATALOG_UNITS_PER_CHUNK,
-  type CatalogHead,
-  type MessageCatalog,
-} from './message-catalog.ts';
+  MESSAGE_LIST_UNITS_PER_CHUNK,
+  type MessageList,
+  type MessageListHead,
+} from './message-list.ts';
 
 const ROW_SIZE_BYTES = 16;
 
 export interface TrimmedTables {
-  readonly catalog: MessageCatalog;
+  readonly messageList: MessageList;
   readonly window: DedupWindow;
   readonly keys: KeyIndex;
   readonly queues: ConsumeQueues;
@@ -35,7 +35,7 @@ export class RowTrim {
   readonly #rows: RowWriter;
   readonly #tables: TrimmedTables;
   readonly #terms = new IndexTerms();
-  /** Ids of messages below are gone, and whole chunks of the catalog. */
+  /** Ids of messages below are gone, and whole chunks of the message list. */
   #idCursor = 0;
   /** Keys and units of messages below are gone. */
   #keyCursor = 0;
@@ -55,29 +55,30 @@ export class RowTrim {
 
   /** @param messageCount of the entry that was applied */
   step(messageCount: number): void {
-    const { catalog, window, keys } = this.#tables;
+    const { messageList, window, keys } = this.#tables;
     const countMax = TRIMMED_MESSAGES_PER_ENTRY + TRIMMED_MESSAGES_PER_MESSAGE * messageCount;
-    const idEnd = Math.min(window.head, catalog.first, this.#idCursor + countMax);
-    const keyEnd = Math.min(catalog.first, this.#keyCursor + countMax);
+    const idEnd = Math.min(window.head, messageList.first, this.#idCursor + countMax);
+    const keyEnd = Math.min(messageList.first, this.#keyCursor + countMax);
     if (idEnd === this.#idCursor && keyEnd === this.#keyCursor) return;
     const chunkBefore = this.#deadChunks;
     while (this.#idCursor < idEnd) {
       const isAlsoNextKey = this.#idCursor === this.#keyCursor && this.#keyCursor < keyEnd;
-      const unit = catalog.read(this.#idCursor++, this.#terms);
+      const unit = messageList.read(this.#idCursor++, this.#terms);
       const stoodForId = keys.removeId(unit, this.#terms);
       if (isAlsoNextKey) this.#removeKeys(unit, stoodForId);
     }
     while (this.#keyCursor < keyEnd)
-      this.#removeKeys(catalog.read(this.#keyCursor, this.#terms), false);
-    for (let number = chunkBefore; number < this.#deadChunks; number++) catalog.deleteChunk(number);
+      this.#removeKeys(messageList.read(this.#keyCursor, this.#terms), false);
+    for (let number = chunkBefore; number < this.#deadChunks; number++)
+      messageList.deleteChunk(number);
     this.#dirty = true;
   }
 
   /** Nothing dead is there: the tables were just made. */
   startClean(): void {
-    const { catalog, window } = this.#tables;
-    this.#idCursor = Math.min(window.head, catalog.first);
-    this.#keyCursor = catalog.first;
+    const { messageList, window } = this.#tables;
+    this.#idCursor = Math.min(window.head, messageList.first);
+    this.#keyCursor = messageList.first;
     this.#dirty = this.#keyCursor > 0;
   }
 
@@ -89,12 +90,12 @@ export class RowTrim {
     this.#overlay.put(TABLE.trim, row);
   }
 
-  /** How many chunks of the catalog nobody needs any more. */
+  /** How many chunks of the message list nobody needs any more. */
   get #deadChunks(): number {
-    return Math.floor(Math.min(this.#idCursor, this.#keyCursor) / CATALOG_UNITS_PER_CHUNK);
+    return Math.floor(Math.min(this.#idCursor, this.#keyCursor) / MESSAGE_LIST_UNITS_PER_CHUNK);
   }
 
-  #removeKeys(unit: CatalogHead, stoodForId: boolean): void {
+  #removeKeys(unit: MessageListHead, stoodForId: boolean): void {
     this.#keyCursor++;
     this.#tables.keys.removeKeys(unit, this.#terms, stoodForId);
     this.#tables.queues.removeChunkEndingWith(unit);
