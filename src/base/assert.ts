@@ -22,3 +22,17 @@ export function fail(message: string, details?: object): never {
 export function unreachable(value: never): never {
   throw new InvariantError(`Unreachable case: ${JSON.stringify(value)}`);
 }
+
+/**
+ * The words of a text, as a union. The `default` of a switch over many kinds lists those that it leaves out on purpose:
+ * `kind satisfies Listed<'a b'>`. A new kind then does not compile until it is handled or listed.
+ */
+export type Listed<Text extends string> = Split<Split<Text, '\n'>, ' '>;
+
+type Split<
+  Text extends string,
+  Separator extends string,
+  Found extends string = never,
+> = Text extends `${infer Head}${Separator}${infer Rest}`
+  ? Split<Rest, Separator, Found | Head>
+  : Found | Text;

@@ -9,8 +9,6 @@ import { isArchiveUrl, NO_ARCHIVE } from './archive-url.ts';
 import { CAPACITY_MAX, DEFAULT_CAPACITIES } from './capacity.ts';
 import { parseNameServerList } from './name-server-list.ts';
 
-export const SETTINGS_LEVEL = 4;
-
 export type SettingValue = number | boolean | string;
 
 interface Words<Value> {

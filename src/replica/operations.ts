@@ -4,7 +4,7 @@
  */
 
 import type { LogIndex, NodeId } from '../base/units.ts';
-import { SITES_LEVEL } from '../protocol/requests/sites.ts';
+import { LEVEL_OF } from '../protocol/level-of.ts';
 import type {
   ChangeResult,
   FailOverResult,
@@ -113,8 +113,8 @@ export function refusalBelowLevel(
 ): ChangeOutcome | null {
   // A membership that uses sites proves the level, even where the entry that raised it is not applied yet.
   const step = steps.find(isAboutSites);
-  if (step === undefined || featureLevel >= SITES_LEVEL || usesSites(current)) return null;
-  const reason = `sites take feature level ${SITES_LEVEL}, and the group is at ${featureLevel}`;
+  if (step === undefined || featureLevel >= LEVEL_OF.sites || usesSites(current)) return null;
+  const reason = `sites take feature level ${LEVEL_OF.sites}, and the group is at ${featureLevel}`;
   return { kind: 'refused', problems: [{ kind: 'invalidStep', step, reason }] };
 }
 

@@ -1,18 +1,21 @@
 /** A node dies with an answer to a push consumer that lives: the messages come again within a minute. */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
-import { FRONT_RELAY_LEVEL } from '../../src/broker/common/front-requests.ts';
 import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
 import { LEAVE_LIMITS } from '../../src/broker/front/grpc/limits.ts';
-import { RELAY_LEVEL } from '../../src/store/state/tables/consumers/formats.ts';
+import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { type Fixture, ids, openBroker } from './broker-fixture.ts';
 
 const N2 = NodeId('n2');
 const PUSH = { autoRenew: true, attemptId: 't1', relay: 'boot-n2' };
 
 /** Message `a` is on its way to client c1 through n2. */
-async function onItsWay({ featureLevel = RELAY_LEVEL, relay = PUSH.relay } = {}): Promise<Fixture> {
+async function onItsWay({
+  featureLevel = LEVEL_OF.relay as number,
+  relay = PUSH.relay,
+} = {}): Promise<Fixture> {
   const fixture = await openBroker({ featureLevel });
   const { replica, send, receive } = fixture;
   replica.addresses.set(N2, { raft: 'n2:1', grpc: 'n2:2', http: 'n2:3' });
@@ -115,7 +118,7 @@ for (const [what, relays, again] of [
   ['a front process that serves stays with its client', ['boot-n1/1'], []],
 ] as const) {
   test(`a delivery by ${what}`, async () => {
-    const fixture = await onItsWay({ featureLevel: FRONT_RELAY_LEVEL, relay: 'boot-n1/1' });
+    const fixture = await onItsWay({ featureLevel: LEVEL_OF.frontRelay, relay: 'boot-n1/1' });
     fixture.frontRelays.push(...relays);
     await pass(fixture, 59_000);
     deepEqual(await forOthers(fixture), []);

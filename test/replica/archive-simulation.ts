@@ -13,9 +13,9 @@ import { ArchiveReconciler } from '../../src/broker/group/archive/archive-reconc
 import { firstUnarchivedOf } from '../../src/broker/group/archive/archived-end.ts';
 import type { GroupContext } from '../../src/broker/group/context.ts';
 import { StoreError } from '../../src/io/object-store.ts';
+import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { BackupNodeFailure } from '../../src/protocol/nodes/backup.ts';
 import type { ArchiveReportRequest, ArchiveStanding } from '../../src/protocol/requests/archive.ts';
-import { ARCHIVE_LEVEL } from '../../src/protocol/requests/archive.ts';
 import { Archive } from '../../src/store/archive/archive.ts';
 import { TIME_SLACK_MS } from '../../src/store/archive/limits.ts';
 import { cutAtIndex } from '../../src/store/archive/read/cut.ts';
@@ -114,10 +114,10 @@ export class ArchiveSimulation {
     const records = encodeCommandRecord({
       kind: 'admin',
       line,
-      deed: { kind: 'setFeatureLevel', level: ARCHIVE_LEVEL },
+      deed: { kind: 'setFeatureLevel', level: LEVEL_OF.archive },
     });
     await group.outcomeOf(replica.propose({ records, messageRecordAt: [] }));
-    equal(replica.state.featureLevel, ARCHIVE_LEVEL);
+    equal(replica.state.featureLevel, LEVEL_OF.archive);
   }
 
   async #step(): Promise<void> {

@@ -2,6 +2,7 @@
  * Routes the requests that name a place in a fixed queue, or a message by its broker group's number. Classic clients
  * ask the nodes of a topic's home for all of its queues, and those nodes forward (ADR-23).
  */
+import type { Listed } from '../../base/assert.ts';
 import { concatBytes, viewOf } from '../../base/bytes.ts';
 import { QueueOffset } from '../../base/units.ts';
 import { isNumberedHandle } from '../../protocol/message/named-handle.ts';
@@ -71,6 +72,7 @@ export function goesByQueue(own: Pick<Gateway, 'layout'>, request: BrokerRequest
     case 'transactionEnd':
       return isNumberedHandle(request.transactionId);
     default:
+      request.kind satisfies NotByQueue;
       return false;
   }
 }
@@ -277,3 +279,22 @@ async function findByKey(
   const records = concatBytes(parts.map((part) => part.records));
   return { kind: 'found', records, groupNumbers, ...(isUnconfirmed && { isUnconfirmed }) };
 }
+
+/** Requests that `routeBy` alone routes. */
+type NotByQueue = Listed<`
+  accessExplain accessPut accessReport accessTake accountDay accountExport activity archiveReport auditSearch
+  catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin
+  catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake clientGone clientList
+  clientSeen deadLetter deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence
+  failOverFinish failOverForce failOverSurvey firstReceipts formerQueues frontRelays groupChange groupDelete
+  groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut groupTransactionCheck
+  groupUsages groupsOfTopic historyPut idsKnown importMessages importOffsets importProgress lagHistory
+  leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse messageFind messageTrace
+  moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers orderConcede outboundPass popMode
+  pullPermit queueAdopt queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard reply
+  resetOffset retentionOutlook retryReaders retryRedeliver send sendDrafts sendEach settingList settingPut
+  skipsAccept spanList spanReset spanStates status subscribe subscriptionsTell termHistory topicAccount
+  topicChange topicDelete topicDescribe topicHoldings topicList topicLoads topicLosses topicPurge
+  topicPurgePlan topicPut topicRates topicRoute topicSet topicsInUse trafficHistory transactionCheck
+  transactionList transactionProducers userChange userDelete userList userToken
+`>;

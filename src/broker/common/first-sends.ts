@@ -5,9 +5,6 @@ import type { OutgoingMessage, SendReceipt } from './broker-api.ts';
 import { MESSAGE_LIMITS } from './limits.ts';
 import { entryNodeIn, originOf } from './message-identity.ts';
 
-/** From this feature level on, the sender of a classic message names its node, and the leader stores repeats in their place. */
-export const REPEATS_LEVEL = 4;
-
 type Duplicate = Omit<SendReceipt, 'duplicate'>;
 
 /** The first message stands for a batch. @param entry ends with the mark of the node that took it, if it has one */

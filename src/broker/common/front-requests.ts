@@ -35,9 +35,6 @@ export interface OtherNodes {
   ask<R extends BrokerRequest>(nodeId: NodeId, request: R): Promise<AnswerTo<R> | null>;
 }
 
-/** The feature level from which a poll names the front process that relays it, and not only the node. */
-export const FRONT_RELAY_LEVEL = 3;
-
 /** @param run counts the starts of the node's fronts */
 export function frontRelay(bootId: string, run: number): string {
   return `${bootId}/${run}`;

@@ -2,7 +2,9 @@
  * The part of quotas that only the client's own node can do: it names the user for the leader, and counts connections.
  * A connection takes a slot with its first send or poll for a user, topic or group, and keeps it until it closes.
  */
+
 import type { Clock } from '../../io/clock.ts';
+import type { KindWithout } from '../../protocol/requests/broker-requests.ts';
 import {
   BrokerError,
   type BrokerGateway,
@@ -137,6 +139,7 @@ export function chargedTo(principal: Principal, request: BrokerRequest): BrokerR
         quotaUsers: quotaUser === undefined ? [] : [{ from: 0, user: quotaUser }],
       };
     default:
+      request.kind satisfies KindWithout<'quotaUser' | 'quotaUsers'>;
       return request;
   }
 }

@@ -17,13 +17,8 @@ import {
 import { type TopicDay, todayOf, topicDaysOf } from '../../client/day-accounts.ts';
 import { NO_ARCHIVE } from '../../protocol/archive-url.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import {
-  ACCOUNT_LEVEL,
-  ACCOUNT_LIMITS,
-  BUSINESS_DAY_LEVEL,
-  DAY_MS,
-  dayOf,
-} from '../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
+import { ACCOUNT_LIMITS, DAY_MS, dayOf } from '../../protocol/requests/account.ts';
 import {
   archiveUrlOf,
   KEY_FILE_OPTION,
@@ -124,8 +119,8 @@ async function account(
       exit: CLI_EXIT.refused,
       what:
         topic === undefined
-          ? `account: all topics are closed from feature level ${BUSINESS_DAY_LEVEL} on`
-          : `account ${topic}: messages are counted from feature level ${ACCOUNT_LEVEL} on`,
+          ? `account: all topics are closed from feature level ${LEVEL_OF.businessDay} on`
+          : `account ${topic}: messages are counted from feature level ${LEVEL_OF.account} on`,
       why: error.message,
       todo: `upgrade every node; \`${environment.program} cluster features${targetFlags}\` shows the level`,
     });

@@ -1,4 +1,5 @@
 /** The history of a message as text and as JSON. */
+import { unreachable } from '../../base/assert.ts';
 import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { MessageTrace } from '../../client/read-trace.ts';
@@ -105,8 +106,14 @@ function detailsOf(each: TraceEvent, ownTopic: string, timeOf: (atMs: number) =>
       return detail === undefined ? '' : 'as a new message';
     case 'purged':
       return `from ${topic}`;
-    default:
+    case 'checked':
+    case 'parked':
+    case 'committed':
+    case 'rolledBack':
+    case 'recalled':
       return '';
+    default:
+      return unreachable(event);
   }
 }
 

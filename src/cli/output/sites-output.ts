@@ -1,13 +1,14 @@
 /** The sites of a broker group as text and as JSON, for `status` and `site show`. */
+
 import type { SitesStatus } from '../../client/sites-status.ts';
 import { covers, survivalPhrase } from '../../protocol/admin/survival.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import {
   isLocated,
   liftPhrase,
   locationFlags,
   locationPhrase,
   policyPhrase,
-  SITES_LEVEL,
 } from '../../protocol/requests/sites.ts';
 import { labelled } from './log-words.ts';
 import { type Paint, printable } from './text.ts';
@@ -23,7 +24,7 @@ export function sitesLines(
   const lines = (label: string, text: string) =>
     labelled(`  ${label}`, printable(text), LABEL_AT, columns);
   const declared = policyPhrase(sites.policy)?.message ?? '';
-  const unrecorded = `no location is recorded yet; that needs feature level ${SITES_LEVEL}`;
+  const unrecorded = `no location is recorded yet; that needs feature level ${LEVEL_OF.sites}`;
   return [
     ...lines(
       'sites',

@@ -12,7 +12,7 @@ import { Front } from '../../broker/front/front.ts';
 import { QuotaGate } from '../../broker/front/quota-gate.ts';
 import type { Broker, BrokerOptions as GroupOptions } from '../../broker/group/broker.ts';
 import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
-import { CATALOGUE_LEVEL } from '../../protocol/requests/catalogue.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 import { rosterOf } from '../../store/state/features/placement/histories.ts';
 import { VERSION } from '../process/version.ts';
@@ -107,7 +107,7 @@ function groupSettings({ options, replica }: NodePorts) {
     // A directory that has seen a term may be one of an earlier version, or a restored one.
     isFounder: isListed && replica.log.recovered.hardState.term === 0,
     joinsCatalogue: true,
-    raisesLevel: (options.featureLevelMax ?? CATALOGUE_LEVEL) >= CATALOGUE_LEVEL,
+    raisesLevel: (options.featureLevelMax ?? LEVEL_OF.catalogue) >= LEVEL_OF.catalogue,
     catalogueSilenceMsMax:
       options.settings['catalogue-silence-seconds'] * 1_000 || Number.POSITIVE_INFINITY,
     spreadsLeaders: options.settings['leader-spreading'] === 'on',

@@ -5,6 +5,7 @@
  * left. One call does what can be done at once. During a long step, such as a new node copying the log, it
  * answers `pending`, and the caller repeats the request.
  */
+import { LEVEL_OF } from '../level-of.ts';
 import { failureReason, listOf, optional, orNull, word } from '../requests/call-fields.ts';
 import {
   answer,
@@ -13,7 +14,7 @@ import {
   type MessageOf,
 } from '../requests/define-request.ts';
 import { REQUIRABLE } from '../requests/security.ts';
-import { location, policyChange, SITES_LEVEL } from '../requests/sites.ts';
+import { location, policyChange } from '../requests/sites.ts';
 import { onCluster } from '../security/access.ts';
 import { field, flag, list, logIndex, message, nodeId, text, u32 } from '../wire/record-fields.ts';
 import { ticket } from './admin-join.ts';
@@ -193,7 +194,7 @@ const requireSecurity = defineRequest('require', 32, {
 });
 
 const setSites = defineRequest('setSites', 1081, {
-  since: SITES_LEVEL,
+  since: LEVEL_OF.sites,
   needs: changes,
   fields: policyChange,
   answer: outcomes,
@@ -201,7 +202,7 @@ const setSites = defineRequest('setSites', 1081, {
 });
 /** Changes the recorded location of a member. Omitted fields keep their values. */
 const locate = defineRequest('locate', 1082, {
-  since: SITES_LEVEL,
+  since: LEVEL_OF.sites,
   needs: changes,
   fields: { ...location, nodeId: field(3, nodeId) },
   answer: outcomes,
@@ -209,7 +210,7 @@ const locate = defineRequest('locate', 1082, {
 });
 /** Suspends the rule of two sites. Any leader takes it, even one that can commit nothing else. */
 const lift = defineRequest('lift', 1083, {
-  since: SITES_LEVEL,
+  since: LEVEL_OF.sites,
   needs: changes,
   fields: {},
   answer: outcomes,

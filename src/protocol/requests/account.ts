@@ -1,4 +1,5 @@
 /** The account of a topic in one broker group, and what left it unconsumed. Each answer is of one position of the log. */
+import { LEVEL_OF } from '../level-of.ts';
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -13,13 +14,6 @@ import {
 } from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
-
-export const ACCOUNT_LEVEL = 3;
-/** From here on a retiring broker group leaves its account to its successor. */
-export const INHERITANCE_LEVEL = 4;
-
-/** From here on a day has a time zone. */
-export const BUSINESS_DAY_LEVEL = 4;
 
 export const ACCOUNT_LIMITS = {
   /** LOG. Days that can be asked for, the present one among them. */
@@ -139,12 +133,12 @@ const groupAccount = {
 };
 
 /** A retired broker group, for which its successor answers. Refused with `unsupported` if it has left no account. */
-const ofRetired = field(5, optional(text), { since: INHERITANCE_LEVEL });
+const ofRetired = field(5, optional(text), { since: LEVEL_OF.inheritedAccount });
 
 /** Refused with `topicNotFound`, and with `badRequest` for a day that is no longer kept or has not begun. */
 export const topicAccount = defineRequest('topicAccount', 1022, {
   needs: ({ topic, group }) => needsOf(topic, group),
-  since: ACCOUNT_LEVEL,
+  since: LEVEL_OF.account,
   fields: {
     topic: field(1, text),
     /** null: every consumer group of the topic. */
@@ -219,7 +213,7 @@ const loss = {
 /** By day, consumer group and queue, and there the newest first. They are kept by the topic's name, so they outlive its deletion. */
 export const topicLosses = defineRequest('topicLosses', 1023, {
   needs: ({ topic, group }) => needsOf(topic, group),
-  since: ACCOUNT_LEVEL,
+  since: LEVEL_OF.account,
   fields: {
     topic: field(1, text),
     group: field(2, orNull(text)),
@@ -246,7 +240,7 @@ export const topicLosses = defineRequest('topicLosses', 1023, {
 /** The present business day, and the topics that lost messages on some day. Those may have been deleted since. */
 export const accountDay = defineRequest('accountDay', 2017, {
   needs: ({ lossDay }) => (lossDay === null ? 'anyUser' : [onCluster('get')]),
-  since: BUSINESS_DAY_LEVEL,
+  since: LEVEL_OF.businessDay,
   fields: { lossDay: field(1, orNull(u32)), afterTopic: field(2, text) },
   answer: answer('accountDay', 2017, {
     today: field(1, u32),
@@ -278,7 +272,7 @@ const exportPlace = {
 /** The successor reads a page of all that a retiring broker group has counted. */
 export const accountExport = defineRequest('accountExport', 2010, {
   needs: 'operator',
-  since: INHERITANCE_LEVEL,
+  since: LEVEL_OF.inheritedAccount,
   fields: { from: field(1, message(exportPlace)) },
   answer: answer('accountExport', 2010, {
     rows: field(1, list(inheritedRow)),

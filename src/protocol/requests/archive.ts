@@ -1,4 +1,5 @@
 /** What an archiver and the leader of a broker group tell each other (ADR-31). */
+import { LEVEL_OF } from '../level-of.ts';
 import {
   field,
   fixed32,
@@ -13,8 +14,6 @@ import {
 import { orNull, term, word } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 
-export const ARCHIVE_LEVEL = 4;
-
 /** The last entry that is in the archive and was read back. */
 export const archivedEnd = {
   index: field(1, logIndex),
@@ -27,7 +26,7 @@ const brokerGroup = { name: field(1, text), isRetired: field(2, flag) };
 
 export const archiveReport = defineRequest('archiveReport', 2016, {
   needs: 'operator',
-  since: ARCHIVE_LEVEL,
+  since: LEVEL_OF.archive,
   fields: {
     url: field(1, text),
     /** Names the process. Empty: it only asks. */

@@ -252,6 +252,10 @@ export type BrokerRequest = RequestOf<Form>;
 export type BrokerResponse = AnswerOf<Form>;
 /** By kind of request. */
 export type BrokerForms = { readonly [F in Form as F['kind']]: F };
+/** The kinds of requests that have none of these fields. */
+export type KindWithout<Name extends string> = {
+  [K in keyof BrokerForms]: Name & keyof RequestOf<BrokerForms[K]> extends never ? K : never;
+}[keyof BrokerForms];
 export type AnswerTo<R extends BrokerRequest> = AnswerOf<BrokerForms[R['kind']]>;
 
 /** A user, in the version that a node has authorized a request by. */
@@ -324,6 +328,8 @@ export function withActor<R extends BrokerRequest>(request: R, actor: string, is
     case 'settingPut':
       return { ...request, actor: isProven ? actor : (request.actor ?? actor) };
     default:
+      // `spanReset` passes on the actor of a `resetOffset`.
+      request.kind satisfies KindWithout<'actor'> | 'spanReset';
       return request;
   }
 }

@@ -1,4 +1,5 @@
 /** How broker groups find the catalogue and copy it, and how operators settle what differs (ADR-24). */
+import { LEVEL_OF } from '../level-of.ts';
 import { onCluster } from '../security/access.ts';
 import {
   field,
@@ -15,8 +16,6 @@ import { listOf, optional, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { placement } from './placement.ts';
 import { requirement } from './security.ts';
-
-export const CATALOGUE_LEVEL = 3;
 
 /**
  * `home`: this broker group has the catalogue. `promised`: it has chosen a home, and founds no catalogue of its own.
@@ -108,7 +107,7 @@ const state = {
 /** From the asked node's copy, which may be behind. */
 export const catalogueState = defineRequest('catalogueState', 1000, {
   needs: 'anyUser',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   answeredBy: 'askedNode',
   fields: {},
   answer: answer('catalogueState', 1000, state),
@@ -120,7 +119,7 @@ const difference = { key: field(1, text), sentence: field(2, text) };
 /** The leader's word on how its broker group stands to the catalogue. */
 export const catalogueStanding = defineRequest('catalogueStanding', 1001, {
   needs: ({ withDifferences }) => (withDifferences ? 'operator' : [onCluster('get')]),
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: { withDifferences: field(1, flag) },
   answer: answer('catalogueStanding', 1001, {
     ...state,
@@ -137,7 +136,7 @@ export const catalogueStanding = defineRequest('catalogueStanding', 1001, {
 /** Gives the broker group a number. The first one to ask makes the asked group found the catalogue. */
 export const catalogueJoin = defineRequest('catalogueJoin', 1002, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: {
     brokerGroup: field(1, text),
     /** Those that it has. The other spread topics are closed there. */
@@ -152,7 +151,7 @@ export const catalogueJoin = defineRequest('catalogueJoin', 1002, {
 /** Reads the changes after a position, or a page of all items, or the named items. */
 export const catalogueRead = defineRequest('catalogueRead', 1003, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: {
     position: field(1, message(position)),
     /** How long to wait for a change. */
@@ -180,7 +179,7 @@ export const catalogueRead = defineRequest('catalogueRead', 1003, {
 /** Is answered when the asked broker group has every change that the catalogue had before. */
 export const catalogueCatchUp = defineRequest('catalogueCatchUp', 1004, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: {},
   answer: answer('catalogueCaughtUp', 1004, {}),
   routeBy: 'namedGroup',
@@ -189,7 +188,7 @@ export const catalogueCatchUp = defineRequest('catalogueCatchUp', 1004, {
 /** The items as the asked broker group has them, whether or not they are in the catalogue. */
 export const catalogueOwn = defineRequest('catalogueOwn', 1005, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: { keys: field(1, listOf(text)) },
   answer: answer('catalogueOwn', 1005, { items: field(1, list(item)) }),
   routeBy: 'namedGroup',
@@ -198,7 +197,7 @@ export const catalogueOwn = defineRequest('catalogueOwn', 1005, {
 /** The catalogue takes an item as a broker group has it. */
 export const catalogueTake = defineRequest('catalogueTake', 1006, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: { key: field(1, text), from: field(2, text), mayReplace: field(3, flag) },
   answer: answer('catalogueTaken', 1006, {}),
   routeBy: 'catalogue',
@@ -207,7 +206,7 @@ export const catalogueTake = defineRequest('catalogueTake', 1006, {
 /** The asked broker group gives up its own form of an item for the catalogue's. No topic is deleted. */
 export const catalogueSettle = defineRequest('catalogueSettle', 1007, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: { key: field(1, text) },
   answer: answer('catalogueSettled', 1007, {
     /** What still differs; empty: nothing. */
@@ -219,7 +218,7 @@ export const catalogueSettle = defineRequest('catalogueSettle', 1007, {
 /** The asked broker group forgets its position, and joins as one does after an upgrade: it keeps all that it has. */
 export const catalogueRejoin = defineRequest('catalogueRejoin', 1008, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   fields: {},
   answer: answer('catalogueRejoined', 1008, {}),
   routeBy: 'namedGroup',
@@ -228,7 +227,7 @@ export const catalogueRejoin = defineRequest('catalogueRejoin', 1008, {
 /** A restored catalogue reads a page of the asked broker group's copy. */
 export const catalogueCopyRead = defineRequest('catalogueCopyRead', 1077, {
   needs: 'operator',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   /** Empty: the first page. */
   fields: { from: field(1, text) },
   answer: answer('catalogueCopyRead', 1077, {
@@ -242,13 +241,10 @@ export const catalogueCopyRead = defineRequest('catalogueCopyRead', 1077, {
   routeBy: 'namedGroup',
 });
 
-/** From this level on, a change that RocketMQ's tools address to one broker group stays in it. */
-export const SCOPED_CHANGES_LEVEL = 4;
-
 /** The asked broker group keeps its form of an item through the catalogue's next change, or compares the two again. */
 export const catalogueDetach = defineRequest('catalogueDetach', 2003, {
   needs: 'operator',
-  since: SCOPED_CHANGES_LEVEL,
+  since: LEVEL_OF.scopedChanges,
   fields: { key: field(1, text), isDetached: field(2, flag) },
   answer: answer('catalogueDetached', 2003, {}),
   routeBy: 'namedGroup',
@@ -257,7 +253,7 @@ export const catalogueDetach = defineRequest('catalogueDetach', 2003, {
 /** A broker group takes up its share of a topic, or gives it up. */
 export const catalogueShare = defineRequest('catalogueShare', 2004, {
   needs: 'operator',
-  since: SCOPED_CHANGES_LEVEL,
+  since: LEVEL_OF.scopedChanges,
   fields: { topic: field(1, text), brokerGroup: field(2, text), isTaken: field(3, flag) },
   answer: answer('catalogueShared', 2004, {
     /** No other broker group has a share, so the whole topic may be deleted. */

@@ -1,11 +1,10 @@
 /** What `mq-raft export` and `mq-raft import --verify` ask of a broker group. All offsets are local ones, which are dense. */
+import { LEVEL_OF } from '../level-of.ts';
 import { isLiteHome } from '../reserved-topics.ts';
 import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { body, listOf, orNull } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 import { importedQueue } from './imports.ts';
-
-export const EXPORT_LEVEL = 4;
 
 export const EXPORT_LIMITS = {
   /** Queues and positions of consumer groups after which a survey begins a new page. */
@@ -91,7 +90,7 @@ const topic = {
 /** Topics in order of their names. All that is said of one topic is of one position of the log. */
 export const exportSurvey = defineRequest('exportSurvey', 2011, {
   needs: 'operator',
-  since: EXPORT_LEVEL,
+  since: LEVEL_OF.export,
   fields: {
     afterTopic: field(1, text),
     /** Only `run` is wanted. */
@@ -114,7 +113,7 @@ export const exportSurvey = defineRequest('exportSurvey', 2011, {
 /** Reads a queue without consuming. Refused with `topicNotFound` unless the numbers are still those of the survey. */
 export const queueRead = defineRequest('queueRead', 2012, {
   needs: 'operator',
-  since: EXPORT_LEVEL,
+  since: LEVEL_OF.export,
   fields: {
     topic: field(1, text),
     topicNumber: field(2, u32),
@@ -134,7 +133,7 @@ export const queueRead = defineRequest('queueRead', 2012, {
 /** Saves progress, unless a later run has saved some, or the broker group has failed over since the survey. */
 export const exportSave = defineRequest('exportSave', 2013, {
   needs: 'operator',
-  since: EXPORT_LEVEL,
+  since: LEVEL_OF.export,
   fields: {
     run: field(1, message(run)),
     incarnation: field(2, u32),

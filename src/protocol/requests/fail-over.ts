@@ -1,6 +1,7 @@
 /** The steps of `mq-raft site fail-over` (ADR-26). All but the last go to single nodes, and need no leader. */
 
 import { LOSS_MESSAGE_LENGTH_MAX } from '../../raft/sites.ts';
+import { LEVEL_OF } from '../level-of.ts';
 import {
   field,
   flag,
@@ -16,7 +17,7 @@ import {
 import { listOf, optional, term } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
 import { settingRow } from './settings.ts';
-import { SITES_LEVEL, sitesReport } from './sites.ts';
+import { sitesReport } from './sites.ts';
 
 /** Bounds the actor, the incarnation's id and the statement of the loss. */
 export const FAIL_OVER_TEXT_LENGTH_MAX = LOSS_MESSAGE_LENGTH_MAX;
@@ -77,7 +78,7 @@ const standing = {
 
 const ASKED_NODE = {
   needs: 'operator',
-  since: SITES_LEVEL,
+  since: LEVEL_OF.sites,
   answeredBy: 'askedNode',
   routeBy: 'askedGroup',
 } as const;
@@ -120,7 +121,7 @@ export const failOverForce = defineRequest('failOverForce', 1091, {
 /** The new leader records the failover, and takes its place among the other broker groups. */
 export const failOverFinish = defineRequest('failOverFinish', 1092, {
   needs: 'operator',
-  since: SITES_LEVEL,
+  since: LEVEL_OF.sites,
   routeBy: 'askedGroup',
   fields: { to: field(1, text), actor: field(2, text), loss: field(3, message(loss)) },
   answer: answer('failOverFinished', 1092, {

@@ -2,12 +2,10 @@
  * Reads that a follower may answer from its applied state (ADR-22). Such a request declares `answeredBy: 'replica'` and
  * has the fields of `followerOption`; its answer has those of `unconfirmedMark`.
  */
+import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, list, nodeId, queueOffset, text, u32, u64 } from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
-
-/** No follower reads before this level: an older node could neither confirm a read nor serve one. */
-export const FOLLOWER_READS_LEVEL = 3;
 
 export const followerOption = {
   /** The caller can handle an unconfirmed answer. Absent: the leader answers. */
@@ -40,7 +38,7 @@ const delivered = {
 export const readPosition = defineRequest('readPosition', 46, {
   stream: 'writes',
   needs: 'operator',
-  since: FOLLOWER_READS_LEVEL,
+  since: LEVEL_OF.followerReads,
   fields: {
     /** Pulls that the follower has served since its last report, for the leader's statistics. */
     delivered: field(1, list(delivered)),
@@ -72,7 +70,7 @@ export const readPosition = defineRequest('readPosition', 46, {
 export const pullPermit = defineRequest('pullPermit', 47, {
   stream: 'writes',
   needs: 'operator',
-  since: FOLLOWER_READS_LEVEL,
+  since: LEVEL_OF.followerReads,
   fields: {
     group: field(1, text),
     topic: field(2, text),

@@ -1,5 +1,6 @@
 /** What is asked about topics and consumer groups. */
 
+import { LEVEL_OF } from '../level-of.ts';
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
   FIRST_LEVEL,
@@ -124,13 +125,11 @@ export const group = {
   isPartlyPaused: field(11, optional(flag)),
 };
 
-export const PAUSE_LEVEL = 4;
-
 /** Only true needs the level: below it no consumer group is paused. */
 const pauseChoice: FieldType<boolean | undefined> = {
   ...optional(flag),
-  levelMax: PAUSE_LEVEL,
-  levelOf: (isPaused) => (isPaused === true ? PAUSE_LEVEL : FIRST_LEVEL),
+  levelMax: LEVEL_OF.groupPause,
+  levelOf: (isPaused) => (isPaused === true ? LEVEL_OF.groupPause : FIRST_LEVEL),
 };
 
 /** Only true needs level 3: an older broker that ignores false does what was asked. */

@@ -1,9 +1,9 @@
 /** What broker groups ask each other so that a message is stored once and in order, although its queue moves (ADR-23). */
+import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, list, text, u32, u64 } from '../wire/record-fields.ts';
 import { body, listOf, optional } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
-import { PLACEMENT_LEVEL } from './placement.ts';
 import { receipt } from './produce.ts';
 
 const ofTopic = { topic: field(1, text), topicId: field(2, text) };
@@ -12,7 +12,7 @@ const ofTopic = { topic: field(1, text), topicId: field(2, text) };
 export const idsKnown = defineRequest('idsKnown', 1012, {
   stream: 'writes',
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { ...ofTopic, queueIds: field(3, listOf(u32)), idHashes: field(4, listOf(u32)) },
   answer: answer('idsKnown', 1012, {
     /** Positions in `idHashes`. */
@@ -27,7 +27,7 @@ export const idsKnown = defineRequest('idsKnown', 1012, {
 export const firstReceipts = defineRequest('firstReceipts', 1013, {
   stream: 'writes',
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { ...ofTopic, messages: field(3, list(contents)), sender: field(4, optional(text)) },
   answer: answer('firstReceipts', 1013, {
     /** `number` is the position of the message. */
@@ -39,7 +39,7 @@ export const firstReceipts = defineRequest('firstReceipts', 1013, {
 /** Takes over outbound holds of another broker group. A repetition stores nothing. */
 export const outboundPass = defineRequest('outboundPass', 1014, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {
     ...ofTopic,
     queueId: field(3, u32),

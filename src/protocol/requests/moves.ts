@@ -1,9 +1,9 @@
 /** Moving topics between broker groups, and retiring a group (docs/operations/moving.md). */
+import { LEVEL_OF } from '../level-of.ts';
 import { onCluster } from '../security/access.ts';
 import { field, flag, list, text, u32, u32List, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
-import { PLACEMENT_LEVEL } from './placement.ts';
 import { heldSpan } from './rejoin.ts';
 
 /** What the operator asks for. Fields of the other actions are empty. */
@@ -70,7 +70,7 @@ const progress = {
 
 const movePlan = defineRequest('movePlan', 1040, {
   needs: [onCluster('list')],
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: wish,
   answer: answer('movePlanned', 1040, plan),
   routeBy: 'catalogue',
@@ -79,7 +79,7 @@ const movePlan = defineRequest('movePlan', 1040, {
 /** Records the plan. The leader of the catalogue's group carries it out. */
 const moveBegin = defineRequest('moveBegin', 1041, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {
     ...wish,
     actor: field(8, text),
@@ -93,7 +93,7 @@ const moveBegin = defineRequest('moveBegin', 1041, {
 
 const moveProgress = defineRequest('moveProgress', 1042, {
   needs: [onCluster('list')],
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: wish,
   answer: answer('moveProgress', 1042, progress),
   routeBy: 'catalogue',
@@ -102,7 +102,7 @@ const moveProgress = defineRequest('moveProgress', 1042, {
 /** Drops the steps that have not begun. A sealed queue still goes to its target. */
 const moveCancel = defineRequest('moveCancel', 1043, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { ...wish, actor: field(8, text) },
   answer: answer('moveCancelled', 1043, { wasUnderWay: field(1, flag) }),
   routeBy: 'catalogue',
@@ -117,7 +117,7 @@ const sealed = {
 /** A broker group has sealed these spans, and its copy of the placement has no next one. The mover hands them over. */
 const moveFinish = defineRequest('moveFinish', 1078, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { topics: field(1, list(sealed)) },
   answer: answer('moveFinishing', 1078, {}),
   routeBy: 'namedGroup',
@@ -216,7 +216,7 @@ const holdings = {
 
 const topicHoldings = defineRequest('topicHoldings', 1044, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {
     topics: field(1, listOf(text)),
     /** Counting the backlog costs a step for each queue and consumer group. */
@@ -230,7 +230,7 @@ const topicHoldings = defineRequest('topicHoldings', 1044, {
 /** The topics that keep a broker group from retiring, or may: those that are open there, or have anything stored. */
 const topicsInUse = defineRequest('topicsInUse', 1045, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {},
   answer: answer('topicsInUse', 1045, {
     topics: field(1, listOf(text)),
@@ -250,7 +250,7 @@ const topicLoad = {
 
 const topicLoads = defineRequest('topicLoads', 1046, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {},
   answer: answer('topicLoads', 1046, {
     /** The busiest. */

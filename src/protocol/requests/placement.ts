@@ -4,11 +4,10 @@
  * A spread topic has queues 0 to n-1 in each broker group. A fixed topic has n queues in the whole cluster. A fixed
  * queue is a chain of spans, each stored by one broker group; a move ends one span and begins the next.
  */
+import { LEVEL_OF } from '../level-of.ts';
 import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
-
-export const PLACEMENT_LEVEL = 3;
 
 /** It ends where the queue's next span begins. The last one is open, and its broker group owns the queue. */
 export const span = {
@@ -56,7 +55,7 @@ export const handOver = {
 /** Ends the open spans that have these epochs. A repetition gets the same answer. */
 export const queueSeal = defineRequest('queueSeal', 1010, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {
     topic: field(1, text),
     topicId: field(2, text),
@@ -74,7 +73,7 @@ export const queueSeal = defineRequest('queueSeal', 1010, {
 /** Begins spans with the answer to `queueSeal`. A repetition changes nothing. */
 export const queueAdopt = defineRequest('queueAdopt', 1011, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {
     topic: field(1, text),
     topicId: field(2, text),

@@ -1,5 +1,7 @@
 /** What `mq-raft site reconcile` asks the broker group that survived a failover. */
+
 import { MIB } from '../../base/sizes.ts';
+import { LEVEL_OF } from '../level-of.ts';
 import {
   field,
   fixed32,
@@ -14,8 +16,6 @@ import {
 } from '../wire/record-fields.ts';
 import { body, term, word } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
-
-export const RECONCILE_LEVEL = 3;
 
 export const RECONCILE_LIMITS = {
   /** Terms before a failover whose extent is recorded. An old directory parts from the survivors in one of the last. */
@@ -45,7 +45,7 @@ export const termRun = {
 
 export const termHistory = defineRequest('termHistory', 1095, {
   needs: 'operator',
-  since: RECONCILE_LEVEL,
+  since: LEVEL_OF.reconcile,
   fields: {},
   answer: answer('termHistory', 1095, {
     clusterId: field(1, text),
@@ -78,7 +78,7 @@ const lostMessage = {
 /** Stores messages of a lost log, each in one entry with the record that it was stored. So it may be repeated. */
 export const lostResend = defineRequest('lostResend', 1096, {
   needs: 'operator',
-  since: RECONCILE_LEVEL,
+  since: LEVEL_OF.reconcile,
   fields: {
     /** The term of the entries that held the messages. */
     lostTerm: field(1, term),
@@ -109,7 +109,7 @@ export const lostResend = defineRequest('lostResend', 1096, {
 /** From the broker group that has lost the messages to another one. */
 export const lostCopies = defineRequest('lostCopies', 1093, {
   needs: 'operator',
-  since: RECONCILE_LEVEL,
+  since: LEVEL_OF.reconcile,
   fields: { messages: field(1, list(lostMessage)) },
   answer: answer('lostCopies', 1093, {
     /** In the list, of those that the asked group has. */

@@ -1,8 +1,8 @@
 /** What a restored or recovered broker group asks of the others, to take its place among them (ADR-8). */
+import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
-import { PLACEMENT_LEVEL } from './placement.ts';
 
 /** Bounds the answer to `spanList`. */
 export const SPAN_LIST_TOPICS_MAX = 32;
@@ -10,7 +10,7 @@ export const SPAN_LIST_TOPICS_MAX = 32;
 /** From now on this cluster id counts for the broker group, and its earlier ones never again. */
 export const historyPut = defineRequest('historyPut', 1050, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { brokerGroup: field(1, text), clusterId: field(2, text) },
   answer: answer('historyPut', 1050, {
     /** That of the asked broker group; empty while it awaits a rejoin itself. */
@@ -43,7 +43,7 @@ const topicSpans = {
 
 export const spanList = defineRequest('spanList', 1051, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { topics: field(1, listOf(text)) },
   answer: answer('spanList', 1051, {
     /** Those that are fixed here. */

@@ -1,14 +1,13 @@
 /** What broker groups ask each other so that a retry reaches the consumers that its consumer group has now. */
+import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, text } from '../wire/record-fields.ts';
 import { body, listOf, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
-export const RETRIES_LEVEL = 4;
-
 /** How a consumer group has consumed from the asked broker group in the last minute. */
 export const retryReaders = defineRequest('retryReaders', 2005, {
   needs: 'operator',
-  since: RETRIES_LEVEL,
+  since: LEVEL_OF.retryHandOver,
   fields: { group: field(1, text) },
   answer: answer('retryReaders', 2005, {
     /** POP or gRPC consumers have polled. */
@@ -22,7 +21,7 @@ export const retryReaders = defineRequest('retryReaders', 2005, {
 /** Redelivers the message of which a pull consumer has sent a copy to another broker group. */
 export const retryRedeliver = defineRequest('retryRedeliver', 2006, {
   needs: 'operator',
-  since: RETRIES_LEVEL,
+  since: LEVEL_OF.retryHandOver,
   fields: { group: field(1, text), record: field(2, body) },
   answer: answer('retryRedelivered', 2006, {
     /** `pulled`: it is here, but its queue belongs to pull consumers. */

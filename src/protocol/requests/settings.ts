@@ -1,5 +1,5 @@
 /** Operators list and change the settings of the cluster (../cluster-settings.ts). */
-import { SETTINGS_LEVEL } from '../cluster-settings.ts';
+import { LEVEL_OF } from '../level-of.ts';
 import { onCluster } from '../security/access.ts';
 import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
@@ -36,7 +36,7 @@ const plan = {
 
 export const settingPut = defineRequest('settingPut', 2000, {
   needs: 'operator',
-  since: SETTINGS_LEVEL,
+  since: LEVEL_OF.settings,
   fields: {
     ...settingRow,
     /** The value is for this topic alone. An empty value then returns the topic to the cluster's. */
@@ -62,7 +62,7 @@ const described = {
 
 export const settingList = defineRequest('settingList', 2001, {
   needs: [onCluster('get')],
-  since: SETTINGS_LEVEL,
+  since: LEVEL_OF.settings,
   fields: {},
   answer: answer('settings', 2001, { settings: field(1, list(described)) }),
   routeBy: 'everyGroup',

@@ -15,8 +15,6 @@ import { listOf, optional, word } from './call-fields.ts';
 
 export { SITE_NAME } from '../../raft/sites.ts';
 
-export const SITES_LEVEL = 3;
-
 /** What can fail as a whole, smallest first. */
 export const FAILURE_DOMAINS = ['node', 'zone', 'region'] as const;
 export const SITE_KINDS = ['zone', 'region'] as const;

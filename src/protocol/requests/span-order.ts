@@ -1,5 +1,6 @@
 /** What the broker groups of a topic ask each other to keep a consumer group's order and lag across moves (ADR-23). */
 
+import { LEVEL_OF } from '../level-of.ts';
 import {
   field,
   flag,
@@ -14,7 +15,6 @@ import {
 import { actorOfRequest } from './account.ts';
 import { optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
-import { PLACEMENT_LEVEL } from './placement.ts';
 
 const ofGroup = { topic: field(1, text), topicId: field(2, text), group: field(3, text) };
 
@@ -60,7 +60,7 @@ const spanState = {
 
 export const spanStates = defineRequest('spanStates', 1020, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: {
     ...ofGroup,
     queueIds: field(4, u32List),
@@ -86,7 +86,7 @@ const queueReset = {
 /** One broker group's part of an offset reset in fixed queues. */
 export const spanReset = defineRequest('spanReset', 1021, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { ...ofGroup, queues: field(4, list(queueReset)), actor: actorOfRequest(5) },
   answer: answer('spansReset', 1021, {}),
   routeBy: 'namedGroup',
@@ -116,7 +116,7 @@ const subscription = {
 /** Consumer groups that consume a topic in the caller's broker group. */
 export const subscriptionsTell = defineRequest('subscriptionsTell', 1070, {
   needs: 'operator',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   fields: { subscriptions: field(1, list(subscription)) },
   /** The positions of those that have to be told again. */
   answer: answer('subscriptionsTold', 1070, { missed: field(1, u32List) }),

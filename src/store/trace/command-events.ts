@@ -1,5 +1,6 @@
 /** Turns the commands of the log, in their order, into the events of one message. */
 
+import type { Listed } from '../../base/assert.ts';
 import type { PhysicalOffset } from '../../base/units.ts';
 import type { TraceCursor, TraceEvent } from '../../protocol/broker-api.ts';
 import { OUTCOME_KNOWN_MS } from '../../protocol/message/hold-handle.ts';
@@ -127,6 +128,7 @@ export class CommandEvents {
         return this.#move(copy, QUEUE_START, true) ? { event: 'purged' } : null;
       }
       default:
+        command.kind satisfies NotAboutQueued;
         return null;
     }
   }
@@ -187,3 +189,17 @@ function timeOf(command: Command): number | null {
     return command.knownUntilMs - OUTCOME_KNOWN_MS;
   return 'atMs' in command ? (command.atMs ?? null) : null;
 }
+
+/** Commands that add no event to the trace of a queued message. */
+type NotAboutQueued = Listed<`
+  accessRulePut accessRuleTake accountInherit admin advanceLogStart archiveAdvance broadcastRewind
+  brokerGroupPut catalogueAdvance catalogueBegin catalogueClose catalogueEnter checkpoint checkpointClaim
+  dayRulesPut exportAdvance floorRaise groupDelete groupExclusivePut groupLeave groupPausePut groupPolicyPut
+  groupPut groupUse historyPut hold holdEnd holdMove holdOutbound holdPark holdPostpone importAdvance
+  inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe nameInherit orderBegin
+  originalNote placementPut popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset queueSeal
+  quotaPut readerPut resendAdvance retirementPut sentBack settingPut spanRelease spanReset standbyMarksPut
+  subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave topicMaxRetentionPut
+  topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut userSecretPut
+  userSecretRotate
+`>;

@@ -2,9 +2,10 @@
  * A push consumer never hears of a message, because the node died that was handing it out, and gives up the queue
  * of that node. What came by the other nodes stays with it.
  */
+
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { RELAY_LEVEL } from '../../../src/store/state/tables/consumers/formats.ts';
+import { LEVEL_OF } from '../../../src/protocol/level-of.ts';
 import type { Answer, RawClient } from '../../grpc/raw-client.ts';
 import { Operator } from '../helpers/operator.ts';
 import { type Owner, owning } from '../helpers/owner.ts';
@@ -26,7 +27,7 @@ test('kill -9 of the leader: what it was handing out comes again, and nothing el
   await owning(async (owner) => {
     const cluster = await TestCluster.start();
     owner.after(() => cluster.close());
-    await new Operator(cluster).change({ kind: 'finalizeFeatures', level: RELAY_LEVEL });
+    await new Operator(cluster).change({ kind: 'finalizeFeatures', level: LEVEL_OF.relay });
     const leader = await cluster.leader();
     for (const node of cluster.nodes) await handsOut(owner, node);
     await cluster.kill(leader);

@@ -5,6 +5,7 @@
  * Handles, transaction ids and keys need nothing: they are looked up within the topic that the request names.
  */
 
+import type { Listed } from '../../../base/assert.ts';
 import { decodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import { type Need, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import {
@@ -38,6 +39,7 @@ export function touchedBy(
     case 'groupChange':
       return async () => placeOfLetters(request);
     default:
+      request.kind satisfies WithoutHiddenNeeds;
       return null;
   }
 }
@@ -91,3 +93,23 @@ async function ask<R extends BrokerRequest>(lookup: Lookup, request: R): Promise
   if (isAnswerTo(request, response)) return response;
   throw new BrokerError('internal', `The leader answered ${response.kind} to ${request.kind}.`);
 }
+
+/** Requests whose declared needs cover all that they touch. */
+type WithoutHiddenNeeds = Listed<`
+  accessExplain accessPut accessReport accessTake accountDay accountExport ack activity archiveReport
+  auditSearch catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead
+  catalogueRejoin catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake
+  changeInvisible clientGone clientList clientSeen deadLetter deadLetterList deadLetterReplay diagnostics
+  exportSave exportSurvey failOverFence failOverFinish failOverForce failOverSurvey findByKey findByPlace
+  firstReceipts formerQueues frontRelays groupDelete groupDescribe groupDetails groupLags groupList
+  groupProducers groupPrune groupPut groupTransactionCheck groupUsages groupsOfTopic historyPut idsKnown
+  importMessages importOffsets importProgress lagHistory leaderStanding liteLost liteSync lostCopies
+  lostResend membersReport messageBrowse messageFind messageTrace moveBegin moveCancel moveFinish movePlan
+  moveProgress nodeConsumers offsetAtTime offsetGet offsetPut orderConcede outboundPass pull pullPermit
+  queueAdopt queueLock queueProgress queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard
+  receive reply retentionOutlook retryReaders retryRedeliver send sendDrafts sendEach settingList settingPut
+  skipsAccept spanList spanReset spanStates status subscribe subscriptionsTell termHistory topicAccount
+  topicChange topicDelete topicDescribe topicHoldings topicList topicLoads topicLosses topicPurge
+  topicPurgePlan topicPut topicRates topicRoute topicSet topicsInUse trafficHistory transactionCheck
+  transactionEnd transactionList transactionProducers userChange userDelete userList userToken
+`>;

@@ -2,7 +2,9 @@
  * The properties of a record as delivered to classic consumers. They are changed on delivery, so the log is untouched and
  * older messages are treated alike. This runs on every pull, so records are patched without decoding.
  */
+
 import { viewOf } from '../../../base/bytes.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import {
   formatProperties,
   MESSAGE_PROPERTY,
@@ -28,12 +30,6 @@ const nameBytes = (name: string): Uint8Array => Buffer.from([...Buffer.from(name
 const CLUSTER = nameBytes(MESSAGE_PROPERTY.cluster);
 /** A client that sends a received message on would be delayed by it again. RocketMQ keeps it, but ignores it then. */
 const RELATIVE_DELAY = nameBytes(MESSAGE_PROPERTY.delayMs);
-/**
- * Clients read the transaction id only from a message that has `TRAN_MSG`, and flag that message as a half message when
- * they send it on. A real half message names its producer group, so a committed one is delivered without that
- * (incoming-message.ts). Nodes before this level would not tell the two apart.
- */
-const COMMITTED_MARK_LEVEL = 4;
 const REMOVED = [RELATIVE_DELAY, nameBytes(MESSAGE_PROPERTY.producerGroup)];
 const REMOVED_BEFORE = [RELATIVE_DELAY, nameBytes(MESSAGE_PROPERTY.transactional)];
 
@@ -47,7 +43,10 @@ export function asDelivered(records: Uint8Array, node: DeliveringNode): Uint8Arr
   if (records.length === 0) return records;
   const { clusterName, gateway } = node;
   const level = gateway.local.featureLevel?.() ?? 0;
-  const removed = level >= COMMITTED_MARK_LEVEL ? REMOVED : REMOVED_BEFORE;
+  // Clients read the transaction id only from a message that has `TRAN_MSG`, and flag that message as a half message when
+  // they send it on. A real half message names its producer group, so a committed one is delivered without that
+  // (incoming-message.ts). Nodes before this level would not tell the two apart.
+  const removed = level >= LEVEL_OF.committedMark ? REMOVED : REMOVED_BEFORE;
   const added = Buffer.from(formatProperties(new Map([[MESSAGE_PROPERTY.cluster, clusterName]])));
   const view = viewOf(records);
   const layouts = layoutsOf(view);

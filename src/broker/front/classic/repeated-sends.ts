@@ -6,8 +6,10 @@
  * The leader stores a repeat in its place if it can tell (group/produce/repeat-check.ts). Any other duplicate that is no retry is
  * sent once more, under a sender that is used for nothing else, or fails if later sends have overtaken it.
  */
+
 import type { Clock } from '../../../io/clock.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import {
   ask,
@@ -17,13 +19,7 @@ import {
   type SendRequest,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
-import {
-  nameOfFirstSend,
-  nameOfSend,
-  REPEATS_LEVEL,
-  tellerOf,
-  toldKeyOf,
-} from '../../common/first-sends.ts';
+import { nameOfFirstSend, nameOfSend, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
 import {
   NO_LISTENER,
@@ -84,7 +80,7 @@ export interface ClassicSend extends SendTimes {
 let anewCount = 0;
 
 function knowsRepeats({ gateway }: Environment): boolean {
-  return (gateway.local.featureLevel?.() ?? 0) >= REPEATS_LEVEL;
+  return (gateway.local.featureLevel?.() ?? 0) >= LEVEL_OF.classicRepeats;
 }
 
 /** What ends the client id of a send. A twin seems to come from another node, and a repeat from a producer of its own. */

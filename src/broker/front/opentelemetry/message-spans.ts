@@ -2,7 +2,9 @@
  * OpenTelemetry spans for messages that carry a trace context, made at the node that the client talks to. Each is a
  * child of the producer's span. The message itself is never changed.
  */
+
 import type * as OpenTelemetry from '@opentelemetry/api';
+import type { Listed } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -118,6 +120,7 @@ export class MessageSpans {
         this.#recordSettlement(request, call);
         break;
       default:
+        request.kind satisfies Untraced;
     }
   }
 
@@ -230,3 +233,23 @@ function* deliveriesOf(response: BrokerResponse | null) {
     };
   }
 }
+
+/** Requests that get no span here. */
+type Untraced = Listed<`
+  accessExplain accessPut accessReport accessTake accountDay accountExport activity archiveReport auditSearch
+  catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin
+  catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake clientGone clientList
+  clientSeen deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence failOverFinish
+  failOverForce failOverSurvey findByKey findByPlace firstReceipts formerQueues frontRelays groupChange
+  groupDelete groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut
+  groupTransactionCheck groupUsages groupsOfTopic historyPut idsKnown importMessages importOffsets
+  importProgress lagHistory leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse
+  messageFind messageTrace moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers offsetAtTime
+  offsetGet offsetPut orderConcede outboundPass popMode pullPermit queueAdopt queueLock queueProgress
+  queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard reply resetOffset retentionOutlook
+  retryReaders retryRedeliver sendBack sendDrafts sendEach settingList settingPut skipsAccept spanList
+  spanReset spanStates status subscribe subscriptionsTell termHistory topicAccount topicChange topicDelete
+  topicDescribe topicHoldings topicList topicLoads topicLosses topicPurge topicPurgePlan topicPut topicRates
+  topicRoute topicSet topicsInUse trafficHistory transactionCheck transactionEnd transactionList
+  transactionProducers userChange userDelete userList userToken
+`>;

@@ -2,7 +2,8 @@
 
 import { dayLeadsIn, isTimeZone } from '../../../base/time-zone.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
-import { ACCOUNT_LIMITS, BUSINESS_DAY_LEVEL, DAY_MS } from '../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { ACCOUNT_LIMITS, DAY_MS } from '../../../protocol/requests/account.ts';
 import { type DayRule, UTC_DAYS } from '../../../store/state/tables/account/forms.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
@@ -40,7 +41,7 @@ export class DayReconciler implements LeaderTask {
     const timeZone = settings.get('time-zone');
     const isUtc = timeZone === UTC_DAYS.timeZone && calendar.rules.length === 0;
     // An older runtime may not know a zone that another leader has accepted.
-    if (isUtc || state.featureLevel < BUSINESS_DAY_LEVEL || !isTimeZone(timeZone)) return;
+    if (isUtc || state.featureLevel < LEVEL_OF.businessDay || !isTimeZone(timeZone)) return;
     const today = calendar.todayAt(time.nowMs());
     const coming = comingRules(timeZone, today, calendar.ruleOf(today));
     const textOf = (rules: readonly DayRule[]) =>

@@ -2,15 +2,16 @@
  * The successor's side: it takes a broker group's account before that retires, and from then on answers in its name. Clients
  * ask for each retired group by itself, and add the parts as they do for the others.
  */
+
 import { LogIndex } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import {
   ACCOUNT_LIMITS,
   type AccountExport,
   type GroupAccount,
   type GroupCounts,
   type GroupNote,
-  INHERITANCE_LEVEL,
   type InheritedRow,
   isBalanced,
   type Loss,
@@ -37,7 +38,7 @@ export async function inheritAccount(
   brokerGroup: string,
   callMs: number,
 ): Promise<void> {
-  if (state.featureLevel < INHERITANCE_LEVEL) return;
+  if (state.featureLevel < LEVEL_OF.inheritedAccount) return;
   const term = proposer.requireTerm();
   let from: AccountExport['next'] = { topic: '', afterGroup: '', loss: null };
   for (let isFirst = true; from !== null; isFirst = false) {

@@ -6,10 +6,10 @@
  * An item that the group has in a form of its own gets the change here as well, as it did without a catalogue.
  */
 
-import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
+import type { Listed } from '../../../base/assert.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { routeOf } from '../../../protocol/requests/broker-requests.ts';
-import { PAUSE_LEVEL } from '../../../protocol/requests/metadata.ts';
 import {
   catalogueItems,
   itemKey,
@@ -68,6 +68,7 @@ function keysOf(request: BrokerRequest): readonly string[] | null {
           : itemKey('topic', request.topic),
       ];
     default:
+      request.kind satisfies OutsideCatalogue;
       return null;
   }
 }
@@ -233,8 +234,8 @@ export class Changes {
 }
 
 function levelToFollow(request: BrokerRequest): number {
-  if (request.kind === 'settingPut') return SETTINGS_LEVEL;
-  return request.kind === 'groupChange' && request.isPaused === true ? PAUSE_LEVEL : 0;
+  if (request.kind === 'settingPut') return LEVEL_OF.settings;
+  return request.kind === 'groupChange' && request.isPaused === true ? LEVEL_OF.groupPause : 0;
 }
 
 function creates(request: BrokerRequest): boolean {
@@ -252,3 +253,22 @@ function isOneValue(request: BrokerRequest): boolean {
 function isDeletion({ kind }: BrokerRequest): boolean {
   return kind === 'topicDelete' || kind === 'groupDelete' || kind === 'userDelete';
 }
+
+/** Requests that change no item of the catalogue, or reach it in their own way. */
+type OutsideCatalogue = Listed<`
+  accessExplain accessReport accountDay accountExport ack activity archiveReport auditSearch catalogueCatchUp
+  catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin catalogueSettle
+  catalogueShare catalogueStanding catalogueState catalogueTake changeInvisible clientGone clientList
+  clientSeen deadLetter deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence
+  failOverFinish failOverForce failOverSurvey findByKey findByPlace firstReceipts formerQueues frontRelays
+  groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupTransactionCheck groupUsages
+  groupsOfTopic historyPut idsKnown importMessages importOffsets importProgress lagHistory leaderStanding
+  liteLost liteSync lostCopies lostResend membersReport messageBrowse messageFind messageTrace moveBegin
+  moveCancel moveFinish movePlan moveProgress nodeConsumers offsetAtTime offsetGet offsetPut orderConcede
+  outboundPass popMode pull pullPermit queueAdopt queueLock queueProgress queueRead queueSeal quotaList
+  readPosition recall receiptHeard receive reply resetOffset retentionOutlook retryReaders retryRedeliver send
+  sendBack sendDrafts sendEach settingList skipsAccept spanList spanReset spanStates status subscribe
+  subscriptionsTell termHistory topicAccount topicDescribe topicHoldings topicList topicLoads topicLosses
+  topicPurge topicPurgePlan topicRates topicRoute topicsInUse trafficHistory transactionCheck transactionEnd
+  transactionList transactionProducers userList userToken
+`>;

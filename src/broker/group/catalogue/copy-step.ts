@@ -5,9 +5,10 @@
  * catalogue has a later topic of that name. Settings that the group had before it met the item are replaced only at an
  * operator's request.
  */
+
 import { LogIndex } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
-import { PAUSE_LEVEL } from '../../../protocol/requests/metadata.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
 import {
   ASPECTS,
@@ -73,8 +74,12 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
   const taken =
-    item.group?.isPaused === true && state.featureLevel < PAUSE_LEVEL
-      ? step(STANDING.kept, settingCommands(state, item), `a pause needs level ${PAUSE_LEVEL}`)
+    item.group?.isPaused === true && state.featureLevel < LEVEL_OF.groupPause
+      ? step(
+          STANDING.kept,
+          settingCommands(state, item),
+          `a pause needs level ${LEVEL_OF.groupPause}`,
+        )
       : step(STANDING.same, settingCommands(state, item));
   if (item.membership !== undefined) return taken;
   // Deleted and created again since the last read. What the deletion removes must not reach the new consumer group.

@@ -10,10 +10,8 @@ import type { Term } from '../../../base/units.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
-import {
-  CATALOGUE_LEVEL,
-  type CatalogueStandingRequest,
-} from '../../../protocol/requests/catalogue.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import type { CatalogueStandingRequest } from '../../../protocol/requests/catalogue.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { CatalogueHead } from '../../../store/state/features/catalogue/tables.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -39,7 +37,7 @@ interface Survey {
   readonly hasOlder: boolean;
 }
 
-const TOO_OLD = `is below feature level ${CATALOGUE_LEVEL}`;
+const TOO_OLD = `is below feature level ${LEVEL_OF.catalogue}`;
 
 export function seniorityOf(state: DerivedState): number {
   if (state.topicCount() > 0) return 2;
@@ -58,7 +56,7 @@ export class Forming {
   /** Chooses a home and joins it, unless this group is alone or the one that the others choose. @throws BrokerError */
   async seek(): Promise<void> {
     const { groupId, proposer, state } = this.#context;
-    if (state.featureLevel < CATALOGUE_LEVEL || this.#others().length === 0) return;
+    if (state.featureLevel < LEVEL_OF.catalogue || this.#others().length === 0) return;
     const [term, before] = [proposer.requireTerm(), this.#head.row];
     if (before.phase !== 'none' && before.phase !== 'promised') return;
     const home = this.#choose(before, await this.#survey());
@@ -87,7 +85,7 @@ export class Forming {
     const { groupId, raisesLevel, state } = this.#context;
     // The first level is recorded once all members have started. A group that then stays below level 3 never joins.
     const isStarting = () => raisesLevel && state.admin.featureLevel === 0;
-    const mayJoin = isStarting() || state.featureLevel >= CATALOGUE_LEVEL;
+    const mayJoin = isStarting() || state.featureLevel >= LEVEL_OF.catalogue;
     if (this.#joining() !== 'new' || !mayJoin || this.#others().length === 0) return;
     const { hasOlder, silence, standings } = await this.#survey();
     // A group that has served founds the catalogue when this one joins it. Its users must reach this group too.
@@ -110,7 +108,7 @@ export class Forming {
   /** Does nothing if this group has the catalogue. @throws BrokerError if it may not found it */
   async found(): Promise<void> {
     const { groupId, locks, proposer, state, time } = this.#context;
-    if (state.featureLevel < CATALOGUE_LEVEL) throw new FeatureNotYet();
+    if (state.featureLevel < LEVEL_OF.catalogue) throw new FeatureNotYet();
     await locks.withLock(HEAD_LOCK, async () => {
       const [term, { phase, home }] = [proposer.requireTerm(), this.#head.row];
       if (phase === 'home') return;
@@ -219,7 +217,7 @@ export class Forming {
       try {
         const groups = this.#context.brokerGroups();
         const answer = await groups.ask(brokerGroup, request, CATALOGUE.questionMs);
-        if (answer.featureLevel >= CATALOGUE_LEVEL) return { ...answer, brokerGroup };
+        if (answer.featureLevel >= LEVEL_OF.catalogue) return { ...answer, brokerGroup };
         return tooOld(answer.seniority > 0);
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;

@@ -1,9 +1,8 @@
 /** Reads an item of the catalogue from the ordinary tables, and makes the commands that write one. */
-import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES, type QuotaKey } from '../../../protocol/quota.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
-import { PAUSE_LEVEL } from '../../../protocol/requests/metadata.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { catalogueItems, splitKey } from '../../../store/state/features/catalogue/tables.ts';
@@ -62,6 +61,7 @@ function contentsOf(state: DerivedState, key: string): Contents | null {
     case 'requirement':
       return state.admin.required && { ...NOTHING, required: state.admin.required };
     default:
+      // The key is text from another broker group, which may run a later version.
       return null;
   }
 }
@@ -137,7 +137,8 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
   if (group !== undefined) {
     const { maxAttempts, fifo, isExclusive, isPaused = false, ...policy } = group;
     const needsPause =
-      state.featureLevel >= PAUSE_LEVEL && (isPaused || state.group(name)?.isPaused === true);
+      state.featureLevel >= LEVEL_OF.groupPause &&
+      (isPaused || state.group(name)?.isPaused === true);
     return [
       { kind: 'groupPut', group: name, maxAttempts, fifo, atMs },
       { kind: 'groupPolicyPut', group: name, ...policy },
@@ -148,7 +149,7 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
   if (user !== undefined) return userCommands(name, user, atMs);
   if (item.setting !== undefined) {
     const put = { kind: 'settingPut', key: name, value: item.setting, topic: '' } as const;
-    return state.featureLevel < SETTINGS_LEVEL ? [] : [put];
+    return state.featureLevel < LEVEL_OF.settings ? [] : [put];
   }
   if (membership !== undefined)
     return [{ kind: 'brokerGroupPut', brokerGroup: name, ...membership }];
@@ -189,7 +190,7 @@ function topicCommands(
     const exempt = isClassicExempt && { isClassicExempt };
     commands.push({ kind: 'topicTypesPut', topic, messageTypes, ...exempt });
   }
-  if (state.featureLevel < SETTINGS_LEVEL || wanted.settings === had?.settings) return commands;
+  if (state.featureLevel < LEVEL_OF.settings || wanted.settings === had?.settings) return commands;
   const pairsOf = (text?: string) => text?.split(' ').map((pair) => pair.split('=')) ?? [];
   const puts = [...pairsOf(had?.settings).map(([key]) => [key]), ...pairsOf(wanted.settings)];
   for (const [key = '', value = ''] of puts) {

@@ -10,7 +10,7 @@ import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { worded } from '../../../protocol/failures/reasons.ts';
-import { SCOPED_CHANGES_LEVEL } from '../../../protocol/requests/catalogue.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import {
   catalogueItems,
   itemKey,
@@ -56,7 +56,7 @@ export class ScopedChanges {
     requireCaller(call.signal);
     if (this.#others().length === 0) return null;
     if (request.kind === 'settingPut') return this.#confirmSetting(request, call);
-    if (this.#context.state.featureLevel < SCOPED_CHANGES_LEVEL) return tooEarly(request);
+    if (this.#context.state.featureLevel < LEVEL_OF.scopedChanges) return tooEarly(request);
     if (catalogue.isHere) await catalogue.requireSole();
     if (request.kind === 'topicChange') return this.#changeTopic(request, call);
     if (request.kind === 'topicDelete') return this.#deleteTopic(request, call);
@@ -202,5 +202,5 @@ function tooEarly(request: OfKind<Exclude<Kind, 'settingPut'>>): null {
     request.kind === 'topicDelete'
       ? `topic delete ${request.topic}`
       : `group delete ${request.group}`;
-  throw brokerError('scopedDeletionTooEarly', { level: SCOPED_CHANGES_LEVEL, command });
+  throw brokerError('scopedDeletionTooEarly', { level: LEVEL_OF.scopedChanges, command });
 }

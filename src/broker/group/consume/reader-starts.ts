@@ -5,6 +5,7 @@
  * a new consumer. One that only learns of the queue late would skip what was stored there meanwhile.
  */
 
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { OffsetGetRequest } from '../../../protocol/requests/pull.ts';
 import type { ToldReader } from '../../../protocol/requests/span-order.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
@@ -14,7 +15,6 @@ import { pulledQueues } from '../../../store/state/features/consumers/pulled-que
 import {
   digitsOf,
   queueBitsOf,
-  READERS_LEVEL,
   readers,
   TRAIT,
 } from '../../../store/state/features/consumers/readers.ts';
@@ -67,7 +67,7 @@ export function owedFromMsIn(
   if (clientId === undefined) return owedFromMs(state, { group, topic, clientId: '' });
   checkClientId(clientId);
   const key = { group, topic, clientId };
-  if (state.featureLevel < READERS_LEVEL) return null;
+  if (state.featureLevel < LEVEL_OF.readers) return null;
   if (((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n) return null;
   return owedFromMs(state, key) ?? time.nowMs() + 1;
 }
@@ -130,7 +130,7 @@ export function readersToTell(
 /** @returns nothing if the table has these facts; null if it has no room for this broadcasting member */
 export function readerCommands(state: DerivedState, facts: ReaderFacts): readonly Command[] | null {
   const { clientId, group, queueBits = 0n, topic, traits = 0 } = facts;
-  if (state.featureLevel < READERS_LEVEL || group === TOOLS_GROUP) return [];
+  if (state.featureLevel < LEVEL_OF.readers || group === TOOLS_GROUP) return [];
   const known = state.rows(readers).get(facts);
   const hasNoStart = groupOfRetryTopic(topic) !== null || isLiteHome(topic);
   if (hasNoStart && (traits & TRAIT.namelessPull) === 0) return [];

@@ -6,9 +6,9 @@
 import { LruCache } from '../../../base/lru-cache.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS, READERS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf, TOOLS_GROUP } from '../../common/names.ts';
@@ -143,7 +143,7 @@ export class Subscribers {
 
   async #put(group: string, topic: string, isBroadcasting: boolean, traits = 0): Promise<void> {
     const { state } = this.#options;
-    if (state.featureLevel < SUBSCRIBED_LEVEL) return;
+    if (state.featureLevel < LEVEL_OF.subscriptions) return;
     await this.#write({ group, topic }, () => {
       const reader = isBroadcasting
         ? []

@@ -7,6 +7,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { deadLetterOf } from '../../../protocol/message-contents.ts';
 import type { DeathReason } from '../../../protocol/requests/dead-letters.ts';
@@ -16,7 +17,6 @@ import type {
   InFlight,
   TopicConfig,
 } from '../../../store/state/derived-state.ts';
-import { KEEP_LEVEL } from '../../../store/state/features/keeping/tables.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
@@ -126,7 +126,7 @@ export class DeadLetterMover {
           deliveries: [{ queueId, queueOffset, deliveryId }],
           ...(when.atMs !== undefined && { ...when, isDead: true }),
         }),
-        ...(replica.state.featureLevel < KEEP_LEVEL ? [] : [commandRecord(note)]),
+        ...(replica.state.featureLevel < LEVEL_OF.keepUnconsumed ? [] : [commandRecord(note)]),
       ],
       sizeBytes: roughSizeOf(message),
       whenMoved: 'passOn',

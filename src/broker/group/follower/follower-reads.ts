@@ -8,7 +8,7 @@
 
 import { CorruptionError } from '../../../base/errors.ts';
 import { QueueOffset } from '../../../base/units.ts';
-import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { standsBy } from '../../../raft/standbys.ts';
 import {
   type AnswerTo,
@@ -60,7 +60,7 @@ export class FollowerReads {
   ): Promise<BrokerResponse | null> {
     const { counters, replica, state } = this.#context;
     const isAlone = replica.leader() === null;
-    if (state.featureLevel < FOLLOWER_READS_LEVEL || !this.#isSound()) return null;
+    if (state.featureLevel < LEVEL_OF.followerReads || !this.#isSound()) return null;
     try {
       const answer = await (isAlone
         ? this.#unconfirmed(request, readHere)

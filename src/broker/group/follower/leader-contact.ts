@@ -4,12 +4,11 @@
  * Invariant: the state has everything that was acknowledged before `confirmedAtMs`. A node that has just started, or
  * is still catching up, has no such time, so it serves nothing without a leader.
  */
+
 import type { NodeId } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
-import {
-  FOLLOWER_READS_LEVEL,
-  type ReadPositionRequest,
-} from '../../../protocol/requests/follower-reads.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import type { ReadPositionRequest } from '../../../protocol/requests/follower-reads.ts';
 import type { AnswerTo, BrokerRequest } from '../../common/broker-api.ts';
 import { FRESHNESS } from '../../common/freshness.ts';
 import { FOLLOWER_READS as LIMITS } from '../../common/limits.ts';
@@ -189,7 +188,7 @@ export class LeaderContact {
   async #askLeader(askedAtMs: number, delivered: readonly Delivered[]): Promise<Position | null> {
     const { state } = this.#context;
     const own = { delivered, nodeId: this.#nodeId, appliedIndex: state.appliedIndex };
-    const isOld = state.featureLevel < FOLLOWER_READS_LEVEL;
+    const isOld = state.featureLevel < LEVEL_OF.followerReads;
     const request = { kind: 'readPosition', ...own, ...this.#observer.report() } as const;
     const position = isOld ? null : await this.ask(request);
     if (position !== null) return position;

@@ -7,8 +7,8 @@
  */
 
 import type { Clock } from '../../../io/clock.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { TRACE_TIME_LEVEL } from '../../../store/state/tables/consumers/formats.ts';
 import { CLOCKS } from '../../common/limits.ts';
 import { isNear, type OriginMs, SteadyClock } from './steady-clock.ts';
 
@@ -126,5 +126,5 @@ function middlesOf(clocks: OriginMs[]): readonly [OriginMs, OriginMs] {
 
 /** The time that a command carries for message traces, once the group's feature level allows it. */
 export function traceTime(state: DerivedState, time: LeaderTime): { readonly atMs?: number } {
-  return state.featureLevel >= TRACE_TIME_LEVEL ? { atMs: time.nowMs() } : {};
+  return state.featureLevel >= LEVEL_OF.traceTime ? { atMs: time.nowMs() } : {};
 }

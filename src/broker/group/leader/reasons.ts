@@ -1,9 +1,6 @@
 /** What a command carries for the account, once the group's feature level allows it. */
-import {
-  ACCOUNT_LEVEL,
-  ACCOUNT_LIMITS,
-  type LossCause,
-} from '../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { ACCOUNT_LIMITS, type LossCause } from '../../../protocol/requests/account.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { LeaderTime } from './leader-time.ts';
 
@@ -19,7 +16,7 @@ export interface Reason {
 }
 
 export function accountTime({ state, time }: Sources): { readonly atMs?: number } {
-  return state.featureLevel >= ACCOUNT_LEVEL ? { atMs: time.nowMs() } : {};
+  return state.featureLevel >= LEVEL_OF.account ? { atMs: time.nowMs() } : {};
 }
 
 export function timeAndActor(
@@ -35,7 +32,7 @@ export function reasonFields(
   sources: Sources,
   { cause, actor }: Reason,
 ): { readonly atMs?: number; readonly actor?: string; readonly cause?: LossCause } {
-  return sources.state.featureLevel >= ACCOUNT_LEVEL
+  return sources.state.featureLevel >= LEVEL_OF.account
     ? { ...timeAndActor(sources, actor), cause }
     : {};
 }

@@ -3,11 +3,12 @@
  * function only prepares: the caller then proposes the command itself, which is correct with or without them. They do
  * nothing if that command is small, or below their feature level.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { PhysicalOffset, type Term } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { WORK } from '../../../store/state/features/stepwise/floor-raise.ts';
-import { STEPWISE_LEVEL } from '../../../store/state/tables/consumers/queue-floors.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import type { LeaderTime } from './leader-time.ts';
 import type { Proposer } from './proposer.ts';
@@ -75,7 +76,7 @@ export async function prepareTopicDeletion(
   actor: string | undefined,
 ): Promise<void> {
   const { proposer, state } = context;
-  if (state.featureLevel < STEPWISE_LEVEL) return;
+  if (state.featureLevel < LEVEL_OF.stepwiseRemoval) return;
   const everything = { topic, beforeOffset: PhysicalOffset(Number.MAX_SAFE_INTEGER) };
   await raiseFloors(context, term, everything, { cause: 'topicDeleted', actor });
   for (const groups of partsOf(context, state.groupsOf(topic), () => topic)) {
@@ -96,7 +97,7 @@ export async function prepareGroupDeletion(
 ): Promise<void> {
   const { proposer, state, time } = context;
   const { group, withOffsets, actor } = deletion;
-  if (state.featureLevel < STEPWISE_LEVEL) return;
+  if (state.featureLevel < LEVEL_OF.stepwiseRemoval) return;
   const names = new Set(state.topicsOf(group));
   for (const { topic } of state.rows(subscribedTopics).rows({ group })) names.add(topic);
   for (const topic of spared) names.delete(topic);
@@ -114,7 +115,7 @@ export async function prepareGroupDeletion(
 
 export function needsSteps({ entryWorkMax, state }: Context, cut: Cut): boolean {
   const { topic, fromQueueId = 0, toQueueId = state.topic(topic)?.queueCount ?? 0 } = cut;
-  if (state.featureLevel < STEPWISE_LEVEL) return false;
+  if (state.featureLevel < LEVEL_OF.stepwiseRemoval) return false;
   const { consumerOffsets, topicAccounts } = state.tables;
   const topicNumber = state.topicNumber(topic);
   const groupCount = topicAccounts.get(topicNumber)?.groupCount ?? 0;

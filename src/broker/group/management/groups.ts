@@ -1,7 +1,7 @@
 /** Operator requests on consumer groups: put, change, delete, describe and list. */
 
 import { assert } from '../../../base/assert.ts';
-import { PAUSE_LEVEL } from '../../../protocol/requests/metadata.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
@@ -136,7 +136,8 @@ export class Groups {
     }
     const wasPaused = before?.isPaused === true;
     const { isPaused = wasPaused } = change;
-    if (isPaused && this.#context.state.featureLevel < PAUSE_LEVEL) throw new FeatureNotYet();
+    if (isPaused && this.#context.state.featureLevel < LEVEL_OF.groupPause)
+      throw new FeatureNotYet();
     if (isPaused !== wasPaused) commands.push({ kind: 'groupPausePut', group, isPaused });
     if (isSame) return commands;
     const delays = { firstDelayMs, lastDelayMs };

@@ -3,11 +3,11 @@
 import { assert } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
 import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/metadata.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import { FORMER_QUEUES_LEVEL } from '../../../store/state/features/consumers/former-queues.ts';
 import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -195,7 +195,7 @@ export class Topics {
     return appender.exclusively(topic, async () => {
       const term = proposer.requireTerm();
       await prepareTopicDeletion(this.#context, term, topic, actor);
-      const keeps = state.featureLevel >= FORMER_QUEUES_LEVEL && { keepsFormerQueues: true };
+      const keeps = state.featureLevel >= LEVEL_OF.formerQueues && { keepsFormerQueues: true };
       const command = {
         kind: 'topicDelete',
         topic,

@@ -4,6 +4,7 @@
  * Invariant: a group is judged and its deletion is proposed in the same turn, while its uses and changes wait.
  */
 
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { QUOTA_MEASURES } from '../../../protocol/quota.ts';
 import {
   type GroupPruneRequest,
@@ -16,7 +17,6 @@ import type { DerivedState, GroupConfig } from '../../../store/state/derived-sta
 import type { Command } from '../../../store/state/features/commands.ts';
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
-import { GROUP_USE_LEVEL } from '../../../store/state/tables/groups/group-table.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../common/limits.ts';
@@ -104,7 +104,7 @@ export class UnusedGroups {
   }
 
   #checkRequest(unusedForMs: number): void {
-    if (this.#context.state.featureLevel < GROUP_USE_LEVEL) throw new FeatureNotYet();
+    if (this.#context.state.featureLevel < LEVEL_OF.groupUse) throw new FeatureNotYet();
     if (unusedForMs >= UNUSED_MS_MIN) return;
     throw new BrokerError(
       'badRequest',

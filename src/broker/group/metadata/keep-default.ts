@@ -2,14 +2,11 @@
  * Whether new topics keep what is unconsumed. A leader that has the setting `keep-unconsumed` writes it into the log,
  * so that members without it, such as those that joined later, do the same.
  */
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { isReservedKind } from '../../../protocol/reserved-topics.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import {
-  KEEP_LEVEL,
-  keepingTopics,
-  NEW_TOPICS,
-} from '../../../store/state/features/keeping/tables.ts';
+import { keepingTopics, NEW_TOPICS } from '../../../store/state/features/keeping/tables.ts';
 import type { Settings } from './settings.ts';
 
 /** Clients write their traces there, and usually nobody consumes them. */
@@ -44,7 +41,7 @@ export class KeepDefault {
   /** null: the log has this node's setting, or there is none. */
   unrecorded(): Command | null {
     const keepsUnconsumed = this.#setting;
-    if (keepsUnconsumed === null || this.#state.featureLevel < KEEP_LEVEL) return null;
+    if (keepsUnconsumed === null || this.#state.featureLevel < LEVEL_OF.keepUnconsumed) return null;
     return keepsUnconsumed === keepsByDefault(this.#state)
       ? null
       : { kind: 'keepDefaultPut', keepsUnconsumed };
@@ -52,7 +49,7 @@ export class KeepDefault {
 
   /** Reserved topics follow the topics that they serve (keeping/needs.ts). */
   #appliesTo(topic: string): boolean {
-    const isPossible = this.#state.featureLevel >= KEEP_LEVEL;
+    const isPossible = this.#state.featureLevel >= LEVEL_OF.keepUnconsumed;
     const isExempt = isReservedKind(topic) || topic === TRACE_TOPIC;
     return isPossible && !isExempt && (this.#setting ?? keepsByDefault(this.#state));
   }

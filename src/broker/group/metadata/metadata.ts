@@ -6,10 +6,10 @@
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import { GROUP_USE_LEVEL } from '../../../store/state/tables/groups/group-table.ts';
 import type { BrokerError } from '../../common/broker-api.ts';
 import {
   CAPACITY,
@@ -227,7 +227,7 @@ export class Metadata {
     if (known === null) this.#capacity.requireRoom('consumer-groups-max', group);
     if (known?.maxAttempts === maxAttempts && this.#state.groupUse(group) === null) return null;
     const [fifo, atMs] = [known?.fifo ?? false, this.#time.nowMs()];
-    const origin = isAutomatic && this.#state.featureLevel >= GROUP_USE_LEVEL && { isAutomatic };
+    const origin = isAutomatic && this.#state.featureLevel >= LEVEL_OF.groupUse && { isAutomatic };
     return { kind: 'groupPut', group, maxAttempts, fifo, atMs, ...origin };
   }
 

@@ -11,6 +11,7 @@
  */
 
 import { assert } from '../../../base/assert.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
@@ -21,9 +22,6 @@ import { traceTime } from '../leader/leader-time.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { deliveryOf, handleFor, handleOf, invalidHandle } from '../messages/in-flight.ts';
 import { isExhausted } from './delivery-plan.ts';
-
-/** The feature level from which the log can record a suspension. */
-const SUSPEND_LEVEL = 2;
 
 export class ChangeInvisible {
   readonly #context: GroupContext;
@@ -45,7 +43,7 @@ export class ChangeInvisible {
     const { group, topic, queueId, queueOffset } = handle;
     const successor = { ...handle, deliveryId: successorOf(handle.deliveryId) };
     try {
-      const isSuspended = request.isSuspended === true && state.featureLevel >= SUSPEND_LEVEL;
+      const isSuspended = request.isSuspended === true && state.featureLevel >= LEVEL_OF.suspension;
       if (!isSuspended && this.#isLastFailure(handle)) {
         const outcome = await this.#deadLetterMover.move(handle, 'failed');
         if (outcome !== 'ok') throw noLongerInFlight(outcome);

@@ -11,12 +11,10 @@
 
 import { assert } from '../../../base/assert.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { firstTermOf } from '../../../raft/incarnation.ts';
 import type { GroupConfig, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
-import {
-  type ChangeInvisibleCommand,
-  RELAY_LEVEL,
-} from '../../../store/state/tables/consumers/formats.ts';
+import type { ChangeInvisibleCommand } from '../../../store/state/tables/consumers/formats.ts';
 import { AUTO_RENEW, DEAD_LETTERS_PER_SWEEP_MAX, SUBSCRIPTIONS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
@@ -174,7 +172,7 @@ export class InvisibilityRenewer implements LeaderTask {
 
   /** During an upgrade the log does not name a delivery's relay, so a lost node may have relayed any of them. */
   #noteLostNodes(liveBoots: ReadonlySet<string>): void {
-    if (this.#context.state.featureLevel >= RELAY_LEVEL) return;
+    if (this.#context.state.featureLevel >= LEVEL_OF.relay) return;
     if ([...this.#knownBoots].every((boot) => liveBoots.has(boot))) return;
     this.#doubtfulIds = new Set(
       Array.from(this.#inFlightMessages(), ({ inFlight }) => inFlight.deliveryId),

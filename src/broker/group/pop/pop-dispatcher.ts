@@ -11,13 +11,10 @@
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
-import {
-  type Delivery,
-  type QueueDeliveries,
-  RELAY_LEVEL,
-} from '../../../store/state/tables/consumers/formats.ts';
+import type { Delivery, QueueDeliveries } from '../../../store/state/tables/consumers/formats.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';
@@ -48,9 +45,6 @@ import {
 import { type LostAnswers, nameOf } from './lost-answers.ts';
 import { type Poll, readerOf } from './poll.ts';
 import { wasRewound } from './rewound-plans.ts';
-
-/** The feature level from which a delivery says how far it advances its queue. */
-const ORDER_LEVEL = 2;
 
 export interface PopDispatcherOptions {
   readonly group: string;
@@ -271,7 +265,7 @@ export class PopDispatcher {
       const reader = readerOf(each.poll.request);
       const hasForeign = each.messages.some(({ message }) => isForeign(message, reader));
       if (hasForeign && !(await this.#expand(each))) break;
-      each.queues = queuesOf(each, replica.state.featureLevel >= ORDER_LEVEL);
+      each.queues = queuesOf(each, replica.state.featureLevel >= LEVEL_OF.orderedDelivery);
       planned.push(each);
       if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
     }
@@ -347,7 +341,7 @@ export class PopDispatcher {
     const { replica } = this.#context;
     const { group, topic } = this.#options;
     const { clientId, attemptId, autoRenew, relay = '' } = poll.request;
-    const isRelayKept = autoRenew && replica.state.featureLevel >= RELAY_LEVEL;
+    const isRelayKept = autoRenew && replica.state.featureLevel >= LEVEL_OF.relay;
     return commandRecord({
       kind: 'deliver',
       group,

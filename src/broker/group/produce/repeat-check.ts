@@ -5,8 +5,9 @@
  * The check can only make the leader store. The producer's node alone gives a receipt to a retry, and asks again before it
  * does (front/classic/repeated-sends.ts).
  */
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { nameOfFirstSend, REPEATS_LEVEL, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
+import { nameOfFirstSend, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
 import type { ReceiptHeard } from '../../common/front-requests.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
 import { originOf } from '../../common/message-identity.ts';
@@ -38,7 +39,7 @@ export class RepeatCheck {
 
   /** Call it when the attempts know their earlier copies. @returns null if the send may go on; else it is admitted again */
   waitOf({ attempts, topic }: PendingSend): Promise<void> | null {
-    if (!attempts.some(isUnchecked) || this.#options.state.featureLevel < REPEATS_LEVEL)
+    if (!attempts.some(isUnchecked) || this.#options.state.featureLevel < LEVEL_OF.classicRepeats)
       return null;
     return this.#isRepeat(topic, attempts).then((isRepeat) => {
       for (const attempt of attempts) {

@@ -5,9 +5,10 @@
  * So before a consumer group first passes messages of a queue that is still complete, the other broker groups are asked.
  * While one is silent, such a pull is refused. A consumer that starts at the first message is not affected.
  */
+
 import { InFlightMap } from '../../../base/in-flight-map.ts';
 import type { QueueOffset } from '../../../base/units.ts';
-import { PLACEMENT_LEVEL } from '../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { FormerQueuesRequest } from '../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { formerQueues } from '../../../store/state/features/consumers/former-queues.ts';
@@ -73,7 +74,7 @@ export class FormerOwners {
     const { brokerGroups, state } = this.#context;
     const { group, topic, queueId } = queue;
     if (state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return false;
-    if (group === TOOLS_GROUP || state.featureLevel < PLACEMENT_LEVEL) return false;
+    if (group === TOOLS_GROUP || state.featureLevel < LEVEL_OF.placement) return false;
     if (brokerGroups().groups.length < 2) return false;
     if (queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
     const isComplete = state.queueRange(topic, queueId).min === 0;

@@ -1,7 +1,7 @@
 /** Decides which pulls a follower may serve, and when a consumer is sent to one (ADR-22). */
 
 import type { NodeId, QueueOffset } from '../../../base/units.ts';
-import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { servingPeersOf } from '../../../replica/replica-status.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
 import { FOLLOWER_READS } from '../../common/limits.ts';
@@ -113,7 +113,7 @@ export class PullPlaces {
    */
   forBacklog(): NextPullAt {
     const { followerReads, replica, state } = this.#context;
-    if (state.featureLevel < FOLLOWER_READS_LEVEL || state.admin.drained.length > 0)
+    if (state.featureLevel < LEVEL_OF.followerReads || state.admin.drained.length > 0)
       return undefined;
     const peers = servingPeersOf(replica.status());
     const areCurrent = peers.every(

@@ -7,7 +7,7 @@
 import { unreachable } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
-import { ACCOUNT_LEVEL } from '../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { queueResets } from '../../../store/state/features/consumers/queue-resets.ts';
@@ -120,7 +120,7 @@ async function move(
     // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
     if (ends.has(queueId) && consumerOffset < to) {
       // Two saves would count the finished messages in between as skipped.
-      if (state.featureLevel >= ACCOUNT_LEVEL)
+      if (state.featureLevel >= LEVEL_OF.account)
         return [{ ...save, queueOffset: to, isSkipping: true }];
       return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
     }

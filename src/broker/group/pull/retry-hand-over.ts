@@ -13,13 +13,14 @@
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import {
   decodeMessageRecord,
   encodePlacedRecord,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
 import { deadLetterOf } from '../../../protocol/message-contents.ts';
-import { RETRIES_LEVEL, type RetryRedeliverRequest } from '../../../protocol/requests/retries.ts';
+import type { RetryRedeliverRequest } from '../../../protocol/requests/retries.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { type AnswerTo, BrokerError, type DeathReason } from '../../common/broker-api.ts';
@@ -251,7 +252,7 @@ export class RetryHandOver {
   /** @throws BrokerError if a broker group that may have the original does not answer */
   async #redeliverElsewhere({ group, message }: Copy): Promise<Redelivery> {
     const { brokerGroups, state } = this.#context;
-    if (state.featureLevel < RETRIES_LEVEL) return 'absent';
+    if (state.featureLevel < LEVEL_OF.retryHandOver) return 'absent';
     const request = { kind: 'retryRedeliver', group, record: encodePlacedRecord(message) } as const;
     const failures: BrokerError[] = [];
     for (const name of otherBrokerGroups(this.#context)) {

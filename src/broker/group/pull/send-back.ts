@@ -9,6 +9,7 @@
 import { LruCache } from '../../../base/lru-cache.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import { parseDeath } from '../../../protocol/death.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {
   isHeld,
@@ -20,7 +21,6 @@ import {
   isOrderedType,
   storedMessageOf,
 } from '../../../protocol/message-contents.ts';
-import { ACCOUNT_LEVEL } from '../../../protocol/requests/account.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -110,7 +110,7 @@ export class SendBack {
   /** For the account: the member's offset tells only that it has passed the message. */
   #noteOf(group: string, message: StoredMessage, isDead: boolean) {
     const { state, time } = this.#context;
-    if (state.featureLevel < ACCOUNT_LEVEL) return [];
+    if (state.featureLevel < LEVEL_OF.account) return [];
     const topic = consumedTopicOf(group, message);
     if (state.topic(topic) === null) return [];
     return [commandRecord({ kind: 'sentBack', group, topic, isDead, atMs: time.nowMs() })];

@@ -11,7 +11,7 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
-import { RETRIES_LEVEL } from '../../../protocol/requests/retries.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { PULL_LIMITS } from '../../common/limits.ts';
@@ -125,7 +125,7 @@ export class UnreadRetries implements LeaderTask {
   async #askOthers(group: string): Promise<readonly (Readers | null)[]> {
     const { brokerGroups, state } = this.#context;
     return mapBounded(otherBrokerGroups(this.#context), GROUPS_AT_ONCE_MAX, async (name) => {
-      if (state.featureLevel < RETRIES_LEVEL) return null;
+      if (state.featureLevel < LEVEL_OF.retryHandOver) return null;
       try {
         return await brokerGroups().ask(name, { kind: 'retryReaders', group }, LIMITS.callMs);
       } catch (error) {

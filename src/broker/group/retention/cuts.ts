@@ -1,6 +1,6 @@
 /** Divides the removal of old messages among entries, each of which changes a bounded number of queues. */
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { PARTIAL_PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
 import type { Cut } from '../leader/stepwise.ts';
 
 /** The account visits each consumer group in each queue that loses messages. So many visits cost as much as the queue. */
@@ -41,7 +41,7 @@ export class CutBatches {
       if (min < next) this.#queueCount += weight;
       const isFull = this.#queueCount >= this.#queueCountMax;
       const isLast = toQueueId === queueCount;
-      const isEnd = isLast || (isFull && state.featureLevel >= PARTIAL_PURGE_LEVEL);
+      const isEnd = isLast || (isFull && state.featureLevel >= LEVEL_OF.partialPurge);
       if (!isEnd || this.#queueCount === countBefore) continue;
       const cut = { topic, beforeOffset };
       this.#cuts.push(isLast && fromQueueId === 0 ? cut : { ...cut, fromQueueId, toQueueId });

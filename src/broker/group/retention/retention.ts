@@ -12,8 +12,8 @@
 import { assert } from '../../../base/assert.ts';
 import { LogIndex, PhysicalOffset, type Term } from '../../../base/units.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { Change } from '../../../store/state/derived-state.ts';
-import { PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
 import { firstUnarchivedOf } from '../archive/archived-end.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
@@ -172,7 +172,7 @@ export class Retention implements LeaderTask {
    */
   async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
     const { state } = this.#context;
-    if (state.featureLevel < PURGE_LEVEL) return;
+    if (state.featureLevel < LEVEL_OF.purge) return;
     const batches = new CutBatches(state, pace.queuesPerEntryMax);
     for (const { topic } of state.topics()) {
       yield* batches.add({ topic, beforeOffset });

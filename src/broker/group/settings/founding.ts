@@ -1,5 +1,7 @@
 /** The leader of a new broker group records its own settings, as soon as the feature level allows it. */
-import { rowsOfValues, SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
+
+import { rowsOfValues } from '../../../protocol/cluster-settings.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { catalogueHeadOf } from '../../../store/state/features/catalogue/tables.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
@@ -26,7 +28,7 @@ export class Founding implements LeaderTask {
   /** Proposes in the turn in which the level rises, and so before any request that sets a value. */
   #record(): void {
     const { proposer, settings, state } = this.#context;
-    if (!this.#isDue || state.featureLevel < SETTINGS_LEVEL) return;
+    if (!this.#isDue || state.featureLevel < LEVEL_OF.settings) return;
     this.#isDue = false;
     // A catalogue would spread these values to groups that have served with others.
     const phase = catalogueHeadOf(state.tables)?.phase ?? 'none';

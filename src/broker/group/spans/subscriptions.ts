@@ -2,6 +2,7 @@
  * A broker group counts lag, and spares messages from retention by size, only for the consumer groups that it knows to
  * consume a topic. So one that takes a topic over learns them first, also those whose consumers are stopped.
  */
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { ToldSubscription } from '../../../protocol/requests/span-order.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
@@ -9,12 +10,7 @@ import {
   itemKey,
   STANDING,
 } from '../../../store/state/features/catalogue/tables.ts';
-import {
-  queueBitsOf,
-  READERS_LEVEL,
-  readers,
-  TRAIT,
-} from '../../../store/state/features/consumers/readers.ts';
+import { queueBitsOf, readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import {
   ORDER_GATE as LIMITS,
@@ -160,6 +156,6 @@ function verdictOn(
 
 /** Below the level of readers, there may be one. */
 function hasClusteringReader(state: DerivedState, group: string, topic: string): boolean {
-  if (state.featureLevel < READERS_LEVEL) return true;
+  if (state.featureLevel < LEVEL_OF.readers) return true;
   return state.rows(readers).get({ group, topic, clientId: '' }) !== null;
 }

@@ -6,7 +6,7 @@ import { type NameServerReport, NoNodesKnown } from '../../../client/node-direct
 import { AdminError, type AdminQuestion, isAdminAnswerTo } from '../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../protocol/admin/admin-report.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
-import { SETTINGS_LEVEL } from '../../../protocol/cluster-settings.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SettingDescription } from '../../../protocol/requests/settings.ts';
@@ -94,7 +94,7 @@ async function surveyGroup(
   const leader = joined.find(({ nodeId }) => nodeId === report.answeredBy);
   const status = leader && (await client.askNode(nodeOf(leader), { kind: 'status' }, signal));
   if (status instanceof BrokerError) throw status;
-  const hasSettings = report.featureLevel >= SETTINGS_LEVEL;
+  const hasSettings = report.featureLevel >= LEVEL_OF.settings;
   const listed = hasSettings
     ? await client.askGroup(name, { kind: 'settingList' }, { signal })
     : null;

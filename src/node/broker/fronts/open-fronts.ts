@@ -1,7 +1,8 @@
 /** Starts the front processes of a node, and opens the port for RocketMQ 5 clients on their behalf. */
+
 import { FatalError } from '../../../base/errors.ts';
 import type { Freshness } from '../../../broker/common/freshness.ts';
-import { type AskFront, FRONT_RELAY_LEVEL } from '../../../broker/common/front-requests.ts';
+import type { AskFront } from '../../../broker/common/front-requests.ts';
 import type { StateUpdate } from '../../../broker/common/views.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../../broker/front/access/node-security.ts';
@@ -9,6 +10,7 @@ import { parseHostPort } from '../../../broker/front/grpc/addresses.ts';
 import { cannotListen } from '../../../broker/front/grpc/endpoint.ts';
 import { MergedAnswers } from '../../../broker/front/link/merged-answers.ts';
 import { listenUnread } from '../../../io/node/unread-listener.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { NodeTls } from '../../process/node-tls.ts';
@@ -49,7 +51,7 @@ export class Fronts {
       ...tools,
       count: options.frontCount,
       bootId: replica.status().bootId,
-      mayNameRelay: () => replica.state.featureLevel >= FRONT_RELAY_LEVEL,
+      mayNameRelay: () => replica.state.featureLevel >= LEVEL_OF.frontRelay,
       audit: (event) => access.tell(event),
       lease: (toConfirm) => leaseLeft(tools.freshness, tools.clock, toConfirm),
       onFatal: exitWith,

@@ -3,6 +3,7 @@
  * that has the entry gives the same answer. The order of records is that of broker/group/leader/queue-appender.ts: the
  * messages of a job, then its commands, then the outbound holds that stand for its messages if their queue has moved.
  */
+import type { Listed } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
@@ -83,6 +84,7 @@ function messageOf(
       return { ...plain, role: isOnlyCopy ? 'sent' : role, holdId };
     }
     default:
+      before?.kind satisfies WithoutHold | undefined;
       return { ...plain, holdId: null };
   }
 }
@@ -126,3 +128,17 @@ function claim(command: Command, open: readonly FoundMessage[]): void {
     );
   }
 }
+
+/** Commands that do not hold the message that follows them. */
+type WithoutHold = Listed<`
+  accessRulePut accessRuleTake accountInherit acknowledge admin advanceLogStart archiveAdvance broadcastRewind
+  brokerGroupPut catalogueAdvance catalogueBegin catalogueClose catalogueEnter changeInvisible checkpoint
+  checkpointClaim dayRulesPut deadLetterCopied deliver exportAdvance floorRaise groupDelete groupExclusivePut
+  groupLeave groupPausePut groupPolicyPut groupPut groupUse historyPut holdEnd holdPark holdPostpone
+  importAdvance inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe nameInherit
+  offsetSave orderBegin originalNote placementPut popModePut priorityBegin pullSwitch queueAdopt queueLock
+  queueReset queueSeal quotaPut readerPut redeliver resendAdvance retirementPut sentBack settingPut
+  spanRelease spanReset standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut
+  topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
+  topicTypesPut userDelete userPut userSecretPut userSecretRotate
+`>;

@@ -2,6 +2,7 @@
  * Numbers the changes of the catalogue. The state machine shows it every command, so a change and its line in the
  * journal are always in one entry, whichever service proposed it.
  */
+import type { Listed } from '../../../base/assert.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { securityText } from '../../../protocol/requests/security.ts';
 import { CATALOGUE_JOURNAL_MAX } from '../limits.ts';
@@ -71,6 +72,7 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
     case 'catalogueClose':
       return { effect: 'changes', keys: command.topics.map((topic) => itemKey('topic', topic)) };
     default:
+      command.kind satisfies OutsideCatalogue;
       return null;
   }
 }
@@ -113,3 +115,14 @@ function compareRequirement(tables: Tables): void {
   const isSame = required !== null && securityText(required) === row.note;
   items.put({ ...row, key, standing: isSame ? STANDING.same : differing });
 }
+
+/** Commands that change no item of the catalogue. */
+type OutsideCatalogue = Listed<`
+  accountInherit acknowledge advanceLogStart archiveAdvance broadcastRewind catalogueAdvance catalogueBegin
+  changeInvisible checkpoint checkpointClaim dayRulesPut deadLetterCopied deliver exportAdvance floorRaise
+  groupLeave groupUse historyPut hold holdEnd holdMove holdOutbound holdPark holdPostpone importAdvance
+  inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe nameInherit offsetSave orderBegin
+  originalNote popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset queueSeal readerPut
+  redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut subscriptionPut
+  termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
+`>;

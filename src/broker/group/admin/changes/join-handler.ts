@@ -7,6 +7,7 @@
 import { unreachable } from '../../../../base/assert.ts';
 import { AdminError, type JoinGrant, type JoinRequest } from '../../../../protocol/admin/admin.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { securityText, shortfallOf } from '../../../../protocol/requests/security.ts';
 import {
   contradicts,
@@ -14,7 +15,6 @@ import {
   locationFlags,
   locationOf,
   locationPhrase,
-  SITES_LEVEL,
 } from '../../../../protocol/requests/sites.ts';
 import type { Member, Membership } from '../../../../raft/membership.ts';
 import { SITE_NAME } from '../../../../raft/sites.ts';
@@ -143,7 +143,7 @@ export class JoinHandler {
     const { replica, observer } = this.#options;
     const { nodeId, storeUuid } = request;
     const location =
-      replica.state.featureLevel < SITES_LEVEL ? {} : locationOf(this.#placeOf(request));
+      replica.state.featureLevel < LEVEL_OF.sites ? {} : locationOf(this.#placeOf(request));
     for (let tries = 0; tries < PIN_TRIES_MAX; tries++) {
       observer.requireLeadership();
       const { index, membership } = replica.status().membership;

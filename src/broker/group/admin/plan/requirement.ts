@@ -7,6 +7,7 @@ import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
 import { joined, verbatim, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   ASPECTS,
   inForce,
@@ -23,8 +24,6 @@ import { type GroupView, isWell, type MemberView } from '../view/group-view.ts';
 import { check, checkOf, perNode, silenceOf } from './check-builder.ts';
 
 export type RequireChange = Extract<AdminChange, { kind: 'require' }>;
-
-export const REQUIREMENT_LEVEL = 3;
 
 /**
  * Keeps what the change does not name. The version exceeds every version that members know, even from before a
@@ -58,9 +57,9 @@ export function requireChecks(change: RequireChange, view: GroupView): readonly 
   const [before, after] = [view.required ?? NOTHING_REQUIRED, requirementAfter(change, view)];
   const lowered = ASPECTS.filter((aspect) => isStricter(aspect, before, after));
   const checks = [
-    check('featureLevel', view.featureLevel >= REQUIREMENT_LEVEL, {
+    check('featureLevel', view.featureLevel >= LEVEL_OF.requirement, {
       observed: worded('levelInForce', { level: view.featureLevel }),
-      limit: worded('level', { level: REQUIREMENT_LEVEL }),
+      limit: worded('level', { level: LEVEL_OF.requirement }),
       remedy: worded('finishUpgrade'),
     }),
     check('notLowered', lowered.length === 0 || change.mayLower, {

@@ -16,6 +16,7 @@ import {
   type Worded,
   worded,
 } from '../../../../protocol/failures/reasons.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   contradicts,
   isLocated,
@@ -23,7 +24,6 @@ import {
   locationFlags,
   locationOf,
   locationPhrase,
-  SITES_LEVEL,
 } from '../../../../protocol/requests/sites.ts';
 import type { Membership } from '../../../../raft/membership.ts';
 import { type GroupView, isWellIn, memberOf } from '../view/group-view.ts';
@@ -67,9 +67,9 @@ export function siteChangeChecks(
 ): readonly Check[] {
   const after = membershipAfter(change, view.membership);
   return [
-    check('featureLevel', view.featureLevel >= SITES_LEVEL, {
+    check('featureLevel', view.featureLevel >= LEVEL_OF.sites, {
       observed: worded('levelInForce', { level: view.featureLevel }),
-      limit: worded('level', { level: SITES_LEVEL }),
+      limit: worded('level', { level: LEVEL_OF.sites }),
       remedy: worded('finishUpgrade'),
     }),
     ...settledChecks(view, false),

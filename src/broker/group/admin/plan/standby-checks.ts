@@ -3,7 +3,7 @@
 import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { namesOr, worded } from '../../../../protocol/failures/reasons.ts';
-import { SITES_LEVEL } from '../../../../protocol/requests/sites.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { isVoter } from '../../../../raft/membership.ts';
 import { SITE_NAME } from '../../../../raft/sites.ts';
 import { standbysOf } from '../../../../raft/standbys.ts';
@@ -20,9 +20,9 @@ export function locationChecks(newcomer: Newcomer, view: GroupView): readonly Ch
   if (names.length === 0 && !isStandby) return [];
   const isValid = names.every((name) => SITE_NAME.test(name));
   return [
-    check('featureLevel', view.featureLevel >= SITES_LEVEL, {
+    check('featureLevel', view.featureLevel >= LEVEL_OF.sites, {
       observed: worded('levelInForce', { level: view.featureLevel }),
-      limit: worded('needsLevelForSites', { level: SITES_LEVEL }),
+      limit: worded('needsLevelForSites', { level: LEVEL_OF.sites }),
       remedy: worded('upgradeAllFirst'),
     }),
     check('locationValid', isValid, {

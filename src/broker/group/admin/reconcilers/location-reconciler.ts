@@ -5,12 +5,12 @@
 
 import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   contradicts,
   type Location,
   locationOf,
   locationPhrase,
-  SITES_LEVEL,
 } from '../../../../protocol/requests/sites.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
@@ -34,7 +34,7 @@ export function keepLocations(options: LocationReconcilerOptions): LeaderTimer {
   return new LeaderTimer(replica, clock, {
     delayMs: () => LOCATION_POLL_MS,
     run: async () => {
-      if (replica.state.featureLevel < SITES_LEVEL) return;
+      if (replica.state.featureLevel < LEVEL_OF.sites) return;
       await askNewStarts(options, askedBoots);
       await record(options);
     },

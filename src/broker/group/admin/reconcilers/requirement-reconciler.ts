@@ -5,6 +5,7 @@
  */
 
 import type { Clock } from '../../../../io/clock.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   REQUIRABLE,
   type Requirement,
@@ -17,7 +18,7 @@ import {
   STANDING,
 } from '../../../../store/state/features/catalogue/tables.ts';
 import { REQUIREMENT_POLL_MS } from '../limits.ts';
-import { REQUIREMENT_LEVEL, type RequireChange } from '../plan/requirement.ts';
+import type { RequireChange } from '../plan/requirement.ts';
 import { LeaderTimer } from './leader-timer.ts';
 
 export interface RequirementReconcilerOptions {
@@ -48,7 +49,7 @@ export function keepRequirement({
     delayMs: () => ((missing() ?? wanted()) === null ? null : REQUIREMENT_POLL_MS),
     run: async () => {
       const required = missing() ?? wanted();
-      if (required === null || replica.state.featureLevel < REQUIREMENT_LEVEL) return;
+      if (required === null || replica.state.featureLevel < LEVEL_OF.requirement) return;
       await run({
         kind: 'require',
         accessMode: REQUIRABLE.accessMode.find((each) => each === required.accessMode),

@@ -1,5 +1,5 @@
 /** The beginning of the counting, and the command that only counts. */
-import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -27,7 +27,7 @@ const sentBackFormat = commandFormat(
     isDead: field(3, flag),
     atMs: field(4, u64),
   },
-  { since: ACCOUNT_LEVEL },
+  { since: LEVEL_OF.account },
 );
 
 export const sentBack = defineCommand(sentBackFormat, {

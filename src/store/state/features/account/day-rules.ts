@@ -1,5 +1,5 @@
 /** When the business days begin. The leader works that out from the time zone, so that `apply` depends on no table of zones. */
-import { BUSINESS_DAY_LEVEL } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, list, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineCommand } from '../define-command.ts';
@@ -10,7 +10,7 @@ const dayRulesPutFormat = commandFormat(
   'dayRulesPut',
   149,
   { rules: field(1, list(rule)) },
-  { since: BUSINESS_DAY_LEVEL },
+  { since: LEVEL_OF.businessDay },
 );
 
 export const dayRulesPut = defineCommand(dayRulesPutFormat, {

@@ -1,5 +1,6 @@
 /** What retired broker groups had counted, kept by their successor. `apply` only stores it (broker/group/account/inherited.ts). */
-import { INHERITANCE_LEVEL, inheritedRow } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { inheritedRow } from '../../../../protocol/requests/account.ts';
 import { field, flag, list, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -9,7 +10,7 @@ import { defineCommand } from '../define-command.ts';
 export const inheritedAccounts = defineTable({
   letter: '.',
   name: 'inherited accounts',
-  since: INHERITANCE_LEVEL,
+  since: LEVEL_OF.inheritedAccount,
   topicAt: null,
   keyColumns: {
     brokerGroup: textColumn,
@@ -31,7 +32,7 @@ const accountInheritFormat = commandFormat(
     /** `identity` tells the topic or consumer group from a later one of that name; 0: the successor did not have it. */
     rows: field(3, list({ ...inheritedRow, identity: field(6, u64) })),
   },
-  { since: INHERITANCE_LEVEL },
+  { since: LEVEL_OF.inheritedAccount },
 );
 
 export const accountInherit = defineCommand(accountInheritFormat, {

@@ -1,18 +1,19 @@
 /** The fields by which a command says why messages leave unconsumed. */
-import { ACCOUNT_LEVEL, LOSS_CAUSES } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { LOSS_CAUSES } from '../../../../protocol/requests/account.ts';
 import { optional, word } from '../../../../protocol/requests/call-fields.ts';
 import { field, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 
 export function causeField(number: number) {
-  return field(number, optional(word(LOSS_CAUSES)), { since: ACCOUNT_LEVEL });
+  return field(number, optional(word(LOSS_CAUSES)), { since: LEVEL_OF.account });
 }
 
 /** Absent: the broker itself. */
 export function actorField(number: number) {
-  return field(number, optional(text), { since: ACCOUNT_LEVEL });
+  return field(number, optional(text), { since: LEVEL_OF.account });
 }
 
 /** When the leader proposed the command. It decides the day on which the command counts. */
 export function accountTimeField(number: number) {
-  return field(number, optional(u64), { since: ACCOUNT_LEVEL });
+  return field(number, optional(u64), { since: LEVEL_OF.account });
 }

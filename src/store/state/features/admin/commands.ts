@@ -3,11 +3,10 @@
  * is missing from the trail.
  */
 
-import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { NewerRecord } from '../../../../protocol/wire/newer-record.ts';
 import type { AdminOutcome } from '../../tables/admin/admin-view.ts';
 import { adminFormat } from '../../tables/admin/formats.ts';
-import { GROUP_USE_LEVEL } from '../../tables/groups/group-table.ts';
 import { beginCounting } from '../account/commands.ts';
 import { noteRestore } from '../consumers/restore-points.ts';
 import { defineCommand } from '../define-command.ts';
@@ -40,13 +39,13 @@ export const admin = defineCommand(adminFormat, {
       throw new NewerRecord(deed.level, 'the feature level of the group');
     }
     tables.changes.push({ kind: 'admin' });
-    const wasTracking = tables.admin.featureLevel >= GROUP_USE_LEVEL;
-    const wasCounting = tables.admin.featureLevel >= ACCOUNT_LEVEL;
+    const wasTracking = tables.admin.featureLevel >= LEVEL_OF.groupUse;
+    const wasCounting = tables.admin.featureLevel >= LEVEL_OF.account;
     const applied = tables.admin.apply(command, index);
-    if (!wasTracking && tables.admin.featureLevel >= GROUP_USE_LEVEL) {
+    if (!wasTracking && tables.admin.featureLevel >= LEVEL_OF.groupUse) {
       tables.groups.beginTracking(command.line.atMs);
     }
-    if (!wasCounting && tables.admin.featureLevel >= ACCOUNT_LEVEL) {
+    if (!wasCounting && tables.admin.featureLevel >= LEVEL_OF.account) {
       beginCounting(tables, command.line.atMs);
     }
     noteRestore(tables, command.line.action);

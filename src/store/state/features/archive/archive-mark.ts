@@ -1,5 +1,6 @@
 /** How far the archive of the cluster has this log. Retention stays behind it. */
-import { ARCHIVE_LEVEL, archivedEnd } from '../../../../protocol/requests/archive.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { archivedEnd } from '../../../../protocol/requests/archive.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u64Column } from '../../tables/define-table.ts';
@@ -9,7 +10,7 @@ import { defineCommand } from '../define-command.ts';
 export const archiveMark = defineTable({
   letter: '"',
   name: 'archive mark',
-  since: ARCHIVE_LEVEL,
+  since: LEVEL_OF.archive,
   topicAt: null,
   keyColumns: {},
   valueColumns: {
@@ -27,7 +28,7 @@ const archiveAdvanceFormat = commandFormat(
   'archiveAdvance',
   151,
   { ...archivedEnd, clusterId: field(4, text), url: field(5, text) },
-  { since: ARCHIVE_LEVEL },
+  { since: LEVEL_OF.archive },
 );
 
 export const archiveAdvance = defineCommand(archiveAdvanceFormat, {

@@ -1,6 +1,7 @@
 /** Commands that found the catalogue, bring topics into it, and record the progress of a copy. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { listOf, optional, word } from '../../../../protocol/requests/call-fields.ts';
-import { CATALOGUE_LEVEL, PHASES, position } from '../../../../protocol/requests/catalogue.ts';
+import { PHASES, position } from '../../../../protocol/requests/catalogue.ts';
 import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -24,7 +25,7 @@ export interface CatalogueResult {
 }
 
 const CHANGED: CatalogueResult = { kind: 'catalogueChanged' };
-const SINCE = { since: CATALOGUE_LEVEL };
+const SINCE = { since: LEVEL_OF.catalogue };
 
 const head = {
   ...position,

@@ -2,8 +2,8 @@
  * What a broker group knows of the catalogue (ADR-24). The items themselves are in the ordinary tables of topics,
  * users and so on. These say which of them belong to the catalogue, and in which order they changed.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
-  CATALOGUE_LEVEL,
   type CataloguePhase,
   type CataloguePosition,
   PHASES,
@@ -21,7 +21,7 @@ import type { Tables } from '../../tables/tables.ts';
 export const catalogueHead = defineTable({
   letter: '5',
   name: 'catalogue head',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   topicAt: null,
   keyColumns: {},
   valueColumns: {
@@ -50,7 +50,7 @@ export interface CatalogueHead extends CataloguePosition {
 export const catalogueItems = defineTable({
   letter: '6',
   name: 'catalogue items',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   topicAt: null,
   keyColumns: { key: textColumn },
   valueColumns: {
@@ -87,7 +87,7 @@ export const STANDING = {
 export const catalogueJournal = defineTable({
   letter: '7',
   name: 'catalogue journal',
-  since: CATALOGUE_LEVEL,
+  since: LEVEL_OF.catalogue,
   topicAt: null,
   keyColumns: { version: u64Column },
   valueColumns: { key: textColumn, mark: u32Column },

@@ -1,6 +1,6 @@
 /** Commands that deliver, acknowledge and postpone messages, and that move consumer offsets. */
 
-import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -118,7 +118,7 @@ const offsetSaveFormat = commandFormat('offsetSave', 7, {
   cause: causeField(6),
   actor: actorField(7),
   /** Its deliveries and waiting messages below the offset are forgotten too. */
-  isSkipping: field(8, optional(flag), { since: ACCOUNT_LEVEL }),
+  isSkipping: field(8, optional(flag), { since: LEVEL_OF.account }),
 });
 
 export interface OffsetSavedResult {

@@ -3,6 +3,7 @@
  * topic of the same name. A row acts there as a reset to the offset of the group (queue-resets.ts), and ends as one does.
  */
 
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -10,15 +11,13 @@ import type { Topic } from '../../tables/topics/topic-table.ts';
 import { brokerGroups } from '../placement/broker-groups.ts';
 import { pulledQueues } from './pulled-queues.ts';
 
-export const FORMER_QUEUES_LEVEL = 3;
-
 /** LOG. Rows of one group: most deleted topics never come back. Those of the oldest topics go first. */
 const PER_GROUP_MAX = 4_096;
 
 export const formerQueues = defineTable({
   letter: 'f',
   name: 'former queues',
-  since: FORMER_QUEUES_LEVEL,
+  since: LEVEL_OF.formerQueues,
   topicAt: null,
   keyColumns: { group: textColumn, topic: textColumn, queueId: u32Column },
   valueColumns: { formerTopicNumber: u32Column },

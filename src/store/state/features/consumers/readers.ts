@@ -4,12 +4,11 @@
  *
  * The rows outlive the topic, as the offsets in a client's memory or file do.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
-
-export const READERS_LEVEL = 4;
 
 /** Bits of `traits`. Stored in the log, so they must never change. */
 export const TRAIT = {
@@ -32,7 +31,7 @@ export const TRAIT = {
 export const readers = defineTable({
   letter: '-',
   name: 'readers',
-  since: READERS_LEVEL,
+  since: LEVEL_OF.readers,
   topicAt: null,
   /** `clientId` is empty for a clustering group. */
   keyColumns: { group: textColumn, topic: textColumn, clientId: textColumn },
@@ -70,7 +69,7 @@ const readerPutFormat = commandFormat(
     /** Readers of the same consumer group that make room for this one. */
     forgotten: field(8, list({ topic: field(1, text), clientId: field(2, text) })),
   },
-  { since: READERS_LEVEL },
+  { since: LEVEL_OF.readers },
 );
 
 export const readerPut = defineCommand(readerPutFormat, {

@@ -3,6 +3,7 @@
  * that still has one of them would skip those messages. These rows say from where offsets are reused, and which
  * broadcasting members have gone back there (broker/group/pull/reused-offsets.ts). All offsets are local.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import {
@@ -15,8 +16,6 @@ import {
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 import { rewindPulls } from './pull-rewinds.ts';
-
-const RESTORE_POINTS_LEVEL = 4;
 
 /** The actions of the audit lines that are appended offline. Stored in the log, so they must never change. */
 export const OFFLINE_ACTION = { restore: 'restore', recover: 'recover' } as const;
@@ -33,7 +32,7 @@ export const END_REWINDS_ACTION = 'end rewinds';
 export const restorePoints = defineTable({
   letter: '?',
   name: 'restore points',
-  since: RESTORE_POINTS_LEVEL,
+  since: LEVEL_OF.restorePoints,
   topicAt: 'first',
   keyColumns: {
     topicNumber: u32Column,
@@ -56,7 +55,7 @@ export const KEY_OF_LOG = keyOfQueue(0, 0);
 export function noteRestore(tables: Tables, action: string): void {
   if (action === END_REWINDS_ACTION) endRewinds(tables);
   if (action !== OFFLINE_ACTION.restore && action !== OFFLINE_ACTION.recover) return;
-  if (tables.admin.featureLevel < RESTORE_POINTS_LEVEL) return;
+  if (tables.admin.featureLevel < LEVEL_OF.restorePoints) return;
   const rows = tables.of(restorePoints);
   rows.put({ ...KEY_OF_LOG, offset: tables.messageList.next, isBack: false });
   // The digest depends on the order.
@@ -93,7 +92,7 @@ const broadcastRewindFormat = commandFormat(
     /** The member has pulled from an offset that skips nothing. */
     isBack: field(6, flag),
   },
-  { since: RESTORE_POINTS_LEVEL },
+  { since: LEVEL_OF.restorePoints },
 );
 
 export const broadcastRewind = defineCommand(broadcastRewindFormat, {

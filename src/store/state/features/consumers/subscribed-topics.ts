@@ -2,9 +2,9 @@
  * Topics that a group has asked for. It has a lag there, and retention by size waits for it, before it has an offset.
  * A group that broadcasts has neither: each member keeps its own offsets, and the group's never move.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { SUBSCRIBED_LEVEL } from '../../tables/consumers/subscriber-table.ts';
 import { accountTimeField } from '../account/reason.ts';
 import { defineCommand } from '../define-command.ts';
 
@@ -17,7 +17,7 @@ const subscriptionPutFormat = commandFormat(
     isBroadcasting: field(3, flag),
     atMs: accountTimeField(4),
   },
-  { since: SUBSCRIBED_LEVEL },
+  { since: LEVEL_OF.subscriptions },
 );
 
 export const subscriptionPut = defineCommand(subscriptionPutFormat, {

@@ -1,5 +1,6 @@
 /** How far `mq-raft export` has copied each queue. A row is saved after RocketMQ has stored the messages that it counts. */
-import { EXPORT_LEVEL, exportRow } from '../../../../protocol/requests/exports.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { exportRow } from '../../../../protocol/requests/exports.ts';
 import { field, flag, list, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -13,7 +14,7 @@ export const BEGINNING = { ...LATEST_RUN, queueId: 1 } as const;
 export const exportProgress = defineTable({
   letter: '_',
   name: 'export progress',
-  since: EXPORT_LEVEL,
+  since: LEVEL_OF.export,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column, group: textColumn },
   valueColumns: { next: u64Column, note: textColumn },
@@ -29,7 +30,7 @@ const exportAdvanceFormat = commandFormat(
     isEnd: field(4, flag),
     atMs: field(5, u64),
   },
-  { since: EXPORT_LEVEL },
+  { since: LEVEL_OF.export },
 );
 
 export const exportAdvance = defineCommand(exportAdvanceFormat, {

@@ -1,6 +1,7 @@
 /** The command by which a broker group learns that another one, or it itself, has a new history (placement/histories.ts). */
+
 import { clusterNameOf } from '../../../../base/cluster-name.ts';
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -14,7 +15,7 @@ const historyPutFormat = commandFormat(
   'historyPut',
   210,
   { brokerGroup: field(1, text), clusterId: field(2, text) },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export interface HistoryPutResult {

@@ -1,14 +1,10 @@
 /** Settings of consumer groups. */
 
-import { PAUSE_LEVEL } from '../../../../protocol/requests/metadata.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import type { AccountKey } from '../../tables/account/group-accounts.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import {
-  GROUP_USE_LEVEL,
-  groupPolicyPutFormat,
-  groupPutFormat,
-} from '../../tables/groups/group-table.ts';
+import { groupPolicyPutFormat, groupPutFormat } from '../../tables/groups/group-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { closeGroupAccounts, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
@@ -55,7 +51,7 @@ const groupPausePutFormat = commandFormat(
   'groupPausePut',
   144,
   { group: field(1, text), isPaused: field(2, flag) },
-  { since: PAUSE_LEVEL },
+  { since: LEVEL_OF.groupPause },
 );
 
 export const groupPausePut = defineCommand(groupPausePutFormat, {
@@ -71,7 +67,7 @@ const groupUseFormat = commandFormat(
   'groupUse',
   172,
   { group: field(1, text), atMs: field(2, u64) },
-  { since: GROUP_USE_LEVEL },
+  { since: LEVEL_OF.groupUse },
 );
 
 export const groupUse = defineCommand(groupUseFormat, {

@@ -2,9 +2,10 @@
  * A message that has to enter a fixed queue of another broker group waits as an outbound hold until that group has it.
  * The receiver records how far it has come in the same entry as the messages, so each arrives once.
  */
+
 import { assert } from '../../../../base/assert.ts';
 import type { Owner } from '../../../../protocol/broker-error.ts';
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -28,7 +29,7 @@ const holdOutboundFormat = commandFormat(
     /** Size of the message record that follows. */
     sizeBytes: field(5, u32),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export const holdOutbound = defineCommand(holdOutboundFormat, {
@@ -59,7 +60,7 @@ export function addresseeOf({ dueMs, rounds, outcome }: Hold): Addressee {
 export const inboundProgress = defineTable({
   letter: '9',
   name: 'inbound progress',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column, stream: textColumn },
   valueColumns: { lastHoldId: u64Column },
@@ -74,7 +75,7 @@ const inboundAdvanceFormat = commandFormat(
     stream: field(3, text),
     lastHoldId: field(4, u64),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export interface InboundAdvancedResult {

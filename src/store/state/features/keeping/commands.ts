@@ -1,15 +1,16 @@
 /** Commands of topics that keep what is unconsumed. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
-import { deadOriginals, KEEP_LEVEL, keepingTopics, NEW_TOPICS } from './tables.ts';
+import { deadOriginals, keepingTopics, NEW_TOPICS } from './tables.ts';
 
 const topicKeepPutFormat = commandFormat(
   'topicKeepPut',
   247,
   { topic: field(1, text), keepsUnconsumed: field(2, flag) },
-  { since: KEEP_LEVEL },
+  { since: LEVEL_OF.keepUnconsumed },
 );
 
 export const topicKeepPut = defineCommand(topicKeepPutFormat, {
@@ -29,7 +30,7 @@ const keepDefaultPutFormat = commandFormat(
   'keepDefaultPut',
   248,
   { keepsUnconsumed: field(1, flag) },
-  { since: KEEP_LEVEL },
+  { since: LEVEL_OF.keepUnconsumed },
 );
 
 export const keepDefaultPut = defineCommand(keepDefaultPutFormat, {
@@ -59,7 +60,7 @@ const originalNoteFormat = commandFormat(
     queueOffset: field(3, queueOffset),
     deadLetterTopic: field(4, text),
   },
-  { since: KEEP_LEVEL },
+  { since: LEVEL_OF.keepUnconsumed },
 );
 
 export const originalNote = defineCommand(originalNoteFormat, {

@@ -1,7 +1,6 @@
 /** Topics that keep what is unconsumed, and what their dead letters need. needs.ts says what follows from them. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
-
-export const KEEP_LEVEL = 3;
 
 /** No topic has this number. Its row says that new topics keep what is unconsumed. */
 export const NEW_TOPICS = { topicNumber: 0 } as const;
@@ -10,7 +9,7 @@ export const NEW_TOPICS = { topicNumber: 0 } as const;
 export const keepingTopics = defineTable({
   letter: 'w',
   name: 'topics that keep unconsumed messages',
-  since: KEEP_LEVEL,
+  since: LEVEL_OF.keepUnconsumed,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: { abandonedBefore: u64Column },
@@ -20,7 +19,7 @@ export const keepingTopics = defineTable({
 export const deadOriginals = defineTable({
   letter: ':',
   name: 'originals of dead letters',
-  since: KEEP_LEVEL,
+  since: LEVEL_OF.keepUnconsumed,
   topicAt: 'first',
   keyColumns: {
     topicNumber: u32Column,

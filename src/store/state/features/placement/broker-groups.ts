@@ -1,6 +1,7 @@
 /** The catalogue's list of the cluster's broker groups. A retired one keeps its row, so its name and number are never reused. */
+
 import { NODE_ID } from '../../../../base/units.ts';
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, flagColumn, textColumn, u32Column } from '../../tables/define-table.ts';
@@ -10,7 +11,7 @@ import { defineCommand } from '../define-command.ts';
 export const brokerGroups = defineTable({
   letter: '4',
   name: 'broker groups',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: null,
   keyColumns: { brokerGroup: textColumn },
   valueColumns: { number: u32Column, isLeaving: flagColumn, heir: textColumn },
@@ -28,7 +29,7 @@ const brokerGroupPutFormat = commandFormat(
     /** Set when it is retired: the broker group whose nodes answer to its name. */
     heir: field(4, text),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export interface BrokerGroupPutResult {

@@ -2,8 +2,8 @@
 
 import { CLUSTER_ID, clusterNameOf, hasSuffix } from '../../../../base/cluster-name.ts';
 import { NODE_ID, type Term } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Roster } from '../../../../protocol/nodes/name-server.ts';
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
 import { defineTable, flagColumn, textColumn } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -12,7 +12,7 @@ import { brokerGroups } from './broker-groups.ts';
 export const histories = defineTable({
   letter: '&',
   name: 'histories',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: null,
   keyColumns: { brokerGroup: textColumn, clusterId: textColumn },
   valueColumns: { isFormer: flagColumn },
@@ -57,7 +57,7 @@ export function awaitsRejoin(
   identity: { readonly groupId: string; readonly clusterId: string },
 ): boolean {
   const clusterId = historyOf({ clusterId: identity.clusterId, term: state.appliedTerm });
-  if (!isSuccessor(clusterId) || state.featureLevel < PLACEMENT_LEVEL) return false;
+  if (!isSuccessor(clusterId) || state.featureLevel < LEVEL_OF.placement) return false;
   return state.tables.of(histories).get({ brokerGroup: identity.groupId, clusterId }) === null;
 }
 

@@ -1,5 +1,5 @@
 /** When this broker group took over the queue locks of a retired one. Until those have expired, it must respect them. */
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u64Column } from '../../tables/define-table.ts';
@@ -8,7 +8,7 @@ import { defineCommand } from '../define-command.ts';
 export const inheritedNames = defineTable({
   letter: '=',
   name: 'inherited names',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: null,
   keyColumns: { brokerGroup: textColumn },
   valueColumns: { atMs: u64Column },
@@ -18,7 +18,7 @@ const nameInheritFormat = commandFormat(
   'nameInherit',
   200,
   { brokerGroup: field(1, text), atMs: field(2, u64) },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export const nameInherit = defineCommand(nameInheritFormat, {

@@ -6,8 +6,9 @@
  * Invariant: a queue has at most one open span in the cluster. A span with epoch n + 1 begins only with the hand-over
  * that the seal of epoch n produced.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
-import { handOver, PLACEMENT_LEVEL, type Span } from '../../../../protocol/requests/placement.ts';
+import { handOver, type Span } from '../../../../protocol/requests/placement.ts';
 import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
 import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -22,7 +23,7 @@ export const OPEN = Number.MAX_SAFE_INTEGER;
 export const ownSpans = defineTable({
   letter: '3',
   name: 'own spans',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column, epoch: u32Column },
   valueColumns: {
@@ -94,7 +95,7 @@ const queueSealFormat = commandFormat(
     to: field(3, text),
     topicNumber: topicNumberField(4),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export interface QueuesSealedResult {
@@ -131,7 +132,7 @@ const queueAdoptFormat = commandFormat(
     /** The history of `from` that sealed the spans. Its successor may take them for open. */
     history: field(6, optional(text)),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export interface QueuesAdoptedResult {

@@ -2,11 +2,8 @@
  * The catalogue's word on where a topic's queues are. A broker group's copy can be behind, so it only finds a queue's
  * owner. The right to write comes from own-spans.ts.
  */
-import {
-  PLACEMENT_LEVEL,
-  placement,
-  type TopicPlacement,
-} from '../../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { placement, type TopicPlacement } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -18,7 +15,7 @@ import { beginFirstSpans, dropExpiredSpans } from './own-spans.ts';
 export const placements = defineTable({
   letter: '0',
   name: 'placements',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: {
@@ -32,7 +29,7 @@ export const placements = defineTable({
 export const placedSpans = defineTable({
   letter: '1',
   name: 'placed spans',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column, epoch: u32Column },
   valueColumns: { brokerGroup: textColumn, first: u64Column },
@@ -41,7 +38,7 @@ export const placedSpans = defineTable({
 export const closedGroups = defineTable({
   letter: '2',
   name: 'closed broker groups',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, brokerGroup: textColumn },
   valueColumns: {},
@@ -50,7 +47,7 @@ export const closedGroups = defineTable({
 export const stoppedGroups = defineTable({
   letter: '8',
   name: 'stopped broker groups',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, brokerGroup: textColumn },
   valueColumns: { atMs: u64Column },
@@ -61,7 +58,7 @@ const placementPutFormat = commandFormat(
   180,
   /** `here` names the broker group of this log, which `apply` has no other way to know. */
   { ...placement, here: field(9, text) },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export interface PlacementPutResult {

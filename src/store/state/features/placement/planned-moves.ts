@@ -1,6 +1,6 @@
 /** The moves and retirements under way. Only the catalogue's broker group has these rows; a move's rows go with its topic. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { listOf } from '../../../../protocol/requests/call-fields.ts';
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, flag, list, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat } from '../../tables/command-format.ts';
 import { defineTable, flagColumn, textColumn, u32Column } from '../../tables/define-table.ts';
@@ -10,7 +10,7 @@ import { defineCommand } from '../define-command.ts';
 export const topicMoves = defineTable({
   letter: '#',
   name: 'topic moves',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   // Names of broker groups have no comma, which separates them in `openIn`.
@@ -20,7 +20,7 @@ export const topicMoves = defineTable({
 export const queueMoves = defineTable({
   letter: '$',
   name: 'queue moves',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column },
   valueColumns: { epoch: u32Column, to: textColumn },
@@ -30,7 +30,7 @@ export const queueMoves = defineTable({
 export const formerlyOpen = defineTable({
   letter: '*',
   name: 'formerly open broker groups',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, brokerGroup: textColumn },
   valueColumns: {},
@@ -40,7 +40,7 @@ export const formerlyOpen = defineTable({
 export const retirements = defineTable({
   letter: '%',
   name: 'retirements',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: null,
   keyColumns: { brokerGroup: textColumn },
   valueColumns: { allowsDuplicates: flagColumn, actor: textColumn },
@@ -65,7 +65,7 @@ const topicMovePutFormat = commandFormat(
     actor: field(5, text),
     wasOpenIn: field(6, listOf(text)),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export type PlannedMove = Omit<CommandOf<typeof topicMovePutFormat>, 'kind' | 'wasOpenIn'>;
@@ -88,7 +88,7 @@ const topicMoveEndFormat = commandFormat(
   'topicMoveEnd',
   206,
   { topic: field(1, text) },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export const topicMoveEnd = defineCommand(topicMoveEndFormat, {
@@ -109,7 +109,7 @@ const retirementPutFormat = commandFormat(
   'retirementPut',
   207,
   { brokerGroup: field(1, text), allowsDuplicates: field(2, flag), actor: field(3, text) },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export const retirementPut = defineCommand(retirementPutFormat, {

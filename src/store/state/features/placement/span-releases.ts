@@ -2,8 +2,9 @@
  * What this broker group has learned about a consumer group's progress in the earlier spans of a fixed queue. It is in
  * the log, so that a released span no longer depends on the earlier owners.
  */
+
 import { QueueOffset } from '../../../../base/units.ts';
-import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -13,7 +14,7 @@ import { defineCommand } from '../define-command.ts';
 export const spanReleases = defineTable({
   letter: '+',
   name: 'span releases',
-  since: PLACEMENT_LEVEL,
+  since: LEVEL_OF.placement,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn, queueId: u32Column },
   valueColumns: {
@@ -58,7 +59,7 @@ const spanReleaseFormat = commandFormat(
       list({ queueId: field(1, u32), releasedEpoch: field(2, u32), resetId: field(3, u64) }),
     ),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export const spanRelease = defineCommand(spanReleaseFormat, {
@@ -91,7 +92,7 @@ const spanResetFormat = commandFormat(
       }),
     ),
   },
-  { since: PLACEMENT_LEVEL },
+  { since: LEVEL_OF.placement },
 );
 
 export const spanReset = defineCommand(spanResetFormat, {

@@ -2,8 +2,8 @@
  * The parts of lost logs whose messages were sent again. A term has one leader and so one log: term and physical offset
  * name a lost record on every disk that has it. Ranges that touch are joined, so a finished term has few rows.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { term } from '../../../../protocol/requests/call-fields.ts';
-import { RECONCILE_LEVEL } from '../../../../protocol/requests/reconcile.ts';
 import { field, physicalOffset } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, u64Column } from '../../tables/define-table.ts';
@@ -14,7 +14,7 @@ import { defineCommand } from '../define-command.ts';
 export const resentRanges = defineTable({
   letter: '>',
   name: 'resent ranges',
-  since: RECONCILE_LEVEL,
+  since: LEVEL_OF.reconcile,
   topicAt: null,
   keyColumns: { lostTerm: u64Column, to: u64Column },
   valueColumns: { from: u64Column },
@@ -31,7 +31,7 @@ const resendAdvanceFormat = commandFormat(
   'resendAdvance',
   238,
   { lostTerm: field(1, term), from: field(2, physicalOffset), to: field(3, physicalOffset) },
-  { since: RECONCILE_LEVEL },
+  { since: LEVEL_OF.reconcile },
 );
 
 export const resendAdvance = defineCommand(resendAdvanceFormat, {

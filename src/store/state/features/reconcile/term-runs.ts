@@ -2,7 +2,8 @@
  * Where the terms around each failover begin and end. An old directory may return after retention has removed those
  * entries, and only this tells which of its own the group has kept.
  */
-import { RECONCILE_LEVEL, termRun } from '../../../../protocol/requests/reconcile.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { termRun } from '../../../../protocol/requests/reconcile.ts';
 import { field, list } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -11,7 +12,7 @@ import { defineCommand } from '../define-command.ts';
 export const termRuns = defineTable({
   letter: '<',
   name: 'term runs',
-  since: RECONCILE_LEVEL,
+  since: LEVEL_OF.reconcile,
   topicAt: null,
   keyColumns: { term: u64Column },
   valueColumns: {
@@ -27,7 +28,7 @@ const termRunsPutFormat = commandFormat(
   'termRunsPut',
   237,
   { runs: field(1, list(termRun)) },
-  { since: RECONCILE_LEVEL },
+  { since: LEVEL_OF.reconcile },
 );
 
 export const termRunsPut = defineCommand(termRunsPutFormat, {

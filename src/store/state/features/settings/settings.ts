@@ -1,7 +1,7 @@
 /** The recorded settings of the cluster and of topics. Keys and values are text to the state. */
 
 import { NO_ARCHIVE } from '../../../../protocol/archive-url.ts';
-import { SETTINGS_LEVEL } from '../../../../protocol/cluster-settings.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { settingRow } from '../../../../protocol/requests/settings.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -15,7 +15,7 @@ export const OF_CLUSTER = { topicNumber: 0 } as const;
 export const settingRows = defineTable({
   letter: '!',
   name: 'settings',
-  since: SETTINGS_LEVEL,
+  since: LEVEL_OF.settings,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, key: textColumn },
   valueColumns: { value: textColumn },
@@ -26,7 +26,7 @@ const settingPutFormat = commandFormat(
   140,
   // An empty topic: the value is the cluster's.
   { ...settingRow, topic: field(3, text) },
-  { since: SETTINGS_LEVEL },
+  { since: LEVEL_OF.settings },
 );
 
 export const settingPut = defineCommand(settingPutFormat, {

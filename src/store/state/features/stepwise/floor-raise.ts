@@ -2,14 +2,16 @@
  * Before messages leave a topic with many consumer groups, this command counts them as lost for some groups at a time. The
  * purge or deletion that follows then visits no group (ADR-30).
  */
+
 import { assert } from '../../../../base/assert.ts';
 import { firstWhere } from '../../../../base/first-where.ts';
 import { QueueOffset } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { LOSS_CAUSES } from '../../../../protocol/requests/account.ts';
 import { word } from '../../../../protocol/requests/call-fields.ts';
 import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { type QueueFloor, STEPWISE_LEVEL } from '../../tables/consumers/queue-floors.ts';
+import type { QueueFloor } from '../../tables/consumers/queue-floors.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { countMoved, type Occasion, occasionOf } from '../account/leaving.ts';
@@ -35,7 +37,7 @@ const floorRaiseFormat = commandFormat(
     atMs: field(7, u64),
     actor: actorField(8),
   },
-  { since: STEPWISE_LEVEL },
+  { since: LEVEL_OF.stepwiseRemoval },
 );
 
 export interface FloorRaisedResult {

@@ -2,10 +2,10 @@
  * Before a topic with many consumer groups is deleted, or a group with many topics, these commands part them a few pairs at
  * a time (ADR-30). The deletion itself deals with whatever is left or has come back.
  */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { listOf } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { STEPWISE_LEVEL } from '../../tables/consumers/queue-floors.ts';
 import { closeGroupAccount, occasionOf } from '../account/leaving.ts';
 import { actorField } from '../account/reason.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
@@ -21,7 +21,7 @@ const topicLeaveFormat = commandFormat(
   'topicLeave',
   147,
   { topic: field(1, text), groups: field(2, listOf(text)) },
-  { since: STEPWISE_LEVEL },
+  { since: LEVEL_OF.stepwiseRemoval },
 );
 
 export const topicLeave = defineCommand(topicLeaveFormat, {
@@ -50,7 +50,7 @@ const groupLeaveFormat = commandFormat(
     atMs: field(4, u64),
     actor: actorField(5),
   },
-  { since: STEPWISE_LEVEL },
+  { since: LEVEL_OF.stepwiseRemoval },
 );
 
 export const groupLeave = defineCommand(groupLeaveFormat, {

@@ -1,5 +1,6 @@
 /** Commands that create, change and delete topics. */
 
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -10,7 +11,7 @@ import {
 } from '../../tables/topics/formats.ts';
 import { closeTopicAccounts, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
-import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
+import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { defineCommand } from '../define-command.ts';
 
 /**
@@ -63,7 +64,7 @@ export const topicPut = defineCommand(topicPutFormat, {
 const topicDeleteFormat = commandFormat('topicDelete', 2, {
   topic: field(1, text),
   /** Stops pulling members from using their old offsets in a later topic of the same name. */
-  keepsFormerQueues: field(2, optional(flag), { since: FORMER_QUEUES_LEVEL }),
+  keepsFormerQueues: field(2, optional(flag), { since: LEVEL_OF.formerQueues }),
   atMs: accountTimeField(3),
   actor: actorField(4),
 });

@@ -1,4 +1,5 @@
 /** A topic can lose its oldest messages before the log does: by a purge, or by a maximum retention of its own. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -9,10 +10,6 @@ import { actorField, causeField } from '../account/reason.ts';
 import { defineCommand } from '../define-command.ts';
 import { Needs } from '../keeping/needs.ts';
 
-export const PURGE_LEVEL = 2;
-/** From this feature level on, a purge can be limited to some queues. */
-export const PARTIAL_PURGE_LEVEL = 3;
-
 const topicPurgeFormat = commandFormat(
   'topicPurge',
   130,
@@ -21,14 +18,14 @@ const topicPurgeFormat = commandFormat(
     beforeOffset: field(2, physicalOffset),
     atMs: traceTimeField(3),
     /** Queues with a lower id keep their messages. */
-    fromQueueId: field(4, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
+    fromQueueId: field(4, optional(u32), { since: LEVEL_OF.partialPurge }),
     /** This queue and those with a higher id keep their messages. */
-    toQueueId: field(5, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
+    toQueueId: field(5, optional(u32), { since: LEVEL_OF.partialPurge }),
     /** Absent: `purge`. With any other, the command does nothing if the topic keeps one of the messages. */
     cause: causeField(6),
     actor: actorField(7),
   },
-  { since: PURGE_LEVEL },
+  { since: LEVEL_OF.purge },
 );
 
 export interface TopicPurgedResult {

@@ -2,12 +2,8 @@
  * Rows of the account (ADR-27). Time is divided into periods: one begins with the first counted record of a day. An account
  * has a row with its present counts, and one for the beginning of each kept period in which it changed.
  */
-import {
-  ACCOUNT_LEVEL,
-  ACCOUNT_LIMITS,
-  BUSINESS_DAY_LEVEL,
-  DAY_MS,
-} from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { ACCOUNT_LIMITS, DAY_MS } from '../../../../protocol/requests/account.ts';
 import {
   defineTable,
   flagColumn,
@@ -30,7 +26,7 @@ export function slotOf(period: number): number {
 export const periods = defineTable({
   letter: ']',
   name: 'periods',
-  since: ACCOUNT_LEVEL,
+  since: LEVEL_OF.account,
   topicAt: null,
   keyColumns: { slot: u32Column },
   valueColumns: {
@@ -46,7 +42,7 @@ export type Period = RowOf<typeof periods.valueColumns>;
 export const dayRules = defineTable({
   letter: "'",
   name: 'day rules',
-  since: BUSINESS_DAY_LEVEL,
+  since: LEVEL_OF.businessDay,
   topicAt: null,
   keyColumns: { fromDay: u32Column },
   valueColumns: { startMs: u32Column, timeZone: textColumn },
@@ -58,7 +54,7 @@ export const UTC_DAYS: DayRule = { fromDay: 0, startMs: DAY_MS, timeZone: 'UTC' 
 export const topicAccounts = defineTable({
   letter: '@',
   name: 'topic books',
-  since: ACCOUNT_LEVEL,
+  since: LEVEL_OF.account,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, slot: u32Column },
   valueColumns: {
@@ -85,7 +81,7 @@ export const groupAccounts = {
   ...defineTable({
     letter: '[',
     name: 'group books',
-    since: ACCOUNT_LEVEL,
+    since: LEVEL_OF.account,
     topicAt: 'first',
     keyColumns: { topicNumber: u32Column, slot: u32Column, group: textColumn },
     valueColumns: {
@@ -120,7 +116,7 @@ const lossPlace = { topic: textColumn, day: u32Column, group: textColumn, queueI
 export const losses = defineTable({
   letter: '/',
   name: 'losses',
-  since: ACCOUNT_LEVEL,
+  since: LEVEL_OF.account,
   topicAt: null,
   keyColumns: { ...lossPlace, rank: u64Column },
   valueColumns: {
@@ -139,7 +135,7 @@ export const losses = defineTable({
 export const lossNumbers = defineTable({
   letter: ';',
   name: 'loss numbers',
-  since: ACCOUNT_LEVEL,
+  since: LEVEL_OF.account,
   topicAt: null,
   keyColumns: { number: u64Column },
   valueColumns: lossPlace,

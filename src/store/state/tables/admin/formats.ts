@@ -1,5 +1,7 @@
 /** The format of the command that the administration table applies. */
+
 import { type Worded, withReason } from '../../../../protocol/failures/reasons.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { failureReason } from '../../../../protocol/requests/call-fields.ts';
 import { requirement } from '../../../../protocol/requests/security.ts';
 import {
@@ -17,8 +19,6 @@ import {
 } from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat } from '../command-format.ts';
 
-const REASON_LEVEL = 4;
-
 export const adminFormat = commandFormat('admin', 20, {
   line: field(
     1,
@@ -33,7 +33,7 @@ export const adminFormat = commandFormat('admin', 20, {
       /** Log index of the membership in force. */
       configIndex: field(6, logIndex),
       details: field(7, text),
-      reason: field(8, failureReason, { since: REASON_LEVEL }),
+      reason: field(8, failureReason, { since: LEVEL_OF.eventReasons }),
     }),
   ),
   deed: oneOf({
@@ -81,6 +81,6 @@ export function detailsOf(
 ): Pick<AuditLine, 'details' | 'reason'> {
   return {
     details: said?.message ?? '',
-    ...(featureLevel >= REASON_LEVEL && withReason(said, 'reason')),
+    ...(featureLevel >= LEVEL_OF.eventReasons && withReason(said, 'reason')),
   };
 }

@@ -1,6 +1,6 @@
 /** Formats of the commands that the consumer offset table takes as they are. */
 
-import { ACCOUNT_LEVEL } from '../../../../protocol/requests/account.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import {
   field,
@@ -17,11 +17,9 @@ import { type CommandOf, commandFormat } from '../command-format.ts';
 /** `gone`: acknowledged before, or never delivered. `stale`: another delivery replaced this one. */
 export type HandleOutcome = 'ok' | 'gone' | 'stale';
 
-export const TRACE_TIME_LEVEL = 2;
-
 /** When the leader proposed the command. Only message traces read it. */
 export function traceTimeField(number: number) {
-  return field(number, optional(u64), { since: TRACE_TIME_LEVEL });
+  return field(number, optional(u64), { since: LEVEL_OF.traceTime });
 }
 
 export const deliveries = list({
@@ -55,9 +53,6 @@ export const queues = list({
   waiting: field(5, waiting, { since: 2 }),
 });
 
-/** The feature level from which a delivery records the node that relays it. */
-export const RELAY_LEVEL = 2;
-
 export const deliverFormat = commandFormat('deliver', 4, {
   group: field(1, text),
   topic: field(2, text),
@@ -68,7 +63,7 @@ export const deliverFormat = commandFormat('deliver', 4, {
   invisibleUntilMs: field(7, u64),
   queues: field(8, queues),
   /** Boot id of the node that hands the messages to the client. Empty: the relay is not tracked. */
-  relay: field(9, text, { since: RELAY_LEVEL }),
+  relay: field(9, text, { since: LEVEL_OF.relay }),
 });
 
 export type DeliverCommand = CommandOf<typeof deliverFormat>;
@@ -89,7 +84,7 @@ export const acknowledgeFormat = commandFormat('acknowledge', 5, {
   deliveries: field(3, handles),
   atMs: traceTimeField(4),
   /** The messages are dead letters: their copies are in the same entry. */
-  isDead: field(5, optional(flag), { since: ACCOUNT_LEVEL }),
+  isDead: field(5, optional(flag), { since: LEVEL_OF.account }),
 });
 
 export type AcknowledgeCommand = CommandOf<typeof acknowledgeFormat>;

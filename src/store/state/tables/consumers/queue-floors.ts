@@ -4,7 +4,9 @@
  *
  * Invariants: floor <= end. Floors never fall, so a removal that is never finished leaves a valid state.
  */
+
 import { QueueOffset } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
@@ -12,13 +14,11 @@ import { defineTable, type RowOf, textColumn, u32Column, u64Column } from '../de
 import { RowTable } from '../row-table.ts';
 import type { ProgressKey } from './progress-key.ts';
 
-export const STEPWISE_LEVEL = 4;
-
 /** Groups whose rows precede those of `nextGroup` have the floor `end`, and the others `floor`. */
 export const queueFloors = defineTable({
   letter: ',',
   name: 'queue floors',
-  since: STEPWISE_LEVEL,
+  since: LEVEL_OF.stepwiseRemoval,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column },
   valueColumns: { floor: u64Column, end: u64Column, nextGroup: textColumn },

@@ -4,6 +4,7 @@
  */
 
 import type { QueueOffset } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import { SortedList } from '../sorted-list.ts';
 import type { DeliveriesView } from './deliveries.ts';
@@ -20,7 +21,6 @@ export interface QueueOrderView {
   readonly waitingCount: number;
 }
 
-const SORTED_LEVEL = 3;
 const NONE: readonly QueueOffset[] = [];
 
 export class QueueOrder implements QueueOrderView {
@@ -58,7 +58,7 @@ export class QueueOrder implements QueueOrderView {
    */
   all(featureLevel: number): readonly WaitingMessages[] {
     const all = [...this.#waiting.values()];
-    return featureLevel < SORTED_LEVEL ? all : all.sort((a, b) => a.orderKey - b.orderKey);
+    return featureLevel < LEVEL_OF.sortedQueues ? all : all.sort((a, b) => a.orderKey - b.orderKey);
   }
 
   /** Those whose first message is before the offset, in no particular order. */

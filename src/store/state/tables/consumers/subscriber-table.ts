@@ -1,15 +1,14 @@
 /** The topics that each consumer group has subscribed to, and the reverse. All writes to the rows go through this class. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { defineTable, flagColumn, type RowOf, textColumn } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 
-export const SUBSCRIBED_LEVEL = 3;
-
 export const subscribedTopics = defineTable({
   letter: 'v',
   name: 'subscribed topics',
-  since: SUBSCRIBED_LEVEL,
+  since: LEVEL_OF.subscriptions,
   topicAt: null,
   keyColumns: { group: textColumn, topic: textColumn },
   valueColumns: { isBroadcasting: flagColumn },

@@ -1,7 +1,7 @@
 /** The consumer groups, all in memory. */
 
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
-import { PAUSE_LEVEL } from '../../../../protocol/requests/metadata.ts';
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
@@ -29,14 +29,11 @@ export const groupPolicies = defineTable({
 export const pausedGroups = defineTable({
   letter: '^',
   name: 'paused groups',
-  since: PAUSE_LEVEL,
+  since: LEVEL_OF.groupPause,
   topicAt: null,
   keyColumns: { group: textColumn },
   valueColumns: {},
 });
-
-/** From this level on, the use of automatically created consumer groups is recorded. */
-export const GROUP_USE_LEVEL = 3;
 
 export const groupPutFormat = commandFormat('groupPut', 3, {
   group: field(1, text),
@@ -45,7 +42,7 @@ export const groupPutFormat = commandFormat('groupPut', 3, {
   fifo: field(3, flag),
   atMs: field(4, u64),
   /** A client's first use creates the group; an existing one stays as it is. Absent: the group counts as configured. */
-  isAutomatic: field(5, optional(flag), { since: GROUP_USE_LEVEL }),
+  isAutomatic: field(5, optional(flag), { since: LEVEL_OF.groupUse }),
 });
 
 type GroupPutCommand = CommandOf<typeof groupPutFormat>;

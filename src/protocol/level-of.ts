@@ -1,0 +1,47 @@
+/** The feature level from which each feature exists (docs/compatibility.md). A released value never changes. */
+export const LEVEL_OF = {
+  /** A delivery says how far it advances its queue. */
+  orderedDelivery: 2,
+  purge: 2,
+  /** A delivery records the node that relays it. */
+  relay: 2,
+  suspension: 2,
+  traceTime: 2,
+
+  account: 3,
+  catalogue: 3,
+  /** An older node could neither confirm a read nor serve one. */
+  followerReads: 3,
+  formerQueues: 3,
+  /** A poll names the front process that relays it, and not only the node. */
+  frontRelay: 3,
+  /** The use of automatically created consumer groups is recorded. */
+  groupUse: 3,
+  keepUnconsumed: 3,
+  /** A purge can be limited to some queues. */
+  partialPurge: 3,
+  placement: 3,
+  reconcile: 3,
+  requirement: 3,
+  sites: 3,
+  sortedQueues: 3,
+  subscriptions: 3,
+
+  archive: 4,
+  businessDay: 4,
+  /** The sender of a classic message names its node, and the leader stores repeats in their place. */
+  classicRepeats: 4,
+  committedMark: 4,
+  eventReasons: 4,
+  export: 4,
+  groupPause: 4,
+  /** A retiring broker group leaves its account to its successor. */
+  inheritedAccount: 4,
+  readers: 4,
+  restorePoints: 4,
+  retryHandOver: 4,
+  /** A change that RocketMQ's tools address to one broker group stays in it. */
+  scopedChanges: 4,
+  settings: 4,
+  stepwiseRemoval: 4,
+} as const;
