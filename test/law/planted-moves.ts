@@ -54,7 +54,7 @@ export function ignoresEarlierSpans(): Plant {
 
 /** The new owner does not ask the former one about retries. */
 export function ignoresEarlierSends(): Plant {
-  return withoutAsking({ kind: 'idsKnown', known: [], earlier: [] });
+  return withoutAsking({ kind: 'idsKnown', known: [], earlier: [], hasReadIds: true });
 }
 
 /** A broker group keeps to itself which consumer groups have polled it. */

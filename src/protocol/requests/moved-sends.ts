@@ -13,12 +13,20 @@ export const idsKnown = defineRequest('idsKnown', 1012, {
   stream: 'writes',
   needs: 'operator',
   since: LEVEL_OF.placement,
-  fields: { ...ofTopic, queueIds: field(3, listOf(u32)), idHashes: field(4, listOf(u32)) },
+  fields: {
+    ...ofTopic,
+    queueIds: field(3, listOf(u32)),
+    /** 0.3.0 sends these in place of `ids`. Each process hashes with its own secret, so only their number means anything. */
+    idHashes: field(4, listOf(u32)),
+    ids: field(5, optional(listOf(text))),
+  },
   answer: answer('idsKnown', 1012, {
-    /** Positions in `idHashes`. */
+    /** Positions in `ids` or `idHashes`. */
     known: field(1, listOf(u32)),
     /** Broker groups from which the asked one took over one of the queues within the window. */
     earlier: field(2, listOf(text)),
+    /** 0.3.0 does not read `ids`, so its `known` proves nothing. */
+    hasReadIds: field(3, optional(flag)),
   }),
   routeBy: 'namedGroup',
 });

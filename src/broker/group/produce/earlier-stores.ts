@@ -1,6 +1,6 @@
 /**
  * De-duplication across a move. For one window after it has taken over a fixed queue, or after another broker group has
- * stopped storing the topic, the leader asks those groups before it stores. It sends the hashes of the ids first, and a
+ * stopped storing the topic, the leader asks those groups before it stores. It sends the ids first, and a
  * whole message only where one is known.
  *
  * Classic sends of all topics share their calls to the leader, so they do not wait long for a closed group: if it is silent,
@@ -186,12 +186,12 @@ export class EarlierStores {
   ): Promise<readonly string[]> {
     if ((this.#options.state.listedGroup(brokerGroup)?.heir ?? '') !== '') return [];
     const { topic, topicId, sends } = question;
-    const idHashes = sends.flatMap(({ attempts }) => attempts.map(({ idHash }) => idHash >>> 0));
+    const ids = sends.flatMap(({ attempts }) => attempts.map(({ messageId }) => messageId));
     const queueIds = [...question.queueIds];
-    const request = { kind: 'idsKnown', topic, topicId, queueIds, idHashes } as const;
-    const { known, earlier } = await this.#ask(brokerGroup, request, timeoutMs);
+    const request = { kind: 'idsKnown', topic, topicId, queueIds, idHashes: [], ids } as const;
+    const { known, earlier, hasReadIds } = await this.#ask(brokerGroup, request, timeoutMs);
     const sendAt = known.length === 0 ? [] : sends.flatMap((send) => send.attempts.map(() => send));
-    const suspects = new Set(known.flatMap((at) => sendAt[at] ?? []));
+    const suspects = new Set(hasReadIds === true ? known.flatMap((at) => sendAt[at] ?? []) : sends);
     await allEnded(
       [...suspects].map((send) => this.#compare(question, send, brokerGroup, timeoutMs)),
     );

@@ -1,10 +1,12 @@
 /** Answers what other broker groups ask about retries (earlier-stores.ts, front/classic/repeated-sends.ts). */
+
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type {
   FirstReceiptsRequest,
   IdsKnownRequest,
 } from '../../../protocol/requests/moved-sends.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { idHashOf, idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import type { ReceiptHeard } from '../../common/front-requests.ts';
 import {
@@ -25,15 +27,23 @@ export function idsKnown(
   { state, time }: GroupContext,
   request: IdsKnownRequest,
 ): AnswerTo<IdsKnownRequest> {
-  const { topic, queueIds, idHashes } = request;
-  if (idHashes.length > IDS_MAX || queueIds.length > METADATA_LIMITS.queueCountMax) {
+  const { topic, queueIds, ids } = request;
+  const idCount = (ids ?? request.idHashes).length;
+  if (idCount > IDS_MAX || queueIds.length > METADATA_LIMITS.queueCountMax) {
     throw new BrokerError('badRequest', 'The request names too many ids or queues.');
   }
-  if (!hasTopic(state, request)) return { kind: 'idsKnown', known: [], earlier: [] };
+  const answer = { kind: 'idsKnown', hasReadIds: true } as const;
+  if (!hasTopic(state, request)) return { ...answer, known: [], earlier: [] };
   const [layout, nowMs] = [state.layout(topic), time.nowMs()];
   const earlier = layout && queueIds.flatMap((queueId) => formerOwnersOf(layout, queueId, nowMs));
-  const known = state.maybeKnownIds(topic, idHashes);
-  return { kind: 'idsKnown', known, earlier: [...new Set(earlier)] };
+  const known =
+    ids === undefined
+      ? Array.from({ length: idCount }, (_, at) => at)
+      : state.maybeKnownIds(
+          topic,
+          ids.map((id) => idHashOf(idTermOf(id))),
+        );
+  return { ...answer, known, earlier: [...new Set(earlier)] };
 }
 
 /** @returns one for each message; `first` is set if this broker group has stored it */

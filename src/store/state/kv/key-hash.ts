@@ -1,4 +1,7 @@
-/** A hash of keys for tables in memory. Nothing that is stored or ordered depends on it. */
+/**
+ * A hash of keys for tables in memory. It differs from process to process, so it must never be stored or sent, and no order
+ * may depend on it. The simulators cannot notice that: all their nodes share one process.
+ */
 import { randomFillSync } from 'node:crypto';
 
 /** One for every two bytes of the longest key. */

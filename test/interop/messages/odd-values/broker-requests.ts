@@ -56,7 +56,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   failOverFinish: { to: 'west', loss: LOSS },
   moveFinish: { topics: [{ topic: 't', topicId: 'i', queues: [{ queueId: 0, epoch: 0 }] }] },
   trafficHistory: { of: 'topic' },
-  idsKnown: { idHashes: [1] },
+  idsKnown: { idHashes: [1], ids: ['m'] },
   retryRedeliver: { record: Buffer.from('r') },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
