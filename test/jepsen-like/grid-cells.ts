@@ -83,5 +83,7 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
     add('mix-classic', ['kill', 'partition', 'client-cut'], ['classic'], nodeCount);
   }
   add('mix-moves', ['kill', 'partition', 'pause'], ['moves'], 3);
+  // The workload cuts the link between its sites itself.
+  add('mix-sites', [], ['sites'], 3);
   return cells;
 }

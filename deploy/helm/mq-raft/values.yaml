@@ -1,4 +1,4 @@
-# The defaults are those of `mq-raft init --production`. See docs/operations/deploy.md.
+# Access control and TLS are as with `mq-raft init --production`. See docs/operations/deploy.md.
 
 # Of the services and pods. It is part of the node ids, so it cannot change later; neither can the two ids.
 name: mq-raft

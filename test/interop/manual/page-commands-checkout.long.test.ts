@@ -40,9 +40,10 @@ pageTests(import.meta.url)('README.md', whyNoContainers(), async (owner, runNext
   const output = await runNext(async (line) => {
     if (!line.includes('npm start')) return site.run(1, line);
     await site.start(1, line).written('stdout', /127\.0\.0\.1:8081/, LONG_BODY_TIMEOUT_MS);
-    return site.run(1, 'mq-raft topic create orders && mq-raft send orders hello');
+    return '';
   });
-  match(output, /SEND_OK[\s\S]*: passed in/);
+  match(output, /: passed in/);
+  match(await runNext((line) => site.run(1, line)), /SEND_OK[\s\S]*hello +\(acked\)/);
 });
 
 for (const page of [

@@ -98,7 +98,7 @@ const MESSAGE_TEMPLATES: ReadonlyMap<number, string> = new Map([
   [316, CLEANUP],
   [321, 'Queues have no files of their own. To read one: mqadmin printMsgByQueue.'],
   [329, CLEANUP],
-  [513, 'There are no static topics. A queue stays in its broker group when nodes are replaced.'],
+  [513, 'There are no static topics. Use a fixed one: mq-raft topic create NAME --fixed.'],
   [907, REPLICATION],
   [908, REPLICATION],
   [1007, REPLICATION],
