@@ -151,7 +151,7 @@ const HELP = `
 The leader appends a checkpoint. Each node then reads its log from the device,
 reports its checksum chain and state at the checkpoint, and rebuilds its state
 in a scratch database to compare the rows. The cluster keeps serving. A node
-that finds damage exits, and repairs its log from its peers at the next start.
+that finds damage in its log repairs it from its peers.
 
 Exit code 0 when everything asked for is good and equal, 8 when anything is not,
 or a node does not answer, 6 when none does, 4 without the permission.

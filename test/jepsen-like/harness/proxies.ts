@@ -6,8 +6,10 @@
  * Clients that learn addresses from a name server or a broker get the real ones and pass the relays
  * by: such clients see no partition here.
  */
+
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import { type Badness, CLIENTS, type End, type Network, type NodeAddresses } from './network.ts';
+import { takePorts } from './ports.ts';
 
 type Relayed = 'raft' | 'grpc' | 'remoting';
 
@@ -34,7 +36,7 @@ export class ProxyNetwork implements Network {
   }
 
   static async create(nodes: readonly string[]): Promise<ProxyNetwork> {
-    const ports = await freePorts(nodes.length * PORTS_PER_NODE + 4);
+    const ports = await takePorts(nodes.length * PORTS_PER_NODE + 4);
     const network = new ProxyNetwork(nodes, ports);
     for (const to of nodes) {
       for (const from of [...nodes, CLIENTS]) {
@@ -193,22 +195,4 @@ async function pump(from: Socket, to: Socket, way: Way): Promise<void> {
 
 function after(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      return server;
-    }),
-  );
-  return Promise.all(
-    servers.map(async (server) => {
-      const address = server.address();
-      if (address === null || typeof address === 'string') throw new Error('No port');
-      await new Promise<void>((resolve) => server.close(() => resolve()));
-      return address.port;
-    }),
-  );
 }

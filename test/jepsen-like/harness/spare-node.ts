@@ -1,12 +1,13 @@
 /** A node that joins a running group and leaves it again: on the machine of the clients, past all partitions. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DISK_RESERVE_BYTES } from '../limits.ts';
 import { exitInTime, type Ticket } from './broker-node.ts';
 import type { Cluster } from './cluster.ts';
+import { takePorts } from './ports.ts';
 
 const BROKER = fileURLToPath(new URL('../../../src/bin/broker.js', import.meta.url));
 
@@ -32,7 +33,7 @@ export class SpareNode {
 
   static async plan(cluster: Cluster, name: string, directory: string): Promise<SpareNode> {
     const host = cluster.nameServers[0]?.split(':')[0] ?? '127.0.0.1';
-    const [raft, grpc, http] = await Promise.all([0, 1, 2].map(() => freePort(host)));
+    const [raft, grpc, http] = await takePorts(3);
     return new SpareNode(cluster, { name, raft: `${host}:${raft}`, directory }, [
       ...['--node-id', name, '--dir', directory],
       ...['--raft', `${host}:${raft}`, '--grpc', `${host}:${grpc}`, '--http', `${host}:${http}`],
@@ -62,13 +63,4 @@ export class SpareNode {
   forget(): void {
     rmSync(this.#directory, { recursive: true, force: true });
   }
-}
-
-async function freePort(host: string): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, host, resolve));
-  const address = server.address();
-  await new Promise<void>((resolve) => server.close(() => resolve()));
-  if (address === null || typeof address === 'string') throw new Error('No port');
-  return address.port;
 }
