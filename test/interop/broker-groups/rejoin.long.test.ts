@@ -115,7 +115,7 @@ test('a restored or recovered group rejoins, and its former nodes stop', { timeo
     const recover = 'unsafe-recover new/m1 --rejoin --new-cluster-id test.2 --lost-at 2020-01-01';
     await run(`${recover} --execute`, 0, '--confirm', 'broker-b 0');
     await restored.startRenamed('m1', 'test.2');
-    await until('status', /broker-b of test\.2, leader/);
+    await until('status', /broker-b of test\.2, config #\d+ \(stable\), leader/);
     match(await run('resume'), /== broker-a nothing to do.*== broker-b done: resumed: queues\./);
     await expectStop(restored, 'm2', restored.startRenamed('m2', restoredId));
     const { groups } = JSON.parse((await attempt('status -o json')).stdout);
@@ -150,7 +150,7 @@ test(
         restoreOne('broker-a', 'backups/tuesday', 'p'),
         restoreOne('broker-b', 'backups/monday', 'q'),
       ]);
-      await until('status', /(of test\.2, leader.*){2}/s);
+      await until('status', /(of test\.2, config #\d+ \(stable\), leader.*){2}/s);
       match(
         await run('resume'),
         /== broker-b .*later changes from broker-a.*== broker-a .*done: resumed/,
