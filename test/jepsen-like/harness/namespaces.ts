@@ -11,7 +11,7 @@ import {
   type NodeAddresses,
   PORTS,
 } from './network.ts';
-import { run, tryRun } from './shell.ts';
+import { run } from './shell.ts';
 import type { Slot } from './slot.ts';
 
 const CLIENTS_HOST = 1;
@@ -137,10 +137,7 @@ export class NamespaceNetwork implements Network {
   }
 
   async close(): Promise<void> {
-    for (const node of this.#nodes) {
-      await tryRun('ip', 'netns', 'del', this.#slot.namespaceOf(node));
-    }
-    await tryRun('ip', 'link', 'del', this.#slot.bridge);
+    await this.#slot.removeNetwork();
   }
 
   /** What reaches clients is dropped where it leaves, so that the machine's own rules stay as they are. */

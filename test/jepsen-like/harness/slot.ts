@@ -80,13 +80,22 @@ export class Slot {
     for (const [pid] of living) killNow(pid);
     for (const [pid, start] of living) await untilGone(pid, start);
     for (const mount of mountsBelow(this.folder)) await unmount(mount);
+    await this.removeNetwork();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  /** Idempotent. */
+  async removeNetwork(): Promise<void> {
     const namespaces = (await run('ip', 'netns', 'list').catch(() => ''))
       .split('\n')
       .map((line) => line.split(' ')[0] ?? '')
       .filter((name) => name.startsWith(this.namespaceOf('')));
-    for (const name of namespaces) await tryRun('ip', 'netns', 'del', name);
+    for (const name of namespaces) {
+      // The sockets of a killed node keep its namespace, and so its link, alive while they try to close.
+      await tryRun('ip', 'link', 'del', this.linkOf(name.slice(this.namespaceOf('').length)));
+      await tryRun('ip', 'netns', 'del', name);
+    }
     await tryRun('ip', 'link', 'del', this.bridge);
-    rmSync(this.folder, { recursive: true, force: true });
   }
 
   get #owner(): string {
