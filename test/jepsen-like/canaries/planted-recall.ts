@@ -1,10 +1,10 @@
-/** A recall that nobody hears, and that is answered all the same. */
-import { recallMessage as original } from '../../../src/broker/group/holds/recall-message.ts';
+/** A recall is answered with OK and does nothing. */
+import { holdHandlers as original } from '../../../src/broker/group/holds/recall-message.ts';
+import { decided } from '../../../src/broker/group/leader/handlers.ts';
 
 export * from '../../../src/broker/group/holds/recall-message.ts';
 
 const isPlanted = process.env['MQ_RAFT_CANARY'] === 'recall-unheard';
 
-export async function recallMessage(...args: Parameters<typeof original>): Promise<string> {
-  return isPlanted ? '' : original(...args);
-}
+export const holdHandlers: typeof original = (context) =>
+  isPlanted ? { recall: decided(() => ({ kind: 'recalled', messageId: '' })) } : original(context);
