@@ -33,7 +33,7 @@ export const DEAR_FILES: readonly string[] = [
   'dist/test/broker/retention-work.',
   'dist/test/broker/retention.',
   'dist/test/broker/retire.',
-  'dist/test/broker/side-doors.',
+  'dist/test/broker/indirect-access.',
   'dist/test/broker/subscriptions.',
   'dist/test/replica/backup.',
   'dist/test/replica/distant-link.',

@@ -1,6 +1,6 @@
 /**
  * Some requests touch more than the topic and the group that they name: they name a message by its offset, or a topic in
- * a setting. This finds the permissions for that. test/broker/side-doors.test.ts fails for a request that is missing here.
+ * a setting. This finds the permissions for that. test/broker/indirect-access.test.ts fails for a request that is missing here.
  *
  * Handles, transaction ids and keys need nothing: they are looked up within the topic that the request names.
  */
