@@ -113,7 +113,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'cluster settings': {
     args: [],
     table: /^ +retention-hours +72 +cluster$/m,
-    kind: 'settings',
+    kind: 'clusterSettings',
     leaderless: TIMED_OUT,
   },
   'cluster rolling-restart': {

@@ -45,7 +45,7 @@ export function listText(settings: readonly SettingDescription[], width: number,
 
 export function listJson(settings: readonly SettingDescription[]): string {
   const rows = rowsOf(settings).map((row) => ({ ...row, topic: row.topic || null }));
-  return jsonLine({ kind: 'settings', settings: rows });
+  return jsonLine({ kind: 'clusterSettings', settings: rows });
 }
 
 export function planText(change: SettingChange, width: number): string {
