@@ -4,6 +4,7 @@ import type { Reader, Send } from './facts.ts';
 import { DELETED_MEANWHILE, type Ledger, storedUntilMs } from './ledger.ts';
 
 const STORED = 'a key is stored in order';
+const CONSUMED = 'a key is consumed in order';
 
 export function judgeOrder(ledger: Ledger): void {
   for (const send of ledger.sends) judgePipelined(ledger, send);
@@ -14,8 +15,13 @@ export function judgeOrder(ledger: Ledger): void {
     return queuedCopiesOf(send).length > 0 && ledger.judges(STORED, DELETED_MEANWHILE);
   });
   for (const later of keyed) {
-    const earlier = keyed.filter((each) => precedes(ledger, each, later));
-    if (earlier.length === 0 || queuedCopiesOf(later).length === 0) continue;
+    const before = keyed.filter((each) => precedes(each, later));
+    if (before.length === 0 || queuedCopiesOf(later).length === 0) continue;
+    const earlier = before.filter((each) => !isDeletedBetween(ledger, each, later));
+    if (earlier.length === 0) {
+      ledger.judges(STORED, DELETED_MEANWHILE);
+      continue;
+    }
     // The number of queues that its key was hashed to may have been lost too.
     const moved = earlier.filter(
       (each) => (each.isLate || later.isLate) && queueIdsOf(each, later).size > 1,
@@ -24,7 +30,7 @@ export function judgeOrder(ledger: Ledger): void {
     for (const each of earlier) if (!moved.includes(each)) judgePlaces(ledger, each, later);
   }
   for (const earlier of keyed) {
-    const later = keyed.filter((each) => precedes(ledger, earlier, each));
+    const later = keyed.filter((each) => precedes(earlier, each));
     for (const reader of ledger.readers) judgeConsumption(ledger, reader, earlier, later);
   }
 }
@@ -49,19 +55,24 @@ function judgePipelined(ledger: Ledger, later: Send): void {
 
 const LATE = 'it was lost with a site, and sent again';
 
-/** Messages in two topics of one name have no order. */
-function precedes(ledger: Ledger, earlier: Send, later: Send): boolean {
+/** Both have one key, and the first had its OK before the second was sent. */
+function precedes(earlier: Send, later: Send): boolean {
   if (earlier === later || earlier.topic !== later.topic || earlier.key?.name !== later.key?.name)
     return false;
+  return earlier.okMs !== null && earlier.okMs <= later.firstTryMs;
+}
+
+/** Messages in two topics of one name have no order. */
+function isDeletedBetween(ledger: Ledger, earlier: Send, later: Send): boolean {
   const lastMs = Math.max(...queuedCopiesOf(later).map(({ storedMs }) => storedMs));
   const isDeleted = queuedCopiesOf(earlier).some(({ events }) =>
     events.some(({ atMs, kind }) => kind === 'topicDeletion' && atMs <= lastMs),
   );
-  if (earlier.okMs === null || earlier.okMs > later.firstTryMs || isDeleted) return false;
+  if (isDeleted) return true;
   // A broker group that has retired applies no deletion to its copies.
   const groups = new Set(queuedCopiesOf(later).map(({ brokerGroup }) => brokerGroup));
   const isElsewhere = queuedCopiesOf(earlier).every(({ brokerGroup }) => !groups.has(brokerGroup));
-  return !(isElsewhere && ledger.isDeleted(earlier.topic, earlier.okMs, lastMs));
+  return isElsewhere && ledger.isDeleted(earlier.topic, earlier.okMs ?? lastMs, lastMs);
 }
 
 function queueIdsOf(...sends: readonly Send[]): ReadonlySet<number> {
@@ -110,17 +121,20 @@ function judgeConsumption(
   const came = all.filter((each) => cameMs(each) < Infinity);
   // A message that never came is the subject of law.ts.
   if (came.length === 0 || cameMs(earlier) === Infinity) return;
-  const [later] = came
+  const inTopic = came.filter((each) => !isDeletedBetween(ledger, earlier, each));
+  const [later] = inTopic
     .filter((each) => cameMs(each) < lostMs || keptFromMs(each) > keptFromMs(earlier))
     .sort((a, b) => cameMs(a) - cameMs(b));
-  // In its new place it is the last one of its key.
-  if (later === undefined) return;
+  if (later === undefined) {
+    ledger.judges(CONSUMED, inTopic.length === 0 ? DELETED_MEANWHILE : LATE);
+    return;
+  }
   const isOvertaken = finishedMs(ledger, reader, earlier) > cameMs(later);
   const isTaken = (cameMs(later) < lostMs ? queuedCopiesOf : keptCopiesOf)(earlier).some((copy) =>
     isTakenFrom(copy, reader, cameMs(later)),
   );
   const excuse = isOvertaken && isTaken ? 'it was removed or skipped unfinished' : null;
-  if (!ledger.judges('a key is consumed in order', excuse) || !isOvertaken) return;
+  if (!ledger.judges(CONSUMED, excuse) || !isOvertaken) return;
   const what = `${reader.name} got ${later.name} before it was done with ${earlier.name}; found`;
   ledger.violate('outOfOrder', what, later, reader, earlier);
 }
