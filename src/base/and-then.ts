@@ -1,4 +1,4 @@
-/** Continues at once with a value, and later with a promise. The usual case then costs no turn and keeps its order. */
+/** Calls `next` at once for a value, and later for a promise. The usual case then costs no turn and keeps its order. */
 export function andThen<T, U>(
   value: T | Promise<T>,
   next: (value: T) => U,

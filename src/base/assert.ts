@@ -3,7 +3,7 @@ export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
 
-/** On in production. `message` is a literal and `details` a thunk: passing costs one comparison. */
+/** Assertions are on in production. `message` is a literal and `details` a thunk, so a pass costs one comparison. */
 export function assert(
   condition: boolean,
   message: string,
@@ -12,7 +12,7 @@ export function assert(
   if (!condition) fail(message, details?.());
 }
 
-/** For checks on each message. The thunk of an `assert` makes V8 allocate the variables that it captures. */
+/** Replaces `assert` in per-message checks, where its thunk would make V8 allocate the captured variables. */
 export function fail(message: string, details?: object): never {
   throw new InvariantError(
     details === undefined ? message : `${message}: ${JSON.stringify(details)}`,

@@ -29,7 +29,7 @@ export function isBinaryAt(bytes: Uint8Array, from: number, to: number, binary: 
   return true;
 }
 
-/** From this length on, a call of native code is faster than a loop. */
+/** From this length on, a native call is faster than a loop. */
 const SHORT_TEXT_LENGTH_MAX = 48;
 
 /** Writes UTF-8; the target must have room for it. @returns its size in bytes */

@@ -15,7 +15,7 @@ const BACKSLASH = 0x5c;
 const TILDE = 0x7e;
 
 export class ByteBuilder {
-  /** Valid up to `length`, and replaced when it grows. */
+  /** The buffer is valid up to `length`, and is replaced when it grows. */
   bytes = Buffer.allocUnsafeSlow(FIRST_SIZE_BYTES);
   view = viewOf(this.bytes);
   length = 0;
@@ -50,7 +50,7 @@ export class ByteBuilder {
     return this;
   }
 
-  /** As UTF-8. */
+  /** Appends the text as UTF-8. */
   text(text: string): this {
     if (this.plainText(text)) return this;
     const at = this.extend(Buffer.byteLength(text));
@@ -73,7 +73,7 @@ export class ByteBuilder {
     return true;
   }
 
-  /** As `String` writes it. That function keeps its results in a cache, where they survive collections. */
+  /** Appends the number as `String` writes it. `String` itself caches its results, so they survive garbage collections. */
   decimal(value: number): this {
     if (value < 0 || !Number.isSafeInteger(value)) return this.binary(String(value));
     const digitCount = digitCountOf(value);
@@ -102,7 +102,7 @@ export class ByteBuilder {
     return this;
   }
 
-  /** One character for each byte. */
+  /** The contents, with one character for each byte. */
   toString(): string {
     return this.bytes.toString('latin1', 0, this.length);
   }
@@ -142,7 +142,7 @@ export function writeDigits(bytes: Uint8Array, at: number, count: number, value:
   }
 }
 
-/** The ranges must not overlap. It moves eight bytes at a time as a double; the last move overlaps the one before it. */
+/** Moves eight bytes at a time as a double; the last move overlaps the one before it. The ranges must not overlap. */
 export function copyShort(
   source: DataView,
   from: number,

@@ -16,7 +16,7 @@ export function writeU64(view: DataView, at: number, value: number): void {
 }
 
 /**
- * For bytes whose checksum has been verified: a high word out of range is a bug.
+ * Reads bytes whose checksum has been verified, so a high word out of range is a bug.
  * Bytes of a peer or a client go through {@link tryReadU64}.
  */
 export function readU64(view: DataView, at: number): number {
@@ -47,7 +47,7 @@ function u24At(bytes: Uint8Array, at: number): number {
   return (byteAt(bytes, at) << 16) | (byteAt(bytes, at + 1) << 8) | byteAt(bytes, at + 2);
 }
 
-/** As {@link readU64}: for verified bytes. */
+/** Reads verified bytes, like {@link readU64}. */
 export function u64At(bytes: Uint8Array, at: number): number {
   const high = u32At(bytes, at);
   if (high >= HIGH_WORD_LIMIT) fail('a verified u64 is a safe integer', { at });
@@ -75,7 +75,7 @@ export function adjacentRuns(parts: readonly Uint8Array[]): readonly Uint8Array[
   const runs: Uint8Array[] = [];
   for (let first = 0, next = 1; first < parts.length; first = next++) {
     const part = parts[first]!; // below the length, as is `next`
-    // Asking a small array for its buffer is slow, so a single part is not asked.
+    // Getting the buffer of a small array is slow, so that is skipped for a single part.
     let end = part.byteOffset + part.length;
     while (parts[next]?.byteOffset === end && parts[next]!.buffer === part.buffer)
       end += parts[next++]!.length;
@@ -85,7 +85,7 @@ export function adjacentRuns(parts: readonly Uint8Array[]): readonly Uint8Array[
   return runs;
 }
 
-/** As `concatBytes`, without a copy when they are one run already. */
+/** Like `concatBytes`, but does not copy parts that are already one run. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   const runs = adjacentRuns(parts);
   const [only] = runs;

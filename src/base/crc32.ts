@@ -6,7 +6,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 
 export const CRC32_ALGORITHM_ID = 1;
 
-/** Below it a call of native code costs more than the checksum. */
+/** Below this size, a native call costs more than the checksum. */
 const SHORT_SIZE_BYTES_MAX = 192;
 const POLYNOMIAL_REVERSED = 0xedb88320;
 const SLICE_SIZE_BYTES = 8;
@@ -67,8 +67,8 @@ export function crc32OfU32(value: number, seed = 0): number {
 }
 
 /**
- * Continues a checksum over bytes whose own checksum is known, without reading them; they are fewer than 2^31. Appending n bytes multiplies the
- * checksum so far by x^(8n), modulo the polynomial.
+ * Continues a checksum over bytes (fewer than 2^31) whose own checksum is known, without reading them. Appending n bytes
+ * multiplies the checksum so far by x^(8n), modulo the polynomial.
  */
 export function crc32Joined(seed: number, partCrc: number, partSizeBytes: number): number {
   let shifted = seed;

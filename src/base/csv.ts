@@ -1,9 +1,9 @@
-/** CSV as in RFC 4180, in which no text is a formula for a spreadsheet. */
+/** CSV as in RFC 4180, escaped so that a spreadsheet reads no text as a formula. */
 import { printable } from './printable.ts';
 
 export type CsvValue = string | number | boolean | null;
 
-/** Where a cell may begin, also for a program that splits at semicolons or blanks, before what starts a formula. */
+/** Matches before a formula character wherever a cell may begin, even if a program splits at semicolons or blanks. */
 const FORMULA_START = /(?<=^|[\s,;"])(?=[=+\-@|＝＋－＠])/g;
 
 export function csvText(rows: readonly (readonly CsvValue[])[]): string {

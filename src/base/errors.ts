@@ -25,7 +25,7 @@ export const EXIT_CODE = {
   diskDistrusted: 81,
   /** A newer version wrote the log or the state. Nothing is damaged, and that version can still use them. */
   programTooOld: 84,
-  /** Its broker group has failed over to another site. The directory may hold what that site lacks. */
+  /** The node's broker group has failed over to another site. The directory may hold data that the other site lacks. */
   superseded: 85,
 } as const;
 export type FatalReason = keyof typeof EXIT_CODE;

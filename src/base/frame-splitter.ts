@@ -20,7 +20,7 @@ export class FrameSplitter {
   /** The incomplete frame. */
   #pieces: Uint8Array[] = [];
   #heldBytes = 0;
-  /** Its whole size; null while even the size is incomplete. */
+  /** Full size of the incomplete frame; null while even its size field is incomplete. */
   #frameSizeBytes: number | null = null;
 
   /** @param checkedSize returns the size, or throws to refuse it */
@@ -37,7 +37,7 @@ export class FrameSplitter {
     return this.spans(piece).map(bytesOfRange);
   }
 
-  /** As `push`, without a view for each frame. */
+  /** Like `push`, but makes no view for each frame. */
   spans(piece: Buffer): FrameRange[] {
     const spans: FrameRange[] = [];
     for (let at = 0; at < piece.length; ) {

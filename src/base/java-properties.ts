@@ -5,11 +5,11 @@ import { encodingOf } from './text-encoding.ts';
 export interface Property {
   readonly word: string;
   readonly value: string;
-  /** Where it begins; the first line is 1. */
+  /** The line on which the property begins; the first line is 1. */
   readonly line: number;
 }
 
-/** UTF-16 if there is a byte order mark, else UTF-8 if valid, else Latin-1. The mark is removed. */
+/** Decodes as UTF-16 if there is a byte order mark, else as UTF-8 if valid, else as Latin-1. The mark is removed. */
 export function decodeProperties(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
@@ -19,7 +19,7 @@ export function decodeProperties(bytes: Uint8Array): string {
   }
 }
 
-/** In file order, with duplicates; Java uses the last one. */
+/** Returns the properties in file order, with duplicates; Java uses the last one. */
 export function parseProperties(text: string): readonly Property[] {
   return logicalLines(text).map(({ text: line, at }) => {
     const wordEnd = /(?<!\\)(?:\\\\)*[=: \t\f]/.exec(line);
@@ -29,7 +29,7 @@ export function parseProperties(text: string): readonly Property[] {
   });
 }
 
-/** Comments and blank lines left out, continued lines joined. */
+/** Drops comments and blank lines, and joins continued lines. */
 function logicalLines(text: string): readonly { readonly text: string; readonly at: number }[] {
   const lines: { text: string; at: number }[] = [];
   let open: { text: string; at: number } | null = null;

@@ -6,7 +6,7 @@ const EVICTION_DIVISOR = 128;
 
 export class LruCache<K extends number | string, V> {
   readonly #sizeMax: number;
-  /** In order of last use. A plain Map would keep each evicted value alive until the next full collection. */
+  /** Entries in order of last use. A plain Map would keep each evicted value alive until the next full collection. */
   #entries = new InFlightMap<K, V>();
   /**
    * The most recently used key. Most reads repeat the previous one, and moving a key makes the map rehash now and then.

@@ -20,7 +20,7 @@ const ODD = new RegExp(NAMES.map(([{ source }]) => source).join('|'), 'u');
 /** Leaves out the punctuation that ordinary prose has between its words. */
 const STRAY = /^[\u2010-\u201f\u2212]|[^\P{Zs} ]|[\p{Cf}\ufffd]/u;
 
-/** Describes the first one, as in `a no-break space (U+00A0)`; null if there is none. */
+/** Describes the first odd character, as in `a no-break space (U+00A0)`; null if there is none. */
 export function oddCharacterIn(text: string): string | null {
   return described(ODD.exec(text)?.[0]);
 }

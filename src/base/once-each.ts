@@ -1,4 +1,4 @@
-/** For warnings that every message of a stream may cause. */
+/** Suppresses repeats of warnings that every message of a stream may cause. */
 
 /** Bounds the texts that are remembered. Further ones are dropped. */
 const TEXTS_MAX = 20;

@@ -10,7 +10,7 @@ const FORMS = 'write 2026-11-20, 20 Nov 2026, today or yesterday';
 /** The start of the day in UTC, or why the text names none. */
 export type ParsedDay = { readonly startMs: number } | { readonly why: string };
 
-/** Whether the text names a day only together with the present one. */
+/** Whether the text names a day relative to today. */
 export function isRelativeDay(text: string): boolean {
   return /^(today|yesterday|今天|昨天)$/.test(text.normalize('NFKC').trim().toLowerCase());
 }
@@ -41,7 +41,7 @@ export function parseDay(text: string, nowMs: number): ParsedDay {
   };
 }
 
-/** `2026-11-20` */
+/** Formats a day as `2026-11-20`. */
 export function dayText(atMs: number): string {
   return new Date(atMs).toISOString().slice(0, 'yyyy-mm-dd'.length);
 }

@@ -70,7 +70,7 @@ export function ambiguityOf(text: string, kind: 'duration' | 'amount'): string |
 /**
  * Refuses `6M`. A caller that cannot be given months passes the text in lower case.
  *
- * @param plainUnitMs of a number without a unit
+ * @param plainUnitMs the unit of a bare number
  */
 export function parseDuration(text: string, plainUnitMs: number): number | null {
   if (ambiguityOf(text, 'duration') !== null) return null;
@@ -87,7 +87,7 @@ export function parseDuration(text: string, plainUnitMs: number): number | null 
   return clean === '' ? null : whole(ms);
 }
 
-/** In bytes. */
+/** @returns the size in bytes */
 export function parseSize(text: string): number | null {
   return quantity(text, SIZE_UNITS_BYTES);
 }

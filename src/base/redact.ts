@@ -40,7 +40,7 @@ export function redact(text: string, known: readonly string[] = []): string {
     .join('\n');
 }
 
-/** The same for a piece of JSON that begins and ends between two members or items. */
+/** Redacts a piece of JSON that begins and ends between two members or items. */
 export function redactJsonPiece(piece: string, known: readonly string[]): string {
   return redactJson(withoutKnown(piece, known));
 }

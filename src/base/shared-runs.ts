@@ -1,7 +1,7 @@
-/** For work that many ask for at once, and whose result must not be older than the question. */
+/** Shares work among concurrent callers, none of which may get a result that is older than its call. */
 
 /**
- * At most one run of `work` is under way. Those who call meanwhile share the next run, which begins when that one has
+ * At most one run of `work` is under way. Calls made meanwhile share the next run, which begins when the current one has
  * ended. So each caller gets the outcome of a run that began after its call.
  */
 export function sharedRuns<T>(work: () => Promise<T>): () => Promise<T> {
@@ -17,7 +17,7 @@ export function sharedRuns<T>(work: () => Promise<T>): () => Promise<T> {
   return () => {
     if (next !== null) return next;
     if (running === null) return begin();
-    // The failure of the running one belongs to its own callers.
+    // A failure of the current run goes only to that run's callers.
     next = running.then(begin, begin);
     return next;
   };

@@ -1,7 +1,7 @@
 /** The progress of a long task of a node, and its wording for people. */
 import { sizeText } from './size-text.ts';
 
-/** Each is described in docs/operations/monitoring.md. The names appear in logs, metrics and JSON. */
+/** Each kind is described in docs/operations/monitoring.md. The names appear in logs, metrics and JSON. */
 export type TaskKind =
   | 'log-scan'
   | 'repair'
@@ -16,7 +16,7 @@ export interface TaskProgress {
   readonly kind: TaskKind;
   readonly unit: 'bytes' | 'entries' | 'chunks' | 'rows' | 'blocks';
   readonly done: number;
-  /** May grow while the task runs; null: unknown. */
+  /** The total may grow while the task runs; null: unknown. */
   readonly total: number | null;
 }
 

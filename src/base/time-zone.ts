@@ -18,7 +18,7 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
-/** @returns for a number of days since 1970, how long before midnight UTC that date begins in the zone */
+/** @returns a function that tells how long before midnight UTC a day (counted from 1970) begins in the zone */
 export function dayLeadsIn(timeZone: string): (day: number) => number {
   const format = formatOf(timeZone);
   const offsetAt = (atMs: number): number => {
@@ -28,7 +28,7 @@ export function dayLeadsIn(timeZone: string): (day: number) => number {
   };
   return (day) => {
     const midnightMs = day * DAY_MS;
-    // Where the clocks change near midnight, it can be skipped or come twice.
+    // Where the clocks change near midnight, midnight can be skipped or occur twice.
     const offsets = [offsetAt(midnightMs - DAY_MS), offsetAt(midnightMs + DAY_MS)];
     return Math.max(...offsets.filter((offsetMs) => offsetAt(midnightMs - offsetMs) >= offsetMs));
   };

@@ -52,7 +52,7 @@ export interface ClusterGatewayOptions {
   > &
     Partial<Pick<OtherGroups, 'hasHadAny'>>;
   readonly clock: Clock;
-  /** As for the gateway: the sends until then go on together. */
+  /** Same as the gateway's option: the sends that arrive before `run` is called are passed on together. */
   readonly soon?: (run: () => void) => void;
   /** Counts a refused send. */
   readonly onRefusal?: (code: BrokerErrorCode) => void;
@@ -160,7 +160,7 @@ export class ClusterGateway implements Gateway {
     });
   }
 
-  /** The leader says what is wrong with it. It must not share a call. */
+  /** An invalid send must not share a call. The leader reports what is wrong with it. */
   async #sendInvalid(request: LoneSend, context: CallContext): Promise<BrokerResponse> {
     try {
       return await this.#call(request, context);
@@ -179,12 +179,12 @@ export class ClusterGateway implements Gateway {
     return this.#router((...asked) => own.call(...asked)).locate(topic, isOrdered, context);
   }
 
-  /** Only the broker group that stored a send recognises its retry, so an old copy must not pass that on. */
+  /** Only the broker group that stored a send recognises its retry, so a stale copy of the state must not redirect one. */
   async #leaderHas(topic: string, context: CallContext): Promise<boolean> {
     const { clock, own } = this.#options;
     const request = { kind: 'topicDescribe', topic } as const;
     const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();
-    // Not `call`, which would count "not found" as a refusal.
+    // `call` is avoided because it would count "not found" as a refusal.
     const call = { request, remainingMs, hops: 0, leaderTerm: Term(0), retried: false };
     const reply = await own.answer(call, context.signal);
     if (reply.kind !== 'failure') return reply.kind === 'answer';
@@ -220,7 +220,8 @@ export class ClusterGateway implements Gateway {
     if (ordered !== null && this.#mayBeElsewhere(ordered)) await this.#learnGroups(ordered);
     const { clock, groupId, others, own } = this.#options;
     const usual = (each: BrokerRequest) => this.#routeAsDeclared(askOwn, each, context);
-    // Whatever the topic: the acknowledgement may reach a group that did not deliver, and has other messages at those offsets.
+    // This applies to every topic: the acknowledgement may reach a group that did not deliver the message, and has others
+    // at those offsets.
     const isClassicPoll = request.kind === 'receive' && request.isClassic === true;
     if (!isClassicPoll && !goesByQueue(own, request)) return usual(request);
     const ask: QueueRouterOptions['ask'] = async (brokerGroup, each, call) =>
@@ -257,7 +258,7 @@ export class ClusterGateway implements Gateway {
     );
   }
 
-  /** null also once the other broker groups are known. */
+  /** The topic of a request for an order home; null for other requests, and once the other broker groups are known. */
   #orderedTopicOf(request: BrokerRequest): string | null {
     const route = this.#options.others.isKnown ? null : routeOf(request);
     return route?.to === 'orderHome' ? route.topic : null;

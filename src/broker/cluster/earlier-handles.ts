@@ -7,7 +7,7 @@ import { issuerOfReceipt } from '../common/receipt-handle.ts';
 /** Bare handles contain no dot. */
 const isNamed = (handle: string): boolean => handle.includes('.');
 
-/** A broker group that is the last one left still has to take its name off such a handle. */
+/** The last remaining broker group still has to remove its name from a named handle. */
 export function hasNamedHandle(request: BrokerRequest): boolean {
   if (request.kind === 'ack') return request.handles.some(isNamed);
   const { handleField } = BROKER_CALLS.formOf(request).routing;
@@ -15,8 +15,8 @@ export function hasNamedHandle(request: BrokerRequest): boolean {
 }
 
 /**
- * Names the issuer of receipt handles from the time when it was alone. Another broker group would find no such delivery, and
- * call the message acknowledged.
+ * Adds the issuer's name to receipt handles from the time when the issuer was the only broker group. Another group would
+ * find no such delivery, and report the message as acknowledged.
  */
 export function withIssuers(request: BrokerRequest, others: readonly string[]): BrokerRequest {
   const named = (handle: string): string => {

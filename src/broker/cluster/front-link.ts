@@ -31,7 +31,7 @@ export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
   } satisfies Partial<Gateway>;
 }
 
-/** For a front process that starts later than the node. */
+/** The whole state, for a front process that starts later than the node. */
 export function wholeCopyOf(state: State, gateway: Gateway): StateUpdate {
   return updateOf(state, gateway.local, null);
 }

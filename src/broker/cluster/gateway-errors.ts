@@ -9,7 +9,7 @@ import { BrokerError, type BrokerRequest } from '../common/broker-api.ts';
 import type { ScopeEnd } from '../common/call-scope.ts';
 import { isExpected } from '../common/leadership-lost.ts';
 
-/** For an abandoned promise: expected errors are dropped, but a bug still ends the process. */
+/** Drops the expected errors of an abandoned promise. A bug still ends the process. */
 export function ignoreExpected(abandoned: Promise<unknown>): void {
   abandoned.catch((error: unknown) => {
     if (!isExpected(error) && !(error instanceof BrokerCallFailure)) throw error;

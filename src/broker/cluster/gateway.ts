@@ -25,15 +25,15 @@ export interface GatewayOptions extends LeaderCallsOptions {
   /** What this node tells clients about itself. */
   readonly ownAddresses: NodeAddresses;
   /**
-   * Runs it when all calls are here that came at the same time: they go on together. Left out: at the end of this turn,
-   * which is when everything that one read of a socket has brought is here.
+   * Calls `run` once all simultaneous calls have arrived, so that they are passed on together. Default: at the end of this
+   * turn, when everything from one socket read has arrived.
    */
   readonly soon?: (run: () => void) => void;
 }
 
 export interface Gateway extends BrokerGateway {
   local: LocalView<TopicDescription> & { readonly nodeId: NodeId };
-  /** As far as this node has applied its log. */
+  /** The topic's layout, as far as this node has applied its log. */
   layout(topic: string): TopicLayout | null;
   hasTopic(topic: string): boolean;
   /** Whether another node is known to lead, whose state may be newer. */
@@ -128,7 +128,7 @@ class GroupGateway implements Gateway {
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     if (request.kind === 'ack') return this.#acks.call(request, context).catch(this.#onFailure);
-    // The batcher counts the refusals of sends: only it knows which are final.
+    // The batcher counts refused sends, because only the batcher knows which refusals are final.
     const onFailure = SEND_LEVELS.has(request.kind) ? throwAsBrokerError : this.#onFailure;
     return this.#calls.run(request, context, NEW_CALL).catch(onFailure);
   }

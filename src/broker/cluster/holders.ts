@@ -28,7 +28,10 @@ export function ownersOf(groupId: string, queues: readonly QueueLayout[]): Reado
   return new Set(queues.map(({ open, owner }) => (open === null ? owner : groupId)));
 }
 
-/** One for each other broker group. Those that have never stored the topic and take no message of it appear to lack it. */
+/**
+ * One route for each other broker group. A group that has never stored the topic, and takes none of its messages, appears
+ * to lack it.
+ */
 export async function routesElsewhere(
   options: HolderOptions,
   topic: string,

@@ -20,14 +20,14 @@ import { OTHER_GROUPS } from '../common/limits.ts';
 
 interface ListedGroup {
   readonly brokerGroup: string;
-  /** Set when it is retired. */
+  /** The group's successor; set when the group is retired. */
   readonly heir: string;
 }
 
 export interface OtherGroupsOptions {
   readonly clusterId: string;
   readonly groupId: string;
-  /** Closed with this object. */
+  /** The client is closed with this object. */
   readonly client: Pick<MqClient, 'askGroup' | 'close'> & {
     readonly directory: Pick<MqClient['directory'], 'groups' | 'forget'>;
   };
@@ -39,7 +39,7 @@ export interface OtherGroupsOptions {
 
 /** What the topic's placement says. */
 export interface RouteHints {
-  /** Only these groups have messages of it. The others are not asked, and appear to lack it. */
+  /** Only these groups have messages of the topic. The others are not asked, and appear to lack the topic. */
   readonly among?: readonly string[];
   readonly closed?: readonly string[];
 }
@@ -47,17 +47,17 @@ export interface RouteHints {
 interface KnownRoute {
   readonly route: Promise<TopicRoute>;
   readonly untilMs: number;
-  /** While the group stays closed, the route holds until then. */
+  /** Expiry time of the route while the group stays closed. */
   closedUntilMs: number;
 }
 
 export class OtherGroups {
   readonly #options: OtherGroupsOptions;
-  /** Those that the name servers have ever listed. */
+  /** All groups that the name servers have ever listed. */
   #seen: readonly string[] = [];
   #names: { listed: readonly ListedGroup[] | undefined; names: readonly string[] } | null = null;
   readonly #raftAddresses = new Map<string, readonly string[]>();
-  /** By group and topic; the oldest first. */
+  /** Cached routes by group and topic, oldest first. */
   readonly #routes = new Map<string, KnownRoute>();
   readonly #bodies = new HeldBodies();
   #timer: Timer | null = null;
@@ -76,7 +76,7 @@ export class OtherGroups {
     this.#timer = this.#options.clock.setTimer(OTHER_GROUPS.pollPeriodMs, () => void this.start());
   }
 
-  /** Sorted. */
+  /** The names of the other broker groups, sorted. */
   get names(): readonly string[] {
     const { groupId, listed: read } = this.#options;
     const listed = read?.();

@@ -58,7 +58,7 @@ export function withStoringGroup<A extends BrokerResponse>(
   return { ...answer, outcomes };
 }
 
-/** The leader copies a plain draft with the sender that is in it. For any other it takes the sender from `clientId`. */
+/** The leader copies a plain draft with the sender that it contains. Other drafts get their sender from `clientId`. */
 function markedDrafts(
   { drafts, sends }: SendDraftsRequest,
   entryGroup: string,

@@ -36,7 +36,7 @@ export class Placement {
     this.#options = options;
   }
 
-  /** This node's broker group first. */
+  /** The broker groups, this node's first. */
   get brokerGroups(): readonly string[] {
     return [this.#options.groupId, ...this.#options.others.names];
   }

@@ -1,4 +1,4 @@
-/** Takes a pull of a fixed queue to the span that has its offset, and on from span to span (ADR-23). */
+/** Routes a pull of a fixed queue to the span that has its offset, and then from span to span (ADR-23). */
 import { QueueOffset } from '../../base/units.ts';
 import type { QueueLayout, TopicLayout } from '../../protocol/topic-layout.ts';
 import type { AnswerTo, CallContext, PullRequest } from '../common/broker-api.ts';
@@ -47,7 +47,7 @@ export async function pullFixed(
       nextBrokerGroup === undefined || isRetired(options, nextBrokerGroup)
         ? undefined
         : { epoch: link.epoch + 1, brokerGroup: nextBrokerGroup };
-    // A span that the catalogue has seen end, and that its group lacks, was lost in a restore.
+    // If the catalogue records a span as ended but its group lacks it, the span was lost in a restore.
     const next =
       detour === 'nextSpan' || detour === 'noSpan' ? (handedOn ?? after(link.epoch)) : undefined;
     if (next !== undefined) {
@@ -83,7 +83,7 @@ async function askSpan(
 }
 
 /**
- * Where a reset or a failover sends the member. A span that it has just read does not count: its offset there may be unsaved.
+ * Where a reset or a failover sends the member. The span that was just read does not count: its offset may be unsaved.
  * @returns null while the reset has not reached all earlier spans
  */
 async function resetTargetOf(
@@ -96,12 +96,12 @@ async function resetTargetOf(
   const pending = chain.findLast(({ isReset }) => isReset);
   if (pending === undefined) return { outcome: 'passed', nextOffset: queueOffset };
   const earlier = chain.filter(({ epoch, min, end }) => epoch < pending.epoch && min < end);
-  // A span that began after the reset never gets it, and is still to be read.
+  // A span that began after the reset is never reset, and is still to be read.
   const isLater = ({ epoch }: ChainSpan) => pending.resetId > 0 && epoch > pending.resetEpoch;
   const { resetId, resetEpoch, resetTo } = pending;
   const missed = earlier.find((span) => !isLater(span) && span.resetId < resetId);
   if (missed !== undefined) {
-    // As the order gate does: the reset may have been interrupted, or lost in a failover.
+    // Repeat the reset, as the order gate does: it may have been interrupted, or lost in a failover.
     const { topic, topicId } = layout.placement;
     const queues = [{ queueId, resetId, resetEpoch, resetTo, isSkipping: false, isPulled: true }];
     await options.ask(
@@ -121,7 +121,7 @@ async function resetTargetOf(
     ({ consumerOffset, end, first, hasOffset }) =>
       hasOffset && consumerOffset < end && (first >= queueOffset || queueOffset > target),
   );
-  // A failover records no reset in the other broker groups. One that the member has never pulled from has no offset.
+  // A failover records no reset in the other broker groups. A group that the member has never pulled from has no offset.
   const unread = chain.find(
     ({ end, hasOffset, min }) => !hasOffset && Math.max(min, queueOffset) < end,
   );

@@ -115,7 +115,7 @@ export async function routeByQueue(
   }
 }
 
-/** null: the own broker group answers, as for a queue that does not exist. */
+/** null: this node's broker group answers, as it does for a queue that does not exist. */
 function routeInTopic(
   options: ChainOptions,
   layout: TopicLayout,
@@ -257,7 +257,7 @@ function statsOf(chain: readonly ChainSpan[], queueId: number, hasGroup: boolean
   };
 }
 
-/** One broker group after the other, so that the answer stays near the size of one group's. */
+/** Asks one broker group after the other, so that the answer stays near the size of one group's. */
 async function findByKey(
   options: ChainOptions,
   { queues }: TopicLayout,

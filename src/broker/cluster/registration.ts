@@ -34,8 +34,8 @@ export const REGISTER_RETRY_DELAY_MS = 1_000;
 export const RECONNECT_DELAY_MS = 100;
 export const REGISTER_TIMEOUT_MS = 1_000;
 /**
- * A registration carries all topics. For every so many it gets 1 ms more time, and a change of topics waits 1 ms longer
- * after it. Without that pause, creating many topics would cost the square of their number.
+ * A registration carries all topics. For each multiple of this count it gets 1 ms more time, and a following change of
+ * topics waits 1 ms longer. Without that pause, the cost of creating many topics would be quadratic.
  */
 export const TOPICS_PER_PAUSE_MS = 50;
 
@@ -54,7 +54,7 @@ export interface RegistrationOptions {
     'status' | 'state' | 'leadership' | 'onLeadership' | 'onRoleChange' | 'onApplied'
   >;
   readonly addresses: NodeAddresses;
-  /** `host:port` of each; none is legal and means that nothing is registered. */
+  /** `host:port` of each name server. With an empty list, nothing is registered. */
   readonly nameServers: readonly string[];
   readonly clock: Clock;
   /** Left out: no clients of RocketMQ 4 are served. */
@@ -76,7 +76,7 @@ export interface RegistrationOptions {
   readonly connect?: (address: string) => NameServer;
 }
 
-/** Emitted on a change, not at each attempt. */
+/** Events are emitted on a change, not at each attempt. */
 export type RegistrationEvent =
   | { readonly kind: 'nameServerReached'; readonly nameServer: string }
   | { readonly kind: 'nameServerLost'; readonly nameServer: string; readonly why: string }
@@ -93,13 +93,13 @@ export type RegistrationEvent =
     };
 
 export interface RunningRegistration {
-  /** By the last answer of each name server; undefined: none knows two histories of this group. */
+  /** The conflict in the name servers' last answers; undefined: none knows two histories of this group. */
   nameConflict(): NameConflict | undefined;
   /** The name servers that have not answered the last registration. */
   unreached(): readonly string[];
   /** A name server serves this history of the group, and none refuses it. */
   isServed(): boolean;
-  /** From now on it registers with these name servers, and leaves the routes of the others. */
+  /** Registers with these name servers from now on, and leaves the routes of the others. */
   moveTo(addresses: readonly string[]): void;
   /** Takes the node out of the routes, best effort, within a second. */
   close(): Promise<void>;
@@ -190,7 +190,7 @@ class Sequence {
 
 /** Registration with one name server. */
 class Link {
-  /** Told to the name server, which forgets it when it restarts. */
+  /** The standing is sent to the name server, which forgets it at a restart. */
   standing: Standing = 'new';
   /** A description of the name conflict; empty if there is none. */
   conflict = '';
@@ -201,7 +201,7 @@ class Link {
   /** Something changed while a call was under way. */
   #changed = false;
   #timer: Timer | null = null;
-  /** Runs after the start of a registration with many topics. */
+  /** Delays changes of topics after the start of a registration with many topics. */
   #pause: Timer | null = null;
   #hasNewTopics = false;
   #reached: boolean | null = null;
@@ -290,7 +290,7 @@ class Link {
     }
     if (outcome.kind === 'historyRefused') {
       if (outcome.isReplaced) this.#options.onReplaced?.(replacedText(registration));
-      // So that the first success is logged.
+      // Reset, so that the first success is logged.
       this.#reached = null;
       this.#noteConflict('refused', historyRefusalText(registration, outcome.served));
       return REGISTER_RETRY_DELAY_MS;

@@ -13,7 +13,7 @@ import type { User } from '../common/views.ts';
 
 interface History {
   readonly user: User;
-  /** Versions of the rules that allow nothing more than the present ones, which come last. */
+  /** Versions of the rules that allow nothing more than the current version, which comes last. */
   readonly accepted: readonly number[];
 }
 
@@ -36,7 +36,7 @@ export class RuleVersions {
     });
   }
 
-  /** A temporary error: the caller's node gives the final refusal once it has the change. null: all decisions stand. */
+  /** Returns a temporary error; the caller's node gives the final refusal once it has the change. null: all decisions stand. */
   objectionTo(authorizedUsers: readonly AuthorizedUser[]): BrokerError | null {
     const outdated = authorizedUsers.find((authorizedUser) => !this.#stands(authorizedUser));
     return outdated === undefined ? null : rightsChanged(outdated);

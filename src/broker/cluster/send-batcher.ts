@@ -1,5 +1,5 @@
 /**
- * The one way of every send from this node to a leader (ADR-15). The sends of a turn leave in one request for each broker
+ * Carries every send from this node to a leader (ADR-15). The sends of a turn leave in one request for each broker
  * group, and each gets its own outcome. A send follows the refusal of a group that is closed or has handed over its queue.
  *
  * Invariant: the sends of a queue reach its leader in the order in which they came here, whatever their kind or size. They
@@ -31,7 +31,7 @@ import { type Lane, type QueuedSend, SendLanes, type SpreadKey } from './send-la
 export interface SendBatcherOptions {
   readonly groupId: string;
   readonly clock: Clock;
-  /** Runs it when all sends are here that came at the same time. */
+  /** Calls `run` once all simultaneous sends have arrived. */
   readonly soon: (run: () => void) => void;
   readonly layout: (topic: string) => TopicLayout | null;
   /** Whether ordered messages may belong to another broker group than the rest of their topic. */
@@ -52,9 +52,9 @@ interface Share {
 }
 
 interface Target {
-  /** null: it has to be located. */
+  /** null: the broker group has yet to be located. */
   readonly brokerGroup: string | null;
-  /** The lanes of the call may have others on their way. */
+  /** The lanes of this call may have other calls in flight. */
   readonly mayOverlap: boolean;
   readonly isFixed: boolean;
 }
@@ -206,7 +206,7 @@ export class SendBatcher {
     return { brokerGroup, mayOverlap: false, isFixed: false };
   }
 
-  /** Waits for the calls that the topic made while it was spread: their sends may come back. */
+  /** Waits for the calls that were made while the topic was spread: their sends may come back. */
   #moveToQueues(topic: string, layout: TopicLayout): void {
     const lanes = this.#lanes.spreadOf(topic);
     if (lanes.some(({ openCount }) => openCount > 0)) return;
@@ -300,12 +300,15 @@ export class SendBatcher {
     if (!isOfQueue) for (const each of this.#lanes.spreadOf(lane.topic)) this.#wake(each);
   }
 
-  /** For a spread topic, whose closed broker group names an open one for each message. After a few hops it begins again. */
+  /**
+   * Redirects a send of a spread topic: a closed broker group names an open one for each message. After a few hops the
+   * send starts over.
+   */
   #follow(from: Lane, queued: QueuedSend, { brokerGroup, queueId }: Elsewhere): void {
     const { topic } = queued.send;
     if (brokerGroup !== '' && queued.hopCount++ < LIMITS.hopsMax) {
       queued.fixedId = queueId === undefined ? undefined : '';
-      // In another lane it could be overtaken by those that wait behind it.
+      // In another lane, the send could be overtaken by those that wait behind it.
       const staysInLane = from.key === 'orderHome' && queueId === undefined;
       if (staysInLane) from.hint = { brokerGroup, epoch: 0 };
       this.#join(staysInLane ? from : this.#lanes.of(topic, `@${brokerGroup}`), queued);
@@ -317,7 +320,7 @@ export class SendBatcher {
     this.#pause(lane);
   }
 
-  /** Without a newer owner the lane waits, and begins again at the one that this node knows. */
+  /** Without a newer owner, the lane waits and then starts again at the owner that this node knows. */
   #redirect(lane: Lane, newer: Owner | null): void {
     if (newer !== null && newer.epoch !== lane.hint?.epoch) lane.hopCount++;
     lane.hint = lane.hopCount > LIMITS.hopsMax && lane.hint !== null ? null : newer;

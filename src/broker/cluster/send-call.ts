@@ -129,7 +129,7 @@ function shortResultsOf(
   return results;
 }
 
-/** For 0.2.0, which knows `sendEach`, and 0.1.0, which does not. */
+/** Calls a leader of version 0.2.0, which knows `sendEach`, or 0.1.0, which does not. */
 async function callDecoded(sends: readonly Send[], ask: Ask): Promise<readonly SendResult[]> {
   try {
     if (sends.length > 1)

@@ -5,12 +5,12 @@ import type { BrokerError, EncodedSend, Owner } from '../common/broker-api.ts';
 
 export interface QueuedSend {
   readonly send: EncodedSend;
-  /** Rises in the order of arrival. */
+  /** The number rises in the order of arrival. */
   readonly number: number;
-  /** As in a drafted send. */
+  /** The id of the fixed topic, as in a drafted send; empty: any id. */
   fixedId: string | undefined;
   hopCount: number;
-  /** Why its last try did not end it. */
+  /** Why the last try did not end the send. */
   refusal: BrokerError | null;
   /** A leader has declined the send, so the next call must use the form that gives a reason. */
   isDeclined: boolean;
@@ -25,14 +25,14 @@ export interface Lane {
   readonly key: number | SpreadKey;
   waiting: QueuedSend[];
   isSorted: boolean;
-  /** Sends on their way. */
+  /** The number of sends in flight. */
   openCount: number;
-  /** All of them went to this node's own broker group, and none has come back. */
+  /** All sends in flight went to this node's own broker group, and none has come back. */
   mayOverlap: boolean;
-  /** A newer owner of the fixed queue, or another order home, than this node knows. */
+  /** An owner of the fixed queue, or an order home, that is newer than the one this node knows. */
   hint: Owner | null;
   hopCount: number;
-  /** Counted since the lane's last outcome. */
+  /** Pauses since the lane's last outcome. */
   pauseCount: number;
   pause: Timer | null;
 }

@@ -8,9 +8,9 @@ import type { Term } from '../../base/units.ts';
 export interface SendTurn {
   before: SendTurn | null;
   after: SendTurn | null;
-  /** The term to whose leader the call is on its way. null: it waits. */
+  /** The term of the leader that the call was sent to; null while the call waits. */
   term: Term | null;
-  /** Ends its wait. It goes on in a later microtask. */
+  /** Ends the call's wait. The call continues in a later microtask. */
   wake: (() => void) | null;
 }
 

@@ -22,7 +22,7 @@ export type ChainSpan = SpanState &
   NonNullable<SpanState['pulling']> & { readonly brokerGroup: string };
 
 export interface Chains {
-  /** By epoch. */
+  /** The spans, ordered by epoch. */
   readonly spans: readonly ChainSpan[];
   readonly silent: ReadonlyMap<string, BrokerError>;
 }
@@ -86,7 +86,7 @@ export async function chainsOf(
       return found.map(({ to }) => to);
     } catch (error) {
       if (!(error instanceof BrokerError) || error.code === 'illegalGroup') throw error;
-      // Never `topicNotFound`: a client would take it for "no offset", and skip to the end.
+      // The error must not be `topicNotFound`: a client would take that for "no offset", and skip to the end.
 
       silent.set(brokerGroup, brokerError('spanSilent', { brokerGroup, topic, why: error }));
       return [];
@@ -101,7 +101,7 @@ export function whole({ spans, silent }: Chains): readonly ChainSpan[] {
   return spans;
 }
 
-/** The span in which this offset lies: the first where it is not at the end, else the last. */
+/** The span that holds the named offset: the first span whose offset is before its end, else the last span. */
 export function firstUnfinished(
   chain: readonly ChainSpan[],
   name: 'min' | 'atTime' | 'consumerOffset',

@@ -33,7 +33,7 @@ export class WholeCluster {
     this.#options = options;
   }
 
-  /** Sorted by name. */
+  /** The broker groups, sorted by name. */
   get groups(): readonly string[] {
     const { groupId, others } = this.#options;
     return [groupId, ...others.names].sort();

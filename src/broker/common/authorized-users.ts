@@ -6,7 +6,7 @@ import type { AccessRule, User } from './views.ts';
 const known = new WeakMap<User, Map<string, AuthorizedUser>>();
 
 /**
- * The same object for the same arguments.
+ * Returns the same object for the same arguments.
  * @param sealedSecret the secret that the caller has proved; empty for a certificate
  */
 export function authorizedUserOf(user: User, sealedSecret: string): AuthorizedUser {
@@ -19,7 +19,7 @@ export function authorizedUserOf(user: User, sealedSecret: string): AuthorizedUs
   return authorizedUser;
 }
 
-/** The same on every replica. */
+/** The text is the same on every replica. */
 export function userText({ user, sealedSecret, isSuper, isEnabled, rules, oldSecrets = [] }: User) {
   const old = oldSecrets.map((each) => [each.sealedSecret, each.validUntilMs]);
   return JSON.stringify([user, sealedSecret, isSuper, isEnabled, rules.map(ruleText), old]);
@@ -43,7 +43,7 @@ function ruleText({ resource, pattern, isDenied, sources, actions }: AccessRule)
   return JSON.stringify([resource, pattern, isDenied, sources, actions]);
 }
 
-/** For a call that is made for several callers. undefined: none of them needed authorization. */
+/** The users of a call that is made for several callers; undefined if no caller needed authorization. */
 export function distinctAuthorizedUsers(
   contexts: readonly Pick<CallContext, 'authorizedUsers'>[],
 ): readonly AuthorizedUser[] | undefined {

@@ -38,7 +38,7 @@ export interface LocalView<Topic = TopicView> {
 
 /** The deadline and cancellation of a call. */
 export interface CallContext {
-  /** On the monotonic clock of this node. */
+  /** The deadline, on the monotonic clock of this node. */
   readonly deadlineAtMonotonicMs: number;
   /** Aborted when the client has gone away. */
   readonly signal: AbortSignal;
@@ -55,7 +55,10 @@ export interface EncodedSend {
   readonly drafts: Uint8Array;
   readonly drafted: DraftedSend;
   readonly quotaUser: string | undefined;
-  /** Where the id lies, if the classic port wrote it straight from its frame and in ASCII. The receipt of a new message may then lack the id. */
+  /**
+   * Position of the id, if the classic port wrote the draft straight from its frame and in ASCII. The receipt of a new
+   * message may then lack the id.
+   */
   readonly plainId: ByteRange | null;
   readonly context: CallContext;
   /** Called once. */
@@ -68,7 +71,7 @@ export interface EncodedSend {
  */
 export interface BrokerGateway {
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse>;
-  /** As `call` with a `send`, and in one order with those, but without a promise. Omitted: another process has the batcher. */
+  /** Like `call` with a `send`, and ordered with such calls, but without a promise. Omitted: another process has the batcher. */
   send?: (send: EncodedSend) => void;
   local: LocalView;
   /** Creates a topic that a client has asked for, in one broker group of the cluster. */

@@ -4,7 +4,7 @@ import { brokerError } from '../../protocol/failures/errors.ts';
 import type { AnswerTo, BrokerRequest } from './broker-api.ts';
 
 export interface BrokerGroups {
-  /** Sorted by name, with this node's own. */
+  /** The broker groups, including this node's, sorted by name. */
   readonly groups: readonly string[];
   /** Asks the name servers again. @returns false while none has answered, so that `groups` may lack some */
   refresh?(): Promise<boolean>;

@@ -14,7 +14,7 @@ export interface ScopeOptions {
   readonly callerSignal: AbortSignal;
   /** Runs once, with `dispose`. */
   readonly onDispose: () => void;
-  /** Asked at every change of leadership. */
+  /** Called at every change of leadership; false ends the scope as `moved`. */
   readonly isStillRight: () => boolean;
 }
 
@@ -22,7 +22,7 @@ export interface ScopeOptions {
 export const NEVER: AbortSignal = new AbortController().signal;
 
 export class CallScope {
-  /** Created on first use: it costs more than the rest of a send's bookkeeping. */
+  /** The controller is created on first use: it costs more than the rest of a send's bookkeeping. */
   #controller: AbortController | null = null;
   readonly #options: ScopeOptions;
   readonly #timer: Timer;

@@ -5,7 +5,7 @@ import { CLIENT_LIST } from './limits.ts';
 
 export type ClientList = AnswerTo<ClientListRequest>;
 
-/** With all its topics. */
+/** A client with all its topics. */
 export type ConnectedClient = Omit<ListedClient, 'topicCount' | 'node'>;
 
 export function clientListOf(

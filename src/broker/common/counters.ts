@@ -6,7 +6,7 @@ import { Traffic } from './traffic.ts';
 export interface BrokerCounters {
   /** Messages stored. */
   sent: number;
-  /** Messages that their producer had sent before; the first outcome was answered. */
+  /** Messages that their producer had sent before, and that were answered with the first outcome. */
   sentDuplicates: number;
   /** Classic sends that this node answered with the receipt of an earlier send. */
   classicRetries: number;
@@ -24,7 +24,7 @@ export interface BrokerCounters {
   renewed: number;
   /** Messages that retention took from the queues, as decided here. */
   expired: number;
-  /** Deliveries of such messages that nobody had acknowledged. */
+  /** Unacknowledged deliveries of expired messages. */
   expiredInFlight: number;
   /** Messages delivered at their time. */
   deliveredLater: number;

@@ -35,7 +35,7 @@ const NO_PLACE = { queueId: ANY_QUEUE, queueOffset: QueueOffset(0), storeTimesta
 
 export interface SentMessage {
   readonly message: OutgoingMessage;
-  /** null if the request does not say who sends. */
+  /** null if the request does not name its sender. */
   readonly sender: string | null;
 }
 
@@ -86,8 +86,9 @@ export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
 }
 
 /**
- * Whether the drafts of another process may share a call: they are the records of one send, which begins with the one
- * topic that access control has authorized. @throws BrokerError when the bytes are not records
+ * Whether the drafts from another process may share a call. They must be the records of one send, and begin with the one
+ * topic that access control has authorized.
+ * @throws BrokerError when the bytes are not records
  */
 export function isOneSend({ topics, drafts, sends }: SendDraftsRequest): boolean {
   const layouts = layoutsOf(viewOf(drafts));
@@ -97,7 +98,7 @@ export function isOneSend({ topics, drafts, sends }: SendDraftsRequest): boolean
   return String.fromCharCode(...name) === topics[0];
 }
 
-/** @param drafts of one send; they are records, but need not be valid */
+/** @param drafts the drafts of one send; they are records, but need not be valid */
 export function queueKeysOf(drafts: Uint8Array, { queueId, isOrdered }: DraftedSend): QueueKeys {
   if (queueId !== undefined) return { queueId, messageGroup: undefined, messageId: '' };
   const first = messageLayoutAt(viewOf(drafts), 0);
@@ -115,7 +116,7 @@ export function decodeDraft(drafts: DataView, layout: MessageLayout): SentMessag
   return { message: Object.assign(contentsOf(stored), { isTraced }), sender };
 }
 
-/** For a leader that takes no drafts, and for traces. @throws BrokerError messageCorrupted */
+/** Decodes a send for a leader that takes no drafts, and for traces. @throws BrokerError messageCorrupted */
 export function decodeEncodedSend({ drafts, drafted, plainId, quotaUser }: EncodedSend): Send {
   const view = viewOf(drafts);
   const layouts = layoutsOf(view);
@@ -137,7 +138,7 @@ export function decodeSend(
   return { messages, clientId, queueId };
 }
 
-/** Unlike `contentsOf` alone, it keeps all that `storedMessageOf` needs to write the same record again. */
+/** Unlike `contentsOf` alone, this keeps all that `storedMessageOf` needs to write the same record again. */
 function messageOf(stored: StoredMessage, firstCheckAfterMs: number | undefined): OutgoingMessage {
   const { properties } = stored;
   const numberOf = (name: string) =>

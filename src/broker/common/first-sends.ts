@@ -7,7 +7,7 @@ import { entryNodeIn, originOf } from './message-identity.ts';
 
 type Duplicate = Omit<SendReceipt, 'duplicate'>;
 
-/** The first message stands for a batch. @param entry ends with the mark of the node that took it, if it has one */
+/** The first message stands for a batch. @param entry ends with the mark of the node that took the send, if there is one */
 export function nameOfSend(
   sent: Pick<OutgoingMessage, 'messageId' | 'bornHost' | 'bornTimestampMs'>,
   entry: string,
@@ -24,9 +24,9 @@ export function nameOfFirstSend(duplicate: Duplicate): string {
 }
 
 /**
- * The key under which the nodes of `teller` remember a receipt that a node of `ownGroup` has got. The logs of broker groups
- * have the same offsets, so those of other groups are shifted. If two keys meet, a retry is stored twice; one copy with two
- * keys would lose a message.
+ * The key under which the nodes of `teller` remember a receipt that a node of `ownGroup` has received. The logs of broker
+ * groups have the same offsets, so the offsets of other groups are shifted. If two keys collide, a retry is stored twice;
+ * one copy with two keys would lose a message.
  */
 export function toldKeyOf(receipt: Duplicate, ownGroup: string, teller = ownGroup): PhysicalOffset {
   const { physicalOffset, brokerGroup = ownGroup } = receipt;
@@ -35,7 +35,7 @@ export function toldKeyOf(receipt: Duplicate, ownGroup: string, teller = ownGrou
   return PhysicalOffset((physicalOffset % 2 ** 52) + shift);
 }
 
-/** The broker group at which the first send entered the cluster. null: a node of an older version has not said it. */
+/** The broker group at which the first send entered the cluster; null if a node of an older version did not report it. */
 export function tellerOf({ brokerGroup, entryGroup }: Duplicate, ownGroup: string): string | null {
   if (entryGroup === undefined) return brokerGroup === undefined ? ownGroup : null;
   return entryGroup.split('/')[0] || (brokerGroup ?? ownGroup);

@@ -1,7 +1,7 @@
 /**
  * A classic consumer names a queue by broker name and id. When a spread topic becomes fixed, only the home's name stays.
- * When a home retires, its name leads to its successor, for all topics. Until its route is new, a member still comes with the
- * queues of the former names, and with their offsets. Taken for another queue, those would repeat or skip messages.
+ * When a home retires, its name leads to its successor, for all topics. Until a member refreshes its route, it still uses
+ * the queues and offsets of the former names. Applied to another queue, those offsets would repeat or skip messages.
  */
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import { BrokerError } from './broker-api.ts';

@@ -17,10 +17,10 @@ export interface ForwardTransport {
   close(): void;
 }
 
-/** After so many unary calls the stream is tried again: the node may have been upgraded. */
+/** After this many unary calls the stream is tried again: the node may have been upgraded. */
 const UNSUPPORTED_CALLS = 1_000;
 
-/** Keeps connections to each address it was asked for: those of the members of the group. */
+/** Keeps connections to each address that it has called; these are the members of the group. */
 export function createGrpcForwardTransport(): ForwardTransport {
   const nodes = new Map<string, NodeCalls>();
   return {

@@ -9,11 +9,11 @@ export const FRESHNESS = {
   holdMsMax: 1_000,
   /** Before a user is refused, the catalogue gets this long to answer. */
   catalogueHoldMsMax: 500,
-  /** Each holds its request in memory. Further ones count as unconfirmed at once. */
+  /** Each held request stays in memory. Further ones count as unconfirmed at once. */
   heldRequestsMax: 4_096,
   /** A node is caught up if it applies the leader's position within this time of asking for it. */
   caughtUpMsMax: 2_000,
-  /** Readiness lapses without a further proof. Three periods of a node without a cluster key. */
+  /** Readiness lapses after this time without a further proof: three periods of a node without a cluster key. */
   caughtUpForMs: 15_000,
   /** Versions of a user's rules that the leader still accepts because rights were only added since. */
   formerVersionsMax: 64,
@@ -23,20 +23,20 @@ export const FRESHNESS = {
 export interface AccessLease {
   /** Until then the copy decides every request. */
   readonly untilMs: number;
-  /** Until then it decides the reads that a node serves without a leader. */
+  /** Until then the copy decides the reads that a node serves without a leader. */
   readonly readsUntilMs: number;
   /** Until then the broker group's copy of the catalogue counts as current. */
   readonly catalogueUntilMs: number;
   /** The catalogue has not answered within `staleMsMax`, so it may have users that this node lacks. */
   readonly isCatalogueSilent: boolean;
-  /** No leader can confirm a copy, and this node knows of nothing that it lacks. */
+  /** No leader can confirm a copy, and this node is not aware of missing any change. */
   readonly isBestKnown: boolean;
 }
 
-/** `cluster`: also the catalogue, which may have a user or a secret that this broker group has not copied yet. */
+/** `cluster` includes the catalogue, which may have a user or a secret that this broker group has not copied yet. */
 export type Scope = 'group' | 'cluster';
 
 export interface Freshness extends AccessLease {
-  /** Each of its waits is bounded. @returns whether the copy has everything that was acknowledged in the scope before the call */
+  /** Every wait is bounded. @returns whether the copy has everything that was acknowledged in the scope before the call */
   confirm(scope: Scope): Promise<boolean>;
 }

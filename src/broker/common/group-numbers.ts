@@ -1,6 +1,6 @@
 /**
- * Classic clients have no room for the name of a broker group in what they hand back, so its number stands for it: in
- * physical offsets, and in the handles of POP.
+ * Classic clients have no room for a broker group's name in the values that they send back, so the group's number stands
+ * for it in physical offsets and in POP handles.
  */
 import {
   nameHandle,
@@ -22,7 +22,7 @@ interface ListedGroup {
   readonly heir: string;
 }
 
-/** 0 means the asked group. Another group without a number gets one that leads nowhere. */
+/** 0 means the asked group. Any other group without a number gets a number that matches no group. */
 export function numberOf({ groupId, listed }: Numbering, brokerGroup: string): number {
   const number = listed(brokerGroup)?.number ?? (brokerGroup === groupId ? 0 : Infinity);
   return Math.min(number, UNKNOWN_GROUP_NUMBER);

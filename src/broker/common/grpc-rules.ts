@@ -1,5 +1,5 @@
 /**
- * What RocketMQ's proxy demands of gRPC producers, beyond send-validation.ts. Its brokers demand none of it, so classic
+ * The rules of RocketMQ's proxy for gRPC producers, beyond send-validation.ts. RocketMQ's brokers have none, so classic
  * producers and the command line are exempt, and consumers of both protocols can receive messages that break these rules.
  */
 

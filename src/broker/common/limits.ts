@@ -16,7 +16,7 @@ export const MESSAGE_LIMITS = {
   messageGroupSizeBytesMax: 63,
   /** RocketMQ's longest time until the first check of a transaction. */
   firstCheckMsMax: 60 * 60 * 1_000,
-  /** All texts of the producer, with their separators. The broker adds up to 3.7 KiB; a record holds 32. */
+  /** All texts of the producer, with their separators. The broker adds up to 3.7 KiB; a record holds 32 KiB. */
   separatedSizeBytesMax: 28_800,
   /** All properties of a record that no producer sent. Retries and dead letters add some, up to the format's 32 KiB. */
   storedPropertiesSizeBytesMax: 30 * KIB,
@@ -42,7 +42,7 @@ export const NAME_LIMITS = {
 
 export const METADATA_LIMITS = {
   queueCountMax: 1024,
-  /** Per topic. Each priority has its own queue, and each poll looks at all queues. */
+  /** Priorities per topic. Each priority has its own queue, and each poll looks at all queues. */
   prioritiesMax: 64,
   maxAttemptsMax: 1000,
   /** A shorter delay before a second attempt would be a busy loop in the consumer. */
@@ -88,7 +88,7 @@ export const CONSUME_LIMITS = {
   tagsPerFilterMax: 128,
   /** Queue units that one poll scans before it saves its progress in the log. */
   scannedUnitsMax: 4_096,
-  /** Long polls at the leader. Each holds its request, and with a filter in SQL what it found: `foundMax` twice, about 0.7 MB. */
+  /** Long polls at the leader. Each holds its request and, with an SQL filter, its results: `foundMax` twice, about 0.7 MB. */
   pollsMax: 10_000,
   /** An empty answer is sent this long before the caller's deadline. */
   answerMarginMs: 200,
@@ -120,11 +120,11 @@ export const PULL_LIMITS = {
 export const READERS = {
   /** Broadcasting members in all topics, and deleted topics, that are remembered for one consumer group. */
   perGroupMax: 4_096,
-  /** A start time from another broker group counts as this much earlier. `check` warns of a quarter of it. */
+  /** A start time from another broker group counts as this much earlier. `check` warns at a quarter of this skew. */
   clockSkewMs: 2_000,
   /** A classic client that has heard "no offset" asks where to start within this time. */
   startQuestionMs: 10_000,
-  /** So often a broadcasting member's start in a queue is checked again: the feature level may have risen. */
+  /** How often a broadcasting member's start in a queue is checked again: the feature level may have risen. */
   recheckMs: 60_000,
 } as const;
 
@@ -169,13 +169,13 @@ export const FOUND = {
 
 /** Limits for queue locks: one member consumes a locked queue alone. */
 export const QUEUE_LOCKS = {
-  /** RocketMQ's. Members trust a lock for 30 s and renew it every 20 s. */
+  /** RocketMQ's value. Members trust a lock for 30 s and renew it every 20 s. */
   lockMs: 60_000,
   /** A lock with more time left than this is not renewed, which saves an entry. */
   renewBelowMs: 35_000,
-  /** Clients learn the successor of a broker name within 30 s, and a lock from just before that lasts its time. */
+  /** Clients learn the successor of a broker name within 30 s, and a lock taken just before that lasts its full time. */
   handOverMs: 90_000,
-  /** For the retired group's answer. Members wait 1 s for a lock. */
+  /** Timeout for the retired group's answer. Members wait 1 s for a lock. */
   handOverCallMs: 500,
 } as const;
 
@@ -207,7 +207,7 @@ export const RESET = {
   nowMsMax: 5_000,
   /** Retries that one entry skips. */
   batchCountMax: 256,
-  /** For a call to another broker group that has spans of the queue. */
+  /** Timeout of a call to another broker group that has spans of the queue. */
   callMs: 10_000,
 } as const;
 
@@ -230,7 +230,7 @@ export const SUBSCRIPTION_TELLING = {
   perCallMax: 256,
   /** Consumers that start together share a call. */
   gatherMs: 50,
-  /** The pause before what was missed is told again is this share of the time since the last news, within these bounds. */
+  /** The pause before a missed notice is repeated is this share of the time since the last news, within these bounds. */
   pauseShare: 0.05,
   pauseMsMin: 500,
   pauseMsMax: 30_000,
@@ -238,7 +238,7 @@ export const SUBSCRIPTION_TELLING = {
 
 /** Limits for messages that a pulling consumer failed to consume. */
 export const SEND_BACK = {
-  /** RocketMQ's: 10 s after the first attempt, then one level more with each. */
+  /** RocketMQ's value: 10 s after the first attempt, then one level more with each attempt. */
   firstDelayLevel: 3,
   /** Retries that clients request by default. */
   retriesMaxOfClients: 16,
@@ -319,7 +319,7 @@ export const SUBSCRIPTIONS = {
 export const RETENTION = {
   /** A segment is deleted at most this long after it has expired. */
   checkPeriodMs: 10_000,
-  /** Queues that lose messages by one entry. Each reads and rewrites a page of the database that may not be cached. */
+  /** Queues that lose messages in one entry. Each reads and rewrites a page of the database that may not be cached. */
   queuesPerEntryMax: 32,
   /** The pause after such an entry, so that one commit of the database takes the rows of at most 25 of them. */
   entryPauseMs: 20,
@@ -330,7 +330,7 @@ export const RETENTION = {
    * would never end.
    */
   carriedShareMax: 0.5,
-  /** Held messages whose sizes are summed for that; the rest is estimated from them. */
+  /** Held messages whose sizes are summed to find that share; the rest is estimated from them. */
   weighedHoldsMax: 4_096,
   /** Unconsumed messages are reported this long before they expire: an operator who looks once a day sees them. */
   warningMs: 24 * 60 * 60 * 1_000,
@@ -338,15 +338,18 @@ export const RETENTION = {
   usualWaitShare: 0.1,
   /** Longer than the usual time between two scrapes of the metrics, so that they never wait for a long scan. */
   outlookOutdatedMsMax: 120_000,
-  /** Topics and queues of consumer groups that the outlook reads at once, so that the first refusal of a full disk names who holds it. */
+  /**
+   * Topics and consumer group queues that the outlook reads at once, so that the first refusal of a full disk can
+   * name who holds the space.
+   */
   outlookFirstStepCount: 256,
 } as const;
 
 /** Limits of the lite topics of one topic, and of their subscriptions. */
 export const LITE_LIMITS = {
-  /** RocketMQ's. */
+  /** RocketMQ's value. */
   nameSizeBytesMax: 64,
-  /** Each has a row on every replica, and one in memory for each group that has not consumed its messages. */
+  /** Each lite topic has a row on every replica, and one in memory for each group that has not consumed its messages. */
   topicsMax: 100_000,
   /** Limit for all consumers together, the same as in RocketMQ. */
   subscriptionsMax: 100_000,
@@ -399,7 +402,7 @@ export const RECENT_SENDS = {
 
 /** How the classic port tells a retry from a message that is sent again on purpose. */
 export const CLASSIC_REPEATS = {
-  /** Clients wait 3 s for an answer. Only `classic-repeats: drop` takes a later one for doubtful. */
+  /** Clients wait 3 s for an answer. Only `classic-repeats: drop` treats a later answer as doubtful. */
   patienceMs: 2_700,
   /** An application may repeat a failed send once its route is new, which takes up to 30 s. */
   retryMs: 60_000,
@@ -412,13 +415,13 @@ export const CLASSIC_REPEATS = {
   keptMs: 120_000,
   /** Receipts that a second send has asked for. */
   contestedMax: 65_536,
-  /** Sends that got no OK. The retry of one that is forgotten is stored again. */
+  /** Sends that got no OK. If one is forgotten, its retry is stored again. */
   unansweredMax: 65_536,
   /** Sends that the connections of a node remember together. A power of two; 12 bytes each. */
   latestSendsMax: 2 ** 16,
   /** How long a queue waits at the leader for the fate of a first answer. */
   checkMs: 200,
-  /** The same for `hurriedMs` after such a wait was in vain. */
+  /** The shorter wait that applies for `hurriedMs` after such a wait was in vain. */
   hurriedCheckMs: 20,
   hurriedMs: 5_000,
 } as const;
@@ -474,15 +477,15 @@ export const OTHER_GROUPS = {
   pollPeriodMs: 10_000,
   /** A cached topic route of another group expires after this time. */
   routeAgeMsMax: 2_000,
-  /** The same for a group that is closed for the topic and has never stored it. */
+  /** The expiry of a route from a group that is closed for the topic and has never stored it. */
   unusedRouteAgeMs: 30_000,
   routeCallMs: 1_000,
-  /** For another group's part of the description of a fixed topic. */
+  /** Timeout for another group's part of the description of a fixed topic. */
   partCallMs: 2_000,
   routesMax: 10_000,
   /** Time that a poll waits in one group before it tries the next. */
   pollMs: 500,
-  /** The same in the only group that has messages of a placed topic. A move may add another. */
+  /** Time that a poll waits in the only group that has messages of a placed topic. A move may add another group. */
   lonePollMs: 2_000,
   /** Extra time for the answer to such a poll; then the next group is asked. */
   pollSlackMs: 2_000,
@@ -490,18 +493,18 @@ export const OTHER_GROUPS = {
 
 /** Sends and held messages whose queue is in another broker group. */
 export const MOVED_SENDS = {
-  /** Pause of a queue whose owner is not ready. It doubles up to the second. */
+  /** Pause of a queue whose owner is not ready. It doubles up to `pauseMsMax`. */
   pauseMsMin: 5,
   pauseMsMax: 160,
   /** Broker groups that one send is passed through without a pause. */
   hopsMax: 4,
   /** Longer than the de-duplication window, in which a new owner may refuse one send and store the next. */
   settlingMs: 11 * 60 * 1_000,
-  /** One call to an owner. A send with time left is then tried again, wherever its queue is by then. */
+  /** Timeout of one call to an owner. A send with time left is then tried again, wherever its queue is by then. */
   callMs: 12_000,
   /** How long an earlier owner has to say whether it knows a message: longer than an election. */
   questionMs: 10_000,
-  /** The same for a closed group and a classic send, whose client waits 3 s. */
+  /** How long a closed group has to answer that question for a classic send, whose client waits 3 s. */
   closedQuestionMs: 2_000,
   /** How long a closed group is asked about classic sends: their retries follow within a minute. */
   closedAskedMs: 120_000,
@@ -533,9 +536,9 @@ export const STANDBYS = {
 
 /** Counting messages by topic and consumer group. */
 export const TRAFFIC = {
-  /** Topics; and as many pairs of a consumer group with a topic. */
+  /** Topics that are counted; the same limit applies to pairs of consumer group and topic. */
   countedMax: 20_000,
-  /** Both kinds together, kept for a day. A busy one takes about 2 KiB. */
+  /** Flows of both kinds together, kept for a day. A busy flow takes about 2 KiB. */
   flowsMax: 40_000,
   /** Time constant of the moving averages. */
   memoryMs: 60_000,
@@ -549,14 +552,14 @@ export const LAG_WATCH = {
   workShareMax: 0.02,
   /** A result is reused for at least this long. */
   ageMsMin: 500,
-  /** Callers do not wait for a scan if the last one took longer. */
+  /** Callers do not wait for a scan if the last one took longer than this. */
   awaitedWorkMsMax: 200,
   samplePeriodMs: 15_000,
   /** One hour. */
   samplesMax: 240,
   /** For each figure, a sample keeps the topics and the consumer groups with the largest values. */
   sampledNamesMax: 500,
-  /** A sample has no lag if the last scan is older. */
+  /** A sample has no lag if the last scan is older than this. */
   sampledAgeMsMax: 60_000,
   namedTopicsMax: 3,
 } as const;
@@ -565,7 +568,7 @@ export const LAG_WATCH = {
 export const CLIENT_LIST = {
   perNodeMax: 1_000,
   perBrokerGroupMax: 3_000,
-  /** Named for one client. */
+  /** Topics named for one client. */
   topicsMax: 3,
   textLengthMax: 255,
 } as const;

@@ -27,11 +27,11 @@ export const SENDER_LENGTH = 11;
  * (cluster/passed-sends.ts), and `/NODE`.
  */
 export const ENTRY_MARK_LENGTH_MAX = 2 * (1 + 64);
-/** The same in a client id. A leader that does not know the mark takes it for another sender, which is safe. */
+/** The entry mark in a client id. A leader that does not know the mark sees another sender, which is safe. */
 const VIA = /\n([\w-]{0,64})(\/[\w-]{1,64})?$/;
 /** 36 bits tell the processes of a cluster apart. */
 const NODE_MARK_LENGTH = 6;
-/** Enough to tell most bodies apart. */
+/** A fingerprint covers this many bytes, enough to tell most bodies apart. */
 const PRINTED_BODY_SIZE_BYTES = 1024;
 const FNV_PRIME = 0x0100_0193;
 
@@ -59,7 +59,7 @@ export interface MessageIdentity {
 
 const senders = new LruCache<string, string>(RECENT_SENDS.sendersMax);
 
-/** Short, because every record carries it. */
+/** The sender is short, because every record carries it. */
 export function senderOf(clientId: string): string {
   const known = senders.get(clientId);
   if (known !== undefined) return known;
@@ -95,12 +95,12 @@ export function entryMarkOf(entryGroup: string): string {
   return `@${entryGroup}`;
 }
 
-/** `GROUP/NODE` that took the message from its producer. Either may be missing. No group: the one that stores it. */
+/** The `GROUP/NODE` that took the message from its producer. Either part may be missing; the default group is the storing one. */
 export function entryGroupOf({ properties }: StoredMessage): string {
   return properties.get(MESSAGE_PROPERTY.sender)?.slice(SENDER_LENGTH).replace('@', '') ?? '';
 }
 
-/** A producer is the same through whichever broker group it sends. */
+/** A producer is the same sender, whichever broker group it sends through. */
 export function withoutEntryMark(sender: string | null | undefined): string | null {
   return sender?.slice(0, SENDER_LENGTH) ?? null;
 }
@@ -166,7 +166,7 @@ function withText(print: number, text: string): number {
   return hash ^ (hash >>> 15);
 }
 
-/** Normalised as in a record, however the client writes its address. */
+/** The origin is normalised as in a record, however the client writes its address. */
 export function originOf(message: {
   readonly bornHost: string;
   readonly bornTimestampMs: number;

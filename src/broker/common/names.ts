@@ -64,7 +64,7 @@ function checkName(kind: 'topic' | 'group', name: string, lengthMax: number): vo
   if (!NAME_PATTERN.test(name)) throw brokerError(`${kind}NameCharacters`, { name: quoted(name) });
 }
 
-/** Without its namespace. */
+/** The name without its namespace. */
 function bareName(name: string): string {
   return name.slice(name.lastIndexOf('%') + 1);
 }

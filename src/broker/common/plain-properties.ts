@@ -34,7 +34,7 @@ const BACKSLASH = 0x5c;
 const BAR = 0x7c;
 const DELETE = 0x7f;
 
-/** Bits for the properties with a meaning that a plain message may have, each once. */
+/** Bits for the system properties that a plain message may have, each at most once. */
 const HAS = { id: 1, keys: 2, tag: 4, sender: 8, region: 16, type: 32, group: 64 } as const;
 const ASCII_KINDS = HAS.id | HAS.sender;
 const NAME = {
@@ -54,7 +54,7 @@ type Kind = (typeof HAS)[keyof typeof HAS] | typeof OTHER;
 const ADDED_SIZE_BYTES =
   NAME.sender.length + SENDER_LENGTH + NAME.region.length + REGION.length + 4;
 
-/** What the way of a plain message depends on. The span is that of its id. */
+/** The properties that determine the route of a plain message. The byte range is that of its id. */
 export interface PlainProperties extends ByteRange {
   readonly messageGroup: string | undefined;
   /** Leaders below feature level 4 know only ASCII as plain. */
@@ -71,7 +71,10 @@ export function plainPropertiesIn(
   return scan(view, from, to, 0);
 }
 
-/** The same for a classic client's own properties: they stay plain when the broker adds sender and region. It may set no type. */
+/**
+ * Scans a classic client's own properties, which must stay plain when the broker adds sender and region. The client may
+ * set no type.
+ */
 export function plainPropertiesOfClient({ view, length }: ByteBuilder): PlainProperties | null {
   if (length + ADDED_SIZE_BYTES > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
   return scan(view, 0, length, HAS.sender | HAS.region | HAS.type);

@@ -21,7 +21,7 @@ export const QUOTA_LIMITS = {
   refusalPauseMs: 1_000,
   /** A throttled poll notices a raised limit or a lost leadership within this time. */
   recheckMs: 250,
-  /** All are in memory on every node, and in one answer to `quota list`. */
+  /** All quotas are in memory on every node, and in one answer to `quota list`. */
   countMax: 20_000,
   perRequestMax: 1_000,
   /** Defaults give every name its own meters. Beyond this count the oldest meter is dropped. */
@@ -129,7 +129,7 @@ export class Meters {
  */
 class TokenBucket {
   #perSecond = 0;
-  /** In thousandths of a token, so that whole milliseconds add whole numbers. */
+  /** The balance is in thousandths of a token, so that whole milliseconds add whole numbers. */
   #balance = Number.POSITIVE_INFINITY;
   #atMs = 0;
 
@@ -145,7 +145,7 @@ class TokenBucket {
     return Math.floor(this.#balance / MS_PER_SECOND);
   }
 
-  /** Until there is a token; 0 if there is one now. */
+  /** Time until there is a token; 0 if there is one now. */
   get waitMs(): number {
     return Math.max(0, Math.ceil((MS_PER_SECOND - this.#balance) / this.#perSecond));
   }

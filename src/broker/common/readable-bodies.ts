@@ -30,7 +30,7 @@ type Body = Pick<StoredMessage, 'body' | 'sysFlag'>;
 
 const COMPRESSION_FLAGS = SYS_FLAG.bodyCompressed | SYS_FLAG.bodyIsLz4 | SYS_FLAG.bodyIsZstd;
 
-/** Whether the reader cannot expand it by itself. */
+/** Whether the reader cannot expand the body by itself. */
 export function isForeign(message: Body, reader: Reader): boolean {
   if (!isBodyCompressed(message)) return false;
   const compression = compressionOf(message.body);
@@ -96,8 +96,9 @@ function withBody(
 }
 
 /**
- * A gRPC client fails the message, which then becomes a dead letter. The classic Java client would drop it silently and save
- * an offset beyond it, so for classic readers the compression flag is cleared and the body reaches the listener.
+ * Passes on a body that cannot be expanded. A gRPC client fails the message, which then becomes a dead letter. The classic
+ * Java client would drop it silently and save an offset beyond it, so for classic readers the compression flag is cleared
+ * and the body reaches the listener.
  */
 function unexpanded(message: StoredMessage, reader: Reader): StoredMessage {
   return reader === 'grpc'

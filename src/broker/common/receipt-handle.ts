@@ -72,7 +72,7 @@ export function decodeReceiptHandle(text: string): ReceiptHandle | null {
 const ISSUER_MARK = '@';
 const ISSUER_DIGITS = 4;
 
-/** Ends each delivery id, so that a handle fits no delivery of another broker group, and tells who has issued it. */
+/** The suffix of each delivery id. It names the issuer, and keeps a handle from matching a delivery of another broker group. */
 export function issuerSuffixOf(brokerGroup: string): string {
   return ISSUER_MARK + crc32(Buffer.from(brokerGroup)).toString(36).slice(-ISSUER_DIGITS);
 }
@@ -85,7 +85,7 @@ export function issuerOfReceipt(text: string, brokerGroups: readonly string[]): 
 
 const OF_ATTEMPT = '#';
 
-/** For clients that cannot keep a handle: the attempt number identifies the delivery until the next attempt. */
+/** A handle for clients that cannot keep one: the attempt number identifies the delivery until the next attempt. */
 export function handleOfAttempt(place: Omit<ReceiptHandle, 'deliveryId'>, attempt: number): string {
   return encodeReceiptHandle({ ...place, deliveryId: `${OF_ATTEMPT}${attempt}` });
 }

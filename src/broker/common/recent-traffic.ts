@@ -37,7 +37,7 @@ type Steps = Record<Period, Step[]>;
 
 /** All times are monotonic. */
 export class RecentTraffic {
-  /** By `keyOf`. */
+  /** The steps of each flow, by `keyOf`. */
   readonly #flows = new Map<string, Steps>();
   readonly #totals = { stored: noSteps(), delivered: noSteps(), sentBack: noSteps() };
 

@@ -12,7 +12,7 @@ import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import type { BrokerRequest } from './broker-api.ts';
 import { MESSAGE_LIMITS } from './limits.ts';
 
-/** Above every valid name. Handles keep the length of a name in one byte, and database keys hold several names. */
+/** This exceeds every valid name. Handles keep the length of a name in one byte, and database keys hold several names. */
 const NAME_SIZE_BYTES_MAX = 255;
 
 /** @throws BrokerError */
@@ -65,7 +65,7 @@ const REPEATED_PROPERTIES: readonly string[] = [
   MESSAGE_PROPERTY.retryTopic,
 ];
 
-/** For messages that have not passed send validation. @returns why it does not fit in a record; null if it does */
+/** Checks a message that has not passed send validation. @returns why it does not fit in a record; null if it does */
 export function recordProblemOf({
   topic,
   bornHost,

@@ -26,7 +26,7 @@ import {
 } from './names.ts';
 import { propertiesProblemOf } from './request-bounds.ts';
 
-/** Decoders put it in place of invalid UTF-8. */
+/** Decoders put this character in place of invalid UTF-8. */
 const REPLACEMENT_CHARACTER = '\ufffd';
 
 const UTF8_BYTES_PER_UNIT_MAX = 3;

@@ -27,7 +27,7 @@ type DeliveredVolume = Volume & Pick<GroupVolume, 'group' | 'topic'>;
 
 export class Traffic {
   readonly recent = new RecentTraffic();
-  /** With the topics that have been deleted. */
+  /** The total includes deleted topics. */
   readonly storedTotal: Volume = { messageCount: 0, sizeBytes: 0 };
   readonly #topics = new Map<string, TopicVolume>();
   readonly #groups = new Map<string, GroupVolume>();
@@ -62,13 +62,13 @@ export class Traffic {
       this.deliver(group, topic, messageCount, sizeBytes, nowMs);
   }
 
-  /** Messages a second that the topic gets. */
+  /** Messages per second that are stored in the topic. */
   rateOf(topic: string, nowMs: number): number {
     const volume = this.#topics.get(topic);
     return volume === undefined ? 0 : volume.rate * decay(volume, nowMs);
   }
 
-  /** What the topic got, and what all groups got from it, in about the last minute. */
+  /** The volume stored in the topic, and delivered from it to all groups, in about the last minute. */
   lastMinuteOf(topic: string, nowMs: number): Readonly<Record<'stored' | 'delivered', Volume>> {
     const groups = [...this.#groups.values()].filter((volume) => volume.topic === topic);
     return {
@@ -127,7 +127,7 @@ function perMinute(volumes: readonly TopicVolume[], nowMs: number): Volume {
   return { messageCount: total('rate'), sizeBytes: total('byteRate') };
 }
 
-/** Evicts the oldest entry when full; if that one returns, it starts at 0, as after a restart. */
+/** Evicts the oldest entry when full. An evicted entry that returns starts at 0, as after a restart. */
 function known<T>(volumes: Map<string, T>, key: string, create: () => T): T {
   const before = volumes.get(key);
   if (before !== undefined) return before;

@@ -40,9 +40,9 @@ const user = {
 
 const name = field(1, text);
 
-/** From a node to its own front. It holds sealed secrets: never add it to the requests or answers of a port. */
+/** An update from a node to its own front. It holds sealed secrets: never add it to the requests or answers of a port. */
 export const stateUpdate = answer('stateUpdate', 1, {
-  /** It replaces the whole copy. Otherwise it names only what has changed; a null value or a limit of 0 deletes. */
+  /** The update replaces the whole copy. Otherwise it names only what has changed; a null value or a limit of 0 deletes. */
   isWhole: field(1, flag),
   topics: field(2, list({ name, value: field(2, orNull(message(topic))) })),
   consumerGroups: field(3, list({ name, value: field(2, orNull(message(consumerGroup))) })),
@@ -52,7 +52,7 @@ export const stateUpdate = answer('stateUpdate', 1, {
   isLeaving: field(7, flag),
   hasLeader: field(8, flag),
   featureLevel: field(15, u32),
-  /** All of them, or none if none has changed. */
+  /** All settings, or none if none has changed. */
   settings: field(20, list(settingRow)),
 });
 
@@ -61,7 +61,7 @@ export type TopicView = ValueOf<typeof topic>;
 export type ConsumerGroupView = ValueOf<typeof consumerGroup>;
 export type RetryDelays = NonNullable<ConsumerGroupView['retry']>;
 export type AccessRule = ValueOf<typeof rule>;
-/** Every change makes a new object, so it can be the key of a cache. */
+/** Every change makes a new object, so a user can be the key of a cache. */
 export type User = ValueOf<typeof user>;
 
 export interface UsersView {

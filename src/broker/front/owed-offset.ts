@@ -4,7 +4,7 @@ import type { OffsetGetRequest } from '../../protocol/requests/pull.ts';
 import { type AnswerTo, ask, type BrokerGateway, type CallContext } from '../common/broker-api.ts';
 
 /**
- * Call it before a start that may pass messages. Another member may have got an offset meanwhile.
+ * Call this before a start that may skip messages. Another member may have got an offset meanwhile.
  * @throws BrokerError busy while a broker group is silent that may know an earlier start
  */
 export async function confirmedStart(
@@ -17,7 +17,10 @@ export async function confirmedStart(
   return ask(gateway, { ...question, asksAllGroups: true }, context);
 }
 
-/** @param owedFromMs from the answer to `offsetGet` @returns the first message that it is owed, or the end of the queue */
+/**
+ * @param owedFromMs from the answer to `offsetGet`
+ * @returns the first message that the consumer is owed, or the end of the queue
+ */
 export async function owedOffset(
   gateway: BrokerGateway,
   { topic, queueId }: { readonly topic: string; readonly queueId: number },

@@ -93,7 +93,7 @@ export class QuotaGate {
   #take(subjects: Subjects, connection: AbortSignal): BrokerError | Promise<void> | null {
     if (this.#lender === undefined) return this.takeSlots(subjects, connection);
     if (this.#lacking(subjects, connection).length === 0) return null;
-    // Nothing would free its slots at the node.
+    // Nothing would free a closed connection's slots at the node.
     if (connection.aborted) return new BrokerError('timeout', 'The connection has closed.');
     return this.#lender(subjects, connection).then(() =>
       hold(this.#lacking(subjects, connection), connection),

@@ -8,7 +8,7 @@ export class StateCopy implements LocalView {
   readonly #topics = new Map<string, views.TopicView>();
   readonly #consumerGroups = new Map<string, views.ConsumerGroupView>();
   readonly #users = new Map<string, views.User>();
-  /** By `quotaId`. */
+  /** Limits by `quotaId`. */
   readonly #limits = new Map<string, number>();
   #settings = withDefaults({});
   readonly #userListeners: (() => void)[] = [];

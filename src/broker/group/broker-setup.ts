@@ -50,7 +50,7 @@ import { TransactionChecker, type TransactionParked } from './transactions/trans
 export interface BrokerOptions {
   readonly replica: Replica;
   readonly clock: Clock;
-  /** They apply to the keys for which the cluster has recorded nothing. */
+  /** This node's settings, which apply to the keys for which the cluster has recorded nothing. */
   readonly ownSettings: OwnSettings;
   /** This process has founded the group, and records its settings if it leads. Default: it has not. */
   readonly isFounder?: boolean;
@@ -59,9 +59,9 @@ export interface BrokerOptions {
   readonly askFront: AskFront;
   /** Default: no broker group can be reached. */
   readonly brokerGroups?: () => BrokerGroups;
-  /** Its leader looks for the cluster's catalogue and copies it. Default: it does not. */
+  /** The group's leader looks for the cluster's catalogue and copies it. Default: false. */
   readonly joinsCatalogue?: boolean;
-  /** Its leader raises the feature level by itself, up to that of the catalogue or higher. Default: it does not. */
+  /** The group's leader raises the feature level by itself, up to that of the catalogue or higher. Default: false. */
   readonly raisesLevel?: boolean;
   /** Default: the leader tells the other broker groups that it stays where it is. */
   readonly spreadsLeaders?: boolean;
@@ -76,7 +76,7 @@ export interface BrokerOptions {
   /** Default: no segment may be removed, whatever the limits say. */
   readonly retentionBounds?: RetentionBounds;
   readonly retentionPeriodMs?: number;
-  /** For simulations, which have few queues. */
+  /** An override for simulations, which have few queues. */
   readonly retentionQueuesPerEntryMax?: number;
   readonly entryWorkMax?: number;
   /** Reaches clients that are connected to other nodes. Default: only those at this node. */

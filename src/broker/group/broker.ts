@@ -74,7 +74,7 @@ import { accessHandlers } from './users/handlers.ts';
 
 export type { BrokerOptions };
 
-/** In the losses of a topic whose deletion this broker group has copied. The catalogue's group records who asked. */
+/** The actor in the losses of a topic whose deletion was copied from the catalogue. The catalogue's group records who asked. */
 const CATALOGUE_ACTOR = 'catalogue';
 
 /** @throws FatalError when `storeHost` cannot be stored */
@@ -103,14 +103,14 @@ function freshnessOf(context: GroupContext, catalogue: Catalogue, options: Broke
 
 export class Broker {
   readonly counters = newBrokerCounters();
-  /** Administration compares it with the clocks of the other members. */
+  /** Administration compares this time with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
   readonly history: TrafficHistory;
   readonly outlook: RetentionOutlook;
   readonly capacity: Capacity;
   readonly catalogue: Pick<Catalogue, 'health'>;
-  /** These count rates. The front counts connections. */
+  /** These meters count rates. The front counts connections. */
   readonly meters: Meters;
   readonly bodies: ReadableBodies;
   readonly freshness: AccessFreshness;
@@ -322,7 +322,7 @@ export class Broker {
 
   #stopLeading(): void {
     for (const task of this.#tasks) task.stop();
-    // The gateway takes them to the next leader.
+    // The gateway takes the polls to the next leader.
     this.#receive.failAll(new LeadershipLost());
     this.#pulling.failAll(new LeadershipLost());
   }

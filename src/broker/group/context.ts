@@ -67,10 +67,10 @@ export interface GroupContext extends LimitsInForce, WaitingConsumers {
 
 /** The cluster's one catalogue, as other services use it (catalogue/). */
 export interface CatalogueAccess {
-  /** The broker group that has it; null: this group knows of none. */
+  /** The broker group that has the catalogue; null: this group knows of none. */
   readonly home: string | null;
   readonly isHere: boolean;
-  /** Founds it in a group that is alone. @throws BrokerError unless this group has it afterwards */
+  /** Founds the catalogue in a group that is alone. @throws BrokerError unless this group has the catalogue afterwards */
   requireHere(): Promise<void>;
   /** @throws BrokerError if another broker group has a catalogue too */
   requireSole(): Promise<void>;
@@ -80,7 +80,7 @@ export interface CatalogueAccess {
   enterTopic(topic: string): Promise<void>;
   /**
    * Brings a restored group's catalogue, or its copy, up to date.
-   * @param standings of all other broker groups @returns sentences for the operator @throws BrokerError
+   * @param standings those of all other broker groups @returns sentences for the operator @throws BrokerError
    */
   recover(
     standings: ReadonlyMap<string, AnswerTo<CatalogueStandingRequest>>,

@@ -69,7 +69,7 @@ export class AccessGate {
   readonly #permissions: Permissions;
   readonly #enforcement: Enforcement;
   readonly #rules: CurrentRules;
-  /** One for each open poll or stream. */
+  /** One callback for each open poll or stream. */
   readonly #rechecks = new Set<() => void>();
   /** Bulk reads such as backups make many calls, so they are recorded once a minute. */
   readonly #bulkReads: RefusalLog;
@@ -138,7 +138,7 @@ export class AccessGate {
     return this.#authenticator.identify(proof, peer, certificate);
   }
 
-  /** Called before the ports open. A gate without it trusts its copy. */
+  /** Called before the ports open. If it is never called, the gate trusts its copy. */
   follow(freshness: Freshness): void {
     this.#rules.follow(freshness);
   }
@@ -171,8 +171,8 @@ export class AccessGate {
   }
 
   /**
-   * Like `require`, but has the copy confirmed first if it is too old, if it refuses a user, or if the request is
-   * administration. Otherwise it makes no promise.
+   * Like `require`, but first has the copy confirmed if the copy is too old or refuses a user, or if the request is
+   * administration. Otherwise the result is synchronous.
    *
    * @returns the caller, as the confirmed copy identifies it
    */
@@ -213,7 +213,7 @@ export class AccessGate {
       throw this.#rules.tryAgain();
   }
 
-  /** The version of the user by which a caller was authorized, for the leader to check. null: it needed none. */
+  /** The version of the user by which a caller was authorized, for the leader to check. null: the caller needed none. */
   authorizedUserOf(principal: Principal, needs: Needs = 'anyUser'): AuthorizedUser | null {
     if (principal.kind !== 'user' || !this.#needsUserRights(principal, needs)) return null;
     const user = this.#options.state.access.user(principal.name);
@@ -221,9 +221,9 @@ export class AccessGate {
   }
 
   /**
-   * For a poll or a stream: calls `onRevoked` once, when a change of the users takes away what it needs.
+   * Watches a poll or a stream: calls `onRevoked` once, when a change of the users takes away a right that it needs.
    *
-   * @returns ends the watch
+   * @returns a function that ends the watch
    */
   watch(principal: Principal, needs: Needs, onRevoked: (refusal: BrokerError) => void): () => void {
     if (principal.kind !== 'user') return () => undefined;
@@ -273,8 +273,8 @@ export class AccessGate {
   }
 
   /**
-   * A node that does not enforce may have missed that its group now requires it. Without a cluster key it cannot be in
-   * such a group.
+   * A node that does not enforce access control may have missed that its group now requires enforcement. A node without a
+   * cluster key cannot be in such a group.
    */
   #isCovered(principal: Client, needs: Needs, purpose: Purpose): boolean {
     if (this.#needsUserRights(principal, needs))
@@ -307,7 +307,7 @@ export class AccessGate {
     }
   }
 
-  /** For replication, repair and snapshot transfer. @throws BrokerError unauthenticated, forbidden */
+  /** Authorizes replication, repair and snapshot transfer. @throws BrokerError unauthenticated, forbidden */
   requireNode(principal: Principal, request: Named): void {
     if (principal.kind === 'node') return;
     if (this.#options.requiresNodeCertificate === true && this.#options.refusal == null) {
@@ -316,7 +316,7 @@ export class AccessGate {
     this.requireBulkRead(principal, request);
   }
 
-  /** For backups and verification. @throws BrokerError unauthenticated, forbidden */
+  /** Authorizes backups and verification. @throws BrokerError unauthenticated, forbidden */
   requireBulkRead(principal: Principal, request: Named): void {
     // Where nodes have no identity, replication comes here too, and must not depend on itself.
     this.require(principal, 'operator', request, this.mode === 'enforce' ? 'read' : 'diagnosis');
@@ -410,7 +410,7 @@ export class AccessGate {
   }
 
   /**
-   * For a request whose declared permissions were checked: also checks the resources that it reaches indirectly (touched.ts).
+   * Checks the resources that a request reaches indirectly (touched.ts), after its declared permissions were checked.
    * Rejects with BrokerError unauthenticated or forbidden, or with the error of a failed lookup.
    */
   touching<T>(
@@ -444,7 +444,7 @@ function identifiedAgain(principal: Client): Client {
   return { ...principal.identifyAgain(), ...(isPortOpen !== undefined && { isPortOpen }) };
 }
 
-/** For a node without access control. */
+/** The gate of a node without access control. */
 export function openGate(): AccessGate {
   const access = { user: () => null };
   return new AccessGate({

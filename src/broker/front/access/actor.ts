@@ -4,7 +4,7 @@ import { KEY_USER } from '../../../protocol/security/signature.ts';
 import type { BrokerRequest } from '../../common/broker-api.ts';
 import type { Principal } from './authenticator.ts';
 
-/** The actor of a loss is the authenticated user. Without one it is the name that the request gives, or the address. */
+/** The actor of a loss is the authenticated user. Without a user, it is the name in the request, or the address. */
 export function signedBy(principal: Principal, request: BrokerRequest): BrokerRequest {
   if (principal.kind === 'node') return request;
   const user = userOf(principal);

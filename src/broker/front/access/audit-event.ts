@@ -68,7 +68,7 @@ export function eventOf(
   const said = typeof outcome === 'string' ? { message: outcome } : outcome;
   const about = Object.entries(request).flatMap(([name, value]: readonly [string, unknown]) => {
     if (name === 'secret' && value !== undefined) return 'secret=(changed)';
-    // The `key` of other requests is a message's.
+    // In other requests, `key` is a message key.
     const isSetting =
       SETTING_CHANGES.includes(request.kind) && (name === 'key' || name === 'value');
     const isTold = isSetting || TOLD.includes(name);
@@ -83,7 +83,7 @@ export function eventOf(
     request: request.kind.slice(0, LIMITS.auditTextLengthMax),
     about: about.join(' ').slice(0, LIMITS.auditTextLengthMax),
     sentence: said.message.slice(0, LIMITS.auditTextLengthMax),
-    // The values would repeat what was cut off.
+    // The values of the reason would repeat the text that was cut off.
     ...(said.message.length <= LIMITS.auditTextLengthMax && withReason(said, 'reason')),
   };
 }

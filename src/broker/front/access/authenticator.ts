@@ -18,7 +18,7 @@ import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 
 /** Tracks recent sign-ins at this node that used a secret replaced by a rotation. */
 class OldSecretUses {
-  /** By user and address, the oldest first. */
+  /** Uses by user and address, oldest first. */
   readonly #uses = new Map<string, OldSecretUse & { readonly sealedSecret: string }>();
 
   add(user: string, from: string, sealedSecret: string, lastAtMs: number): void {
@@ -31,7 +31,7 @@ class OldSecretUses {
     }
   }
 
-  /** Newest first, without uses of secrets that are no longer valid. */
+  /** Returns the uses newest first, without those of secrets that are no longer valid. */
   all(isValid: (user: string, sealedSecret: string) => boolean): readonly OldSecretUse[] {
     return [...this.#uses.values()]
       .filter(({ user, sealedSecret }) => isValid(user, sealedSecret))
@@ -65,7 +65,7 @@ export type Principal = Unidentified | UserPrincipal | { readonly kind: 'node' }
 interface Unidentified extends Origin {
   readonly kind: 'nobody';
   readonly why: Worded;
-  /** Present if the caller claims to be a user, whom a newer copy of the users may have. */
+  /** Present if the caller claims to be a user, who may exist in a newer copy of the users. */
   readonly identifyAgain?: () => Unidentified | UserPrincipal;
 }
 
@@ -83,7 +83,7 @@ export interface AuthenticatorOptions {
 }
 
 const UNSIGNED = worded('unsigned');
-/** Checked for unknown users, so that they take as long as known ones. */
+/** Unknown users are checked against this key, so that they take as long as known ones. */
 const NO_SECRET = keyOf('nobody has this secret');
 const NODE: Principal = { kind: 'node' };
 
@@ -114,7 +114,7 @@ export class Authenticator {
     return this.#bySignature(proof, from);
   }
 
-  /** Whether it is the user's current secret, or a rotated one that has not expired. */
+  /** Whether this is the user's current secret, or a rotated one that has not expired. */
   isValid(user: User, sealedSecret: string): boolean {
     if (sealedSecret === user.sealedSecret) return true;
     const valid = validOldSecrets(user, this.#options.clock.wallMs());
@@ -173,7 +173,7 @@ export class Authenticator {
     return null;
   }
 
-  /** null: it was sealed with another key. */
+  /** null: the secret was sealed with another key. */
   #secretOf(user: User, sealedSecret: string): KeyObject | null {
     const { keys } = this.#options;
     if (keys === null) return null;

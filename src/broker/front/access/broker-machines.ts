@@ -8,7 +8,7 @@ export interface BrokerMachinesOptions {
   readonly connected: () => readonly string[];
   /** Raft `host:port` of the members of this group. */
   readonly members: () => readonly string[];
-  /** The same for the other groups, fresh from the name servers. */
+  /** Raft `host:port` of the members of the other groups, fresh from the name servers. */
   readonly others: () => Promise<readonly string[]>;
   /** All IP addresses of a host; null if the lookup fails. */
   readonly resolve: (host: string) => Promise<readonly string[] | null>;

@@ -14,7 +14,7 @@ import { FRESHNESS, type Freshness, type Scope } from '../../common/freshness.ts
  */
 export type Purpose = 'any' | 'read' | 'diagnosis' | 'rejoin';
 
-/** The asked node answers these from what it knows of itself, or they are the steps of `site fail-over`. */
+/** Requests that the asked node answers from its own state, and the steps of `site fail-over`. */
 const WITHOUT_LEADER: readonly BrokerRequest['kind'][] = [
   'status',
   'diagnostics',

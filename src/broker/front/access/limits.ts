@@ -11,30 +11,30 @@ export const ACCESS_LIMITS = {
   refusalsKeptMax: 1_000,
   /** A repeated refusal is logged again after this time. */
   refusalLogPeriodMs: 60_000,
-  /** Per period, so that guessing names cannot fill the disk. */
+  /** Refusals logged per period, so that guessing names cannot fill the disk. */
   refusalsLoggedMax: 100,
-  /** Per field of an audit record: callers choose these texts, and must not fill the disk with them. */
+  /** Length of each field of an audit record: callers choose these texts, and must not fill the disk with them. */
   auditTextLengthMax: 2_000,
   /** Covers a typo, including the retries of a client. Further failures of the connection are queued. */
   promptRefusalsPerConnection: 10,
-  /** Between two answers from that queue: 40 a second. */
+  /** Time between two answers from the queue of failures: 40 a second. */
   refusalSpacingMs: 25,
   /** The longest wait in that queue. */
   refusalDelayMsMax: 30_000,
-  /** Longer than that wait, so that waiting does not reset a connection's count. */
+  /** This exceeds `refusalDelayMsMax`, so that waiting does not reset a connection's count. */
   failuresRememberedMs: 60_000,
   failingConnectionsMax: 10_000,
   /** First failures of connections beyond this rate are answered late too. */
   promptRefusalsPerSecond: 100,
   /** Up to a second is added; the sum stays below the 3 s after which clients give up. */
   refusalDelayMsMin: 500,
-  /** Each holds its request in memory. Further ones are answered at once. */
+  /** Each delayed refusal holds its request in memory. Further ones are answered at once. */
   delayedRefusalsBytesMax: 64 * 2 ** 20,
-  /** Charged for the stream, promises and timer of each. */
+  /** Bytes charged for the stream, promises and timer of each delayed refusal. */
   delayedRefusalOverheadBytes: 4_096,
   /** A removed broker's address is trusted for this long. */
   brokerAddressAgeMsMax: 10_000,
-  /** Unknown callers cannot cause name-server and DNS lookups more often. */
+  /** Unknown callers cannot cause name-server and DNS lookups more often than this. */
   brokerLookupPauseMs: 200,
   /** After this, a request is authorized by the addresses known so far. */
   brokerLookupMsMax: 500,

@@ -71,7 +71,7 @@ export class NodeSecurity {
     if (shortfall !== null) {
       this.#refusal = `This node serves nobody: its group requires ${securityText(required)}, and ${shortfall}. Restart it with these settings.`;
     } else if (!this.#isServing) {
-      // Once serving, a refusing node has left the routes and only a restart brings it back.
+      // A node that began to refuse while serving has left the routes, and only a restart brings it back.
       this.#refusal = null;
     }
     for (const listener of this.#listeners) listener(required);

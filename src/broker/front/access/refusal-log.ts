@@ -25,7 +25,7 @@ interface Line extends AccessRefusal {
 export class RefusalLog {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly #tell: (event: AccessEvent) => void;
-  /** The oldest first. */
+  /** The lines, oldest first. */
   readonly #lines = new Map<string, Line>();
   #periodAtMs = Number.NEGATIVE_INFINITY;
   #toldCount = 0;
@@ -74,7 +74,7 @@ export class RefusalLog {
     return this.#toldCount++ < LIMITS.refusalsLoggedMax;
   }
 
-  /** Newest first. */
+  /** The refusals, newest first. */
   all(): readonly AccessRefusal[] {
     return [...this.#lines.values()].reverse().map(({ toldAtMs: _, ...refusal }) => refusal);
   }

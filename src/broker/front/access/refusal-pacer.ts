@@ -17,7 +17,7 @@ export interface FailedRequest {
 }
 
 export class RefusalPacer {
-  /** By connection, the least recent first. */
+  /** Failures by connection, least recent first. */
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
   readonly #waiting = new Set<() => void>();
   #waitingBytes = 0;

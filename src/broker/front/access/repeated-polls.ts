@@ -1,4 +1,4 @@
-/** A command that waits repeats its request every second. The audit trail gets the first answer, and each that differs. */
+/** A waiting command repeats its request every second. The audit trail gets the first answer, and each answer that differs. */
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Worded } from '../../../protocol/failures/reasons.ts';

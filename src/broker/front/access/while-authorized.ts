@@ -19,7 +19,7 @@ interface Gate {
   authorize(principal: Principal, needs: Needs, request: BrokerRequest, purpose: Purpose): unknown;
 }
 
-/** Gives the request its principal, which the leader checks. A poll also ends here, when its user loses the right. */
+/** Attaches the principal to the request, for the leader to check. Also ends a poll here when its user loses the right. */
 export function whileAuthorized<T, Context extends Within>(
   gate: Gate,
   principal: Principal,

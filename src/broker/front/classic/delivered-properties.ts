@@ -28,7 +28,7 @@ const nameBytes = (name: string): Uint8Array => Buffer.from([...Buffer.from(name
 
 /** RocketMQ stores the name of its cluster with every message. */
 const CLUSTER = nameBytes(MESSAGE_PROPERTY.cluster);
-/** A client that sends a received message on would be delayed by it again. RocketMQ keeps it, but ignores it then. */
+/** This property would delay a received message again when a client sends it on. RocketMQ keeps it, but then ignores it. */
 const RELATIVE_DELAY = nameBytes(MESSAGE_PROPERTY.delayMs);
 const REMOVED = [RELATIVE_DELAY, nameBytes(MESSAGE_PROPERTY.producerGroup)];
 const REMOVED_BEFORE = [RELATIVE_DELAY, nameBytes(MESSAGE_PROPERTY.transactional)];
@@ -44,13 +44,13 @@ export function asDelivered(records: Uint8Array, node: DeliveringNode): Uint8Arr
   const { clusterName, gateway } = node;
   const level = gateway.local.featureLevel?.() ?? 0;
   // Clients read the transaction id only from a message that has `TRAN_MSG`, and flag that message as a half message when
-  // they send it on. A real half message names its producer group, so a committed one is delivered without that
+  // they send it on. A real half message names its producer group, so a committed one is delivered without the group
   // (incoming-message.ts). Nodes before this level would not tell the two apart.
   const removed = level >= LEVEL_OF.committedMark ? REMOVED : REMOVED_BEFORE;
   const added = Buffer.from(formatProperties(new Map([[MESSAGE_PROPERTY.cluster, clusterName]])));
   const view = viewOf(records);
   const layouts = layoutsOf(view);
-  // One copy to the end of the new memory; then each piece moves forward to its place.
+  // The records are copied once to the end of the new memory; then each piece moves forward to its place.
   const slackBytes = layouts.length * added.length;
   const out = Buffer.allocUnsafe(records.length + slackBytes);
   out.set(records, slackBytes);

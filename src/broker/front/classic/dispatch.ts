@@ -91,7 +91,7 @@ const CLEANUP =
   'The group deletes old messages and their indexes by itself, as its retention settings say.';
 const REPLICATION = 'Replicas follow Raft. Their state is shown by: mq-raft status.';
 
-/** By request code of RocketMQ. */
+/** Message templates by RocketMQ's request code. */
 const MESSAGE_TEMPLATES: ReadonlyMap<number, string> = new Map([
   [223, 'The offsets of a group are shown by: mq-raft group describe GROUP.'],
   [306, CLEANUP],
@@ -197,7 +197,7 @@ const NEEDS = new Map<number, (request: Frame) => Needs>([
   // The answer of a Java consumer lists its settings and threads.
   [REQUEST.getConsumerRunningInfo, () => 'operator'],
   [REQUEST.consumeDirectly, () => 'operator'],
-  // Before their bodies are read, so that a malformed attempt is audited too.
+  // These are authorized before their bodies are read, so that a malformed attempt is audited too.
   [REQUEST.createAcl, () => 'operator'],
   [REQUEST.updateAcl, () => 'operator'],
   [REQUEST.updateBrokerConfig, () => 'operator'],
@@ -212,7 +212,7 @@ function ofGroup(name: string, action: Action): (request: Frame) => Needs {
   return ({ fields }) => [onGroup(fields.get(name) ?? '', action)];
 }
 
-/** Without access control these skip the gate; all others pass it, so that remote administration is refused. */
+/** Without access control, these requests skip the gate. All others pass it, so that remote administration is refused. */
 const MESSAGING: ReadonlySet<number> = new Set([
   REQUEST.sendMessage,
   REQUEST.sendMessageV2,
@@ -251,7 +251,7 @@ export const dispatch: Handler = (request, peer, environment) => {
   });
 };
 
-/** For a send that was authorized when it arrived. What it goes on to ask is authorized again. */
+/** The environment of a send that was authorized when it arrived. Its further requests are authorized again. */
 export function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
   if (!needsGate(request, environment)) return unguarded(peer, environment);
   return behindGate(principalOf(request, peer, environment.access), request, peer, environment);
@@ -293,13 +293,13 @@ function identify(
   peer.unwatch?.();
   peer.principal = principal;
   peer.unwatch = access.watch(principal, membership(decodeHeartbeat(heartbeat.body)), () => {
-    // It rejects only on a bug.
+    // The promise rejects only on a bug.
     void members.left(peer);
     peer.heartbeat = null;
   });
 }
 
-/** Consumers read on without a leader. What they store is authorized again as a broker request. */
+/** Consumers keep reading without a leader. Their writes are authorized again as broker requests. */
 function authorized(
   request: Frame,
   peer: Peer,

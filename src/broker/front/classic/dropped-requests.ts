@@ -14,14 +14,14 @@ function isOneway({ code, isOneway: isMarked, language }: Frame): boolean {
 
 export class DroppedRequests {
   readonly #environment: Pick<Environment, 'clock' | 'counters' | 'logger'>;
-  /** By request name. */
+  /** Time of the last log line, by request name. */
   readonly #loggedAtMs = new Map<string, number>();
 
   constructor(environment: Pick<Environment, 'clock' | 'counters' | 'logger'>) {
     this.#environment = environment;
   }
 
-  /** Counts each one, and logs one for each kind of request and period. */
+  /** Counts each refusal, and logs one per kind of request and period. */
   onRefusal(frame: Frame, { code, remark = '' }: Answer, peer: string): void {
     if (!isOneway(frame)) return;
     const { clock, counters, logger } = this.#environment;

@@ -57,7 +57,7 @@ export interface RemotingEndpointOptions extends Sessions {
   readonly acceptor: ConnectionAcceptor | null;
   /** `ip:port` under which clients reach this port. */
   readonly storeHost: string;
-  /** Changes with each start of the process. */
+  /** An id that changes with each start of the process. */
   readonly bootId: string;
   readonly counters: BrokerCounters;
   /** Left out: the limit of this port. */
@@ -123,7 +123,7 @@ export async function startRemotingEndpoint(
   };
 }
 
-/** The endpoint without its ports: it serves the connections that it is given. */
+/** The endpoint without its ports: a service for the connections that it is given. */
 export function openRemotingService(options: RemotingEndpointOptions) {
   const { clock, gateway, bootId } = options;
   const members = new LocalMembers({ gateway, clock, bootId });

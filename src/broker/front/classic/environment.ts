@@ -17,9 +17,9 @@ import type { TrafficMeter } from './traffic-meter.ts';
 export type { Peer };
 
 export interface Environment {
-  /** Within a request, restricted to its sender's permissions. */
+  /** Within a request, the gateway is restricted to the sender's permissions. */
   readonly gateway: BrokerGateway;
-  /** For what the node asks on its own behalf. */
+  /** The gateway for requests that the node makes on its own behalf. */
   readonly nodeGateway: Pick<BrokerGateway, 'call'>;
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;
@@ -37,9 +37,9 @@ export interface Environment {
   readonly counters: BrokerCounters;
   readonly traffic: TrafficMeter;
   readonly told: ToldReceipts;
-  /** Changes with each start of the process. */
+  /** An id that changes with each start of the process. */
   readonly bootId: string;
-  /** Made from `bootId`, for the end of client ids. */
+  /** The suffix of client ids, made from `bootId`. */
   readonly nodeMark: string;
 }
 

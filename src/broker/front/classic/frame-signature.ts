@@ -7,7 +7,7 @@ import type { SortedFields } from '../../../protocol/remoting/object-fields.ts';
 import { isHmacOf, type Signature } from '../../../protocol/security/signature.ts';
 
 const SIGNATURE = 'Signature';
-/** Added after signing: by later hooks, and by versions before 4.9.4. */
+/** Fields that are added after signing: by later hooks, and by versions before 4.9.4. */
 const ADDED_LATER = ['__ZONE_NAME', '__ZONE_MODE', '_UNIQUE_KEY_QUERY'];
 
 /** null: the request is unsigned. */

@@ -20,11 +20,11 @@ export const REMOTING_LIMITS = {
   callMs: 2_700,
   /** No client waits for the end of a transaction, so it can outlast an election or a move. */
   decisionMs: 20_000,
-  /** For all topics or all consumer groups. Tools choose how long they wait for those. */
+  /** Timeout for a list of all topics or all consumer groups. Tools choose how long they wait for those. */
   listMs: 10_000,
   /** Clients wait 1 s for a lock. */
   lockMs: 900,
-  /** RocketMQ's: how long a consumer may take to answer a relayed request. */
+  /** How long a consumer may take to answer a relayed request; RocketMQ's value. */
   relayMs: 10_000,
   /** Base64 characters in one batch of acknowledgements. */
   ackBitmapsLengthMax: 8_192,
@@ -35,13 +35,13 @@ export const REMOTING_LIMITS = {
   /** Consumer groups whose offsets are read together, so that they share a round of heartbeats. */
   groupsAskedAtOnce: 32,
   queuesPerLockMax: 4_096,
-  /** RocketMQ's: other messages may have the same id. */
+  /** RocketMQ's value: other messages may have the same id. */
   idQueryCountMax: 32,
   /** Clients wait 30 s for a pull. */
   pullWaitMsMax: 20_000,
   /** Pause between checks for a client that only waits to be notified of messages. */
   notificationPauseMs: 500,
-  /** Added to the waiting time of a pull; long enough for an election. */
+  /** Time added to the wait of a pull; long enough for an election. */
   pullSlackMs: 5_000,
   /** Minimum time between saves of a consumer offset that arrives with pulls. */
   commitPeriodMs: 1_000,

@@ -51,7 +51,7 @@ import { type ProducerConnection, suffixOf } from './repeated-sends.ts';
 import { isRetryTopic } from './retrying.ts';
 import { answerToSend, clientIdOf } from './sending.ts';
 
-/** Java and Go clients add it to each message. It is not stored. */
+/** Java and Go clients add this property to each message. It is not stored. */
 const WAIT_PROPERTY = new KnownText('WAIT\x01');
 const SEND = { kind: 'send' };
 
@@ -66,7 +66,7 @@ export class Producer {
   #group: string | null = null;
   #suffix = '';
   #added: Uint8Array = new Uint8Array(0);
-  /** That of the producer group in the last call of {@link addedFor}. */
+  /** The client id for the producer group in the last call of {@link addedFor}. */
   clientId = '';
 
   constructor(
@@ -88,7 +88,7 @@ export class Producer {
     return this.#head;
   }
 
-  /** The properties that the broker adds to the messages of this producer group. @param suffix of the client id */
+  /** The properties that the broker adds to the messages of this producer group. @param suffix ends the client id */
   addedFor(group: string, suffix: string): Uint8Array {
     if (group === this.#group && suffix === this.#suffix) return this.#added;
     this.clientId = clientIdOf(group, this.peer.address) + suffix;
@@ -102,7 +102,7 @@ export class Producer {
 }
 
 interface PlainSend extends EncodedSend, SendTimes {
-  /** Within the draft. */
+  /** Position of the id within the draft. */
   readonly id: ByteRange;
   /** Holds the draft, from `draftAt` on. */
   readonly block: DataView;
@@ -186,7 +186,7 @@ export class PlainSends {
     return true;
   }
 
-  /** null: it may not be stored now. dispatch.ts has the rules confirmed, and then records and gives the refusal. */
+  /** null: the send may not be stored now. dispatch.ts has the rules confirmed, and then records and sends the refusal. */
   #authorize(peer: Peer, { topic, body }: DraftParts, signed: SortedFields): Caller | null {
     const { access } = this.#environment;
     const principal = access.principalOf(
@@ -211,7 +211,7 @@ export class PlainSends {
     return { user, authorizedUsers: authorizedUser === null ? undefined : [authorizedUser] };
   }
 
-  /** A draft beyond ASCII travels like one of `draftsOf`, because an older leader has to decode it. */
+  /** A non-ASCII draft travels like one from `draftsOf`, because an older leader has to decode it. */
   #encode(
     frame: FrameRange,
     producer: Producer,

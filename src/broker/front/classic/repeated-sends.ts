@@ -73,7 +73,7 @@ export interface ClassicSend extends SendTimes {
   readonly context: CallContext;
   /** The request's client id, without the mark of this node. */
   readonly clientId: string;
-  /** Whether its connection has sent another message since. */
+  /** Whether the send's connection has sent another message since. */
   readonly isOvertaken: () => boolean;
 }
 
@@ -83,14 +83,14 @@ function knowsRepeats({ gateway }: Environment): boolean {
   return (gateway.local.featureLevel?.() ?? 0) >= LEVEL_OF.classicRepeats;
 }
 
-/** What ends the client id of a send. A twin seems to come from another node, and a repeat from a producer of its own. */
+/** The suffix of a send's client id. A twin appears to come from another node, and a repeat from a producer of its own. */
 export function suffixOf(sight: Sight, environment: Environment): string {
   const own = sight === 'repeat' ? ` ${environment.bootId} ${anewCount++}` : '';
   if (!knowsRepeats(environment)) return own;
   return sight === 'other' ? environment.nodeMark : `${own}${environment.nodeMark}2`;
 }
 
-/** Call it if the send ends with an error: this node can then prove that the same message again is a retry. */
+/** Call this if the send ends with an error: this node can then prove that a repetition of the message is a retry. */
 export function noteFailure({ request, recipient }: ClassicSend, environment: Environment): void {
   const [first] = request.messages;
   if (first !== undefined && recipient !== NO_LISTENER)
@@ -118,7 +118,7 @@ export function receiptsToTell(
   return isTold ? receipts : settle(send, receipts, environment);
 }
 
-/** Whether another broker group, which took the first send, lets this one have the receipt. If it is silent, it does not. */
+/** Whether the broker group that took the first send releases the receipt to this group. Silence counts as no. */
 async function isReleased(
   first: SendReceipt,
   use: ReceiptUse,
@@ -190,7 +190,7 @@ async function settle(
   return receipts.map((receipt, at) => byPosition.get(at) ?? receipt);
 }
 
-/** @param positions of the messages in the send */
+/** @param positions the positions of the messages in the send */
 async function storeAnew(
   { clientId: own, context, isOvertaken, recipient, request }: ClassicSend,
   positions: readonly number[],

@@ -38,9 +38,9 @@ export const sendMessage: Handler = (frame, peer, environment) =>
 /** A send that the leader has seen as a draft already. */
 interface Decided {
   readonly outcome: SendResult;
-  /** Monotonic. */
+  /** Arrival time, on the monotonic clock. */
   readonly arrivedAtMs: number;
-  /** That of its connection when it was read. */
+  /** The connection's turn when the send was read. */
   readonly turn: number;
 }
 
@@ -79,7 +79,7 @@ export function answerToSend(
     bornTimestampMs: messages[0]?.bornTimestampMs ?? 0,
     arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs(),
   };
-  // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
+  // `await` would keep every local variable alive, and the collector copies whatever is in flight.
   return (known === null ? ask(environment.gateway, request, context) : sentOf(known))
     .then(({ receipts }) => receiptsToTell(send, receipts, environment))
     .then(
@@ -154,7 +154,7 @@ function answerOf(topic: string, receipts: readonly SendReceipt[], storeHost: st
       queueOffset: first?.queueOffset ?? 0,
       transactionId: first === undefined ? '' : transactionIdOf(topic, first),
       MSG_REGION: REGION,
-      // Without it, clients write no message traces even if they are configured to.
+      // Without this field, clients write no message traces even if they are configured to.
       TRACE_ON: true,
     },
   };

@@ -22,13 +22,13 @@ interface Sample {
 }
 
 export class TrafficMeter {
-  /** By the wall clock. */
+  /** Start time, by the wall clock. */
   readonly startedAtMs: number;
   readonly #clock: Clock;
   readonly #counters: BrokerCounters;
-  /** Oldest first, one for each period. */
+  /** One sample for each period, oldest first. */
   readonly #samples: Sample[] = [];
-  /** In the time zone of this machine. */
+  /** The day in the time zone of this machine. */
   #day: string;
   #yesterdayMorning: Totals = { sent: 0, received: 0 };
   #todayMorning: Totals = { sent: 0, received: 0 };

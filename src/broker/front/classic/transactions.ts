@@ -34,7 +34,7 @@ import { type Environment, type Handler, mayPublish, type Peer, within } from '.
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
 
-/** Cannot occur in a topic name. */
+/** This character cannot occur in a topic name. */
 const TOPIC_END = '/';
 
 export function transactionIdOf(topic: string, receipt: SendReceipt): string {
@@ -117,7 +117,7 @@ export class ClassicProducers implements ProducerSource {
     const producer = producers[this.#turn++ % producers.length];
     if (producer === undefined) return false;
     const place = { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs };
-    // A message that was in an earlier transaction has that id, and the Go client would answer with it.
+    // A message from an earlier transaction carries that transaction's id, and the Go client would answer with it.
     const { [TRANSACTION_ID_PROPERTY]: _, ...userProperties } = message.userProperties;
     const stored = storedMessageOf({ ...message, userProperties }, null, place, this.#storeHost);
     if (recordProblemOf(stored) !== null) return false;

@@ -8,7 +8,7 @@ const IPV4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/;
 const IPV4_PEER = /^[\d.]+:[1-9]\d*$/;
 const PORT_MAX = 65_535;
 const MAPPED_IPV4 = '::ffff:';
-/** Stored when the socket was gone before its address could be read. */
+/** The address that is stored if the socket closed before its address could be read. */
 const UNKNOWN_PEER = '0.0.0.0:0';
 
 export interface HostPort {

@@ -60,7 +60,7 @@ function headerText(metadata: Pick<Metadata, 'get'>, name: string): string {
 
 /**
  * The Go client adds all its headers again at each retry of a send, and Node joins equal names with ", ".
- * A value may contain commas of its own, so only exact repetitions go.
+ * A value may contain commas of its own, so only exact repetitions are removed.
  */
 function withoutRepeats(text: string): string {
   if (!text.includes(',') || text.length > REPEATED_LENGTH_MAX) return text;

@@ -11,8 +11,8 @@ import type { DeliveredMessage } from '../../common/broker-api.ts';
 import { clientName, namespaceOf } from './resource-names.ts';
 
 /**
- * @param subscribed the topic as the consumer asked for it: what it will name in its
- *   acknowledgement, even when the message came from another place
+ * @param subscribed the topic that the consumer asked for, and will name in its acknowledgement, even if the message came
+ * from another topic
  */
 export function toWireMessage(
   message: DeliveredMessage,

@@ -12,11 +12,11 @@
 import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2/enums.ts';
 import type { Address, Endpoints } from '../../../protocol/grpc-v2/types.ts';
 
-/** From the headers of every call. */
+/** The client's software, from the headers of every call. */
 export interface ClientSoftware {
   readonly language: string;
   readonly version: string;
-  /** The `user-agent` of its gRPC library. */
+  /** The `user-agent` of the client's gRPC library. */
   readonly grpcLibrary: string;
   readonly isEncrypted: boolean;
 }
@@ -33,9 +33,9 @@ const KNOWN_NODE_VERSION = /^1\.0\.[0-8]$/;
 const LISTING_GO_VERSION = /^5\.(1\.([4-9]|\d\d)|([2-9]|\d\d)\.)/;
 
 /**
- * The node of the entry, and one more. Not all nodes: Java connects to any address of a list, so all
- * entries could lead to the node that dies, and with them all attempts of a send. Each node is in
- * the lists of two entries, and a client makes three attempts.
+ * Lists the node of the entry and one more. It must not list all nodes: Java connects to any address of a list, so all
+ * entries could lead to the node that dies, and with them all attempts of a send. Each node is in the lists of two
+ * entries, and a client makes three attempts.
  */
 export function endpointsWithSecond(
   own: Endpoints,
@@ -59,9 +59,9 @@ export function endpointsWithSecond(
 
 function dialingOf({ language, version, grpcLibrary, isEncrypted }: ClientSoftware): Dialing {
   if (language === 'JAVA') return 'list';
-  // It dials a dead address for 5 s under a lock that all its calls need, so one dead entry stops them all.
+  // The Go client dials a dead address for 5 s under a lock that all its calls need, so one dead entry stops them all.
   if (language === 'GO') return LISTING_GO_VERSION.test(version) ? 'list' : 'one';
-  // With TLS its gRPC library looks for the whole list in the certificate, and does not connect.
+  // With TLS, Python's gRPC library looks for the whole list in the certificate, and does not connect.
   if (language === 'PYTHON') return isEncrypted ? 'one' : 'list';
   // The Node client calls its language HTTP.
   const isNode = language === 'HTTP' && grpcLibrary.startsWith('grpc-node-js/');

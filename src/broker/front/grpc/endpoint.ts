@@ -68,7 +68,7 @@ export interface MessagingEndpointOptions extends Partial<Sessions> {
   readonly clock: Clock;
   /** `host:port` to listen on; port 0 picks one. */
   readonly listenAddress: string;
-  /** If present, used instead of `listenAddress`. */
+  /** An inherited socket is used instead of `listenAddress`. */
   readonly inherited?: InheritedSocket | null;
   /** Default: plain text only. */
   readonly acceptor?: ConnectionAcceptor | null;
@@ -124,7 +124,7 @@ export async function startMessagingEndpoint(
 
   const environment = environmentOf(options, address, connections);
   const { counters, clientDrain, clients } = environment;
-  // In the turn in which the port opened: no call can have arrived yet.
+  // This runs in the turn in which the port opened, so no call can have arrived yet.
   addService(server, directMethods, environment);
 
   let closed: Promise<void> | null = null;

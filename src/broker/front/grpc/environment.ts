@@ -14,7 +14,7 @@ import type { EndpointCounters } from './counters.ts';
 import type { OpenConnections } from './open-connections.ts';
 
 export interface Environment {
-  /** Within a call, restricted to its caller's permissions. */
+  /** Within a call, the gateway is restricted to the caller's permissions. */
   readonly gateway: BrokerGateway;
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;

@@ -165,7 +165,7 @@ function digestsOf(type: number, body: Uint8Array): readonly string[] {
     case DIGEST_TYPE.sha1:
       return [hash('sha1', body).toUpperCase()];
     case DIGEST_TYPE.crc32: {
-      // Node writes it in decimal, Java, Go and C# in hex, Python and C++ in eight hex digits.
+      // Node writes the checksum in decimal; Java, Go and C# in hex; Python and C++ in eight hex digits.
       const hex = crc32(body).toString(16).toUpperCase();
       return [crc32(body).toString(), hex, hex.padStart(8, '0')];
     }

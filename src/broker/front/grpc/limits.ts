@@ -65,9 +65,9 @@ export const LEAVE_LIMITS = {
 export const FAILED_POLLS = {
   /** Combinations of client, consumer group and topic. */
   lanesMax: 4_096,
-  /** One for each poll that the client keeps open at a node. */
+  /** One attempt for each poll that the client keeps open at a node. */
   attemptsPerLaneMax: 32,
-  /** The length of those three names and the attempt id together. The leader refuses longer ones. */
+  /** Total length of the client id, consumer group, topic and attempt id. The leader refuses longer ones. */
   nameLengthMax: 2_048,
 } as const;
 

@@ -65,7 +65,7 @@ export function telemetry(environment: Environment): (call: TelemetryCall) => vo
         'read',
       );
       if (!(principal instanceof Promise)) return open(principal);
-      // Undecodable bytes while it waits; grpc-js has already answered.
+      // Undecodable bytes arrived while the stream waited; grpc-js has already answered.
       call.on('error', () => undefined);
       inFlight.track(principal.then(open).catch(refuse));
     } catch (error) {
@@ -114,7 +114,7 @@ class TelemetryStream implements ClientStream {
     this.#unwatch = this.#watch();
   }
 
-  /** @param opening commands wait for it */
+  /** @param opening commands are handled only after this resolves */
   start(opening: Promise<void> | undefined): void {
     this.#call.on('data', (command: TelemetryCommand) => {
       this.#call.pause();
@@ -190,7 +190,7 @@ class TelemetryStream implements ClientStream {
     this.#environment.clients.streamClosed(this.#caller.clientId, this);
   }
 
-  /** The stream ends with its user, or with the secret that opened it. Clients then open another. */
+  /** The stream ends when its user, or the secret that opened it, is no longer valid. Clients then open another. */
   #watch(): () => void {
     return this.#environment.access.watch(this.#principal, 'anyUser', ({ code, message }) =>
       this.#refuse({ code: codeOf(code), message }),
@@ -276,7 +276,7 @@ class TelemetryStream implements ClientStream {
     return this.#toldBodySizeMax;
   }
 
-  /** Renews the reply after a change of the consumer group or of the largest body. @returns whether they had changed */
+  /** Renews the reply after a change of the consumer group or the body size limit. @returns whether either had changed */
   #renewReply(): boolean {
     if (this.#answered === null) return false;
     const { settings, traits: before } = this.#answered;
@@ -307,7 +307,7 @@ class TelemetryStream implements ClientStream {
     this.#call.emit('error', { code, details: refusal.message });
   }
 
-  /** Read locally, so that settings never wait for an election. A later change is sent at the next heartbeat. */
+  /** Reads the traits locally, so that settings never wait for an election. A later change is sent at the next heartbeat. */
   #traitsFor({ subscription }: Settings): GroupTraits {
     const resource = subscription?.group ?? null;
     if (resource === null) return DEFAULT_GROUP_TRAITS;

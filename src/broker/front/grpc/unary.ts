@@ -36,7 +36,7 @@ export type UnaryWork<Request> = (
 export type RpcNeeds<Request> = 'anyUser' | ((request: Request, caller: Caller) => Needs);
 
 /**
- * Routes and heartbeats are served without a leader. What stores or delivers is authorized again as a broker request.
+ * Routes and heartbeats are served without a leader. Stores and deliveries are authorized again as broker requests.
  *
  * @returns the environment for this caller. @throws BrokerError unauthenticated, forbidden, timeout
  */
@@ -100,8 +100,8 @@ export type WriteWork<Request> = (
 ) => Promise<UnaryResponse>;
 
 /**
- * For the calls that are made for each message. It does what `unary` and `trackingClient` do, but builds no environment and
- * no gateways for the caller.
+ * Wraps the calls that are made for each message. It does what `unary` and `trackingClient` do, but builds no environment
+ * and no gateways for the caller.
  */
 export function writing<Request>(
   environment: Environment,

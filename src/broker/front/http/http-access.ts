@@ -23,14 +23,14 @@ const PUBLIC = new Set([
   '/api/signOut',
 ]);
 
-/** These show the messages of all topics, or the users and what they did. */
+/** These paths show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(
   ['find', 'message', 'trace', 'browse', 'search', 'letters', 'waiting', 'audit', 'users'].map(
     (name) => `/api/${name}`,
   ),
 );
 
-/** These tell the state of a group that has no leader. */
+/** These paths report the state of a group that has no leader. */
 const FOR_DIAGNOSIS = new Set([
   '/metrics',
   '/metrics/detailed',
@@ -48,7 +48,7 @@ export function needsOfPage(method: string, path: string): Needs {
   return method === 'POST' || FOR_OPERATORS.has(path) ? 'operator' : [onCluster('get')];
 }
 
-/** With `enforce`, the rules say whose messages a user sees, as on the command line. null: the path shows none. */
+/** With `enforce`, the rules decide which messages a user sees, as on the command line. null: the path shows no messages. */
 export function needsOfMessages({ pathname, searchParams }: URL): Needs | null {
   const [name, topic] = [pathname.slice('/api/'.length), searchParams.getAll('topic').at(-1) ?? ''];
   if (name === 'letters')

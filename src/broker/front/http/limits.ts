@@ -17,11 +17,11 @@ export const API_LIMITS = {
   eventsMax: 50,
   lossesMax: 200,
   transactionsMax: 100,
-  /** One step of a search by content ends at the first of these three. */
+  /** One step of a search by content ends when it reaches any of these three limits. */
   searchedMessagesMax: 10_000,
   searchedBytesMax: 32 * MIB,
   searchMsMax: 2_000,
-  /** At once on a node. */
+  /** Concurrent searches on a node. */
   searchesMax: 2,
   /** Characters of a test message, so that it fits in a request. */
   sentBodyLengthMax: 10_000,

@@ -6,7 +6,7 @@ import type { AskFront, FrontRequest } from '../../common/front-requests.ts';
 import { CLIENT_LIST } from '../../common/limits.ts';
 import { ACCESS_LIMITS } from '../access/limits.ts';
 
-/** null: it did not answer. */
+/** null: the process did not answer. */
 export type AskProcess = <R extends FrontRequest>(request: R) => Promise<AnswerTo<R> | null>;
 
 type Kind<K extends FrontRequest['kind']> = Extract<FrontRequest, { readonly kind: K }>;
@@ -16,7 +16,7 @@ export class MergedAnswers {
   readonly #fronts: () => readonly AskProcess[];
   #turn = 0;
 
-  /** @param fronts those that serve now */
+  /** @param fronts the fronts that are serving now */
   constructor(own: AskFront, fronts: () => readonly AskProcess[]) {
     this.#own = own;
     this.#fronts = fronts;

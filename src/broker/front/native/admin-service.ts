@@ -16,7 +16,7 @@ export interface AdminService {
   readonly implementation: UntypedServiceImplementation;
 }
 
-/** For `server.addService(definition, implementation)`. */
+/** Returns the arguments of `server.addService(definition, implementation)`. */
 export function adminService(
   admin: { answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply> },
   gate: AccessGate = openGate(),

@@ -44,7 +44,7 @@ interface Answerer {
 
 const UNREAD = new Uint8Array(0);
 
-/** For `server.addService(definition, implementation)`. */
+/** Returns the arguments of `server.addService(definition, implementation)`. */
 export function brokerService(gateway: Answerer, gate: AccessGate = openGate()): BrokerService {
   return {
     definition: BROKER_CALLS.definition(),
@@ -77,7 +77,7 @@ function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer
   const isTrusted = principal.kind === 'node' || gate.isAdminNetwork(principal.from);
   return {
     answer: (asked, signal) => {
-      // Checked per call: the broker group's requirement can change while a stream is open.
+      // The check is per call: the broker group's requirement can change while a stream is open.
       if (!gate.isOn && isTrusted) return gateway.answer(asked, signal);
       const { request } = asked;
       const form = BROKER_CALLS.formOf(request);
@@ -139,7 +139,7 @@ function answerStream(gateway: Answerer, stream: InboundStream): void {
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       controller.abort();
-      // This is how gRPC ends a stream with a status; destroyed it would leave the caller waiting.
+      // This is how gRPC ends a stream with a status; destroying the stream would leave the caller waiting.
       stream.emit('error', { code: status.INVALID_ARGUMENT, details: error.message });
     }
   });

@@ -49,7 +49,7 @@ interface TracedMessage {
 
 interface Call {
   readonly startedAtMs: number;
-  /** null if it failed. */
+  /** null if the call failed. */
   readonly response: BrokerResponse | null;
   readonly error: BrokerError | null;
 }

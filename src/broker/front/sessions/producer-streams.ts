@@ -5,7 +5,7 @@
 import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
 
 export interface ProducerSource {
-  /** null: none publishes to the topic. */
+  /** null: no producer publishes to the topic. */
   producersOf(topic: string): ProducersOfTopic | null;
   /** Producer groups whose members do not announce their topics. */
   groups?(): readonly string[];

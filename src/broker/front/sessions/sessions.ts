@@ -34,7 +34,7 @@ export interface ConsumerSource {
   describe(group: string): Iterable<ConnectedConsumer>;
   /** A group may appear more than once. */
   memberships(): Iterable<GroupMembers>;
-  /** The producers too. */
+  /** All clients, including producers. */
   clients(): Iterable<ConnectedClient>;
 }
 

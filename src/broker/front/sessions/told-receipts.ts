@@ -25,7 +25,7 @@ type Fate = AnswerTo<ReceiptHeard>;
 export interface Recipient {
   /** `content`: the client expects no answer, or closed in an orderly way. `cut`: the last answers may be lost. */
   readonly state: 'open' | 'content' | 'cut';
-  /** Whether the client still responds on it. */
+  /** Whether the client still responds on this connection. */
   responds(): Promise<boolean>;
 }
 
@@ -33,16 +33,16 @@ export interface Recipient {
 export const NO_LISTENER: Recipient = { state: 'content', responds: async () => true };
 
 export interface SendTimes {
-  /** By the clock of the producer. */
+  /** Born time, by the clock of the producer. */
   readonly bornTimestampMs: number;
-  /** Monotonic. The send had reached its node by then. */
+  /** Monotonic time by which the send had reached its node. */
   readonly arrivedAtMs: number;
 }
 
 /** A send, and the key of the stored message whose receipt it would get. */
 export interface ReceiptUse extends SendTimes {
   readonly physicalOffset: PhysicalOffset;
-  /** Names the send that stored it, if proof is needed that this got no OK. */
+  /** Names the send that stored the message, if proof is needed that it got no OK. */
   readonly firstSend?: string | undefined;
 }
 
@@ -71,7 +71,7 @@ class Chunk {
 export class ToldReceipts {
   readonly #nodes: OtherNodes;
   readonly #clock: Clock;
-  /** Oldest first. */
+  /** The chunks, oldest first. */
   readonly #chunks: Chunk[] = [];
   /** Receipts that a second send has asked for. `heard` is final, and all nodes learn it. */
   readonly #contested = new LruCache<number, 'asked' | 'heard'>(LIMITS.contestedMax);
@@ -85,7 +85,7 @@ export class ToldReceipts {
   }
 
   /**
-   * For the send that has just stored the message.
+   * Records the receipt of a send that has just stored its message.
    * @param nowMs monotonic
    * @returns false: another send has asked for the receipt meanwhile, so {@link claim} must decide
    */
@@ -96,7 +96,7 @@ export class ToldReceipts {
     return true;
   }
 
-  /** For a send that has ended, and for which no OK was or will be written. */
+  /** Records a send that has ended, and for which no OK was or will be written. */
   noteUnanswered(send: string): void {
     this.#unanswered.set(send, { atMs: this.#clock.monotonicMs(), toldCount: this.#toldCount });
   }
@@ -160,7 +160,7 @@ export class ToldReceipts {
     return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(use, null) };
   }
 
-  /** With `claimedFrom` it speaks for the broker group: the first node that knows the send decides. */
+  /** With `claimedFrom`, this node answers for its broker group: the first node that knows the send decides. */
   async #foresee(request: ReceiptHeard, use: ReceiptUse): Promise<Fate> {
     const tellings = this.#tellingsOf(use.physicalOffset);
     const isUnanswered = this.#hasProof(use);
@@ -185,8 +185,8 @@ export class ToldReceipts {
   #hasProof({ physicalOffset, firstSend = '' }: ReceiptUse): boolean {
     const unanswered = this.#unanswered.get(firstSend);
     if (unanswered === undefined) return false;
-    // A connection can send one object twice in a millisecond. Both have this name, and the other may have got the receipt.
-    // So the proof ends long before that can be forgotten.
+    // A connection can send one object twice in a millisecond. Both sends have this name, and the other one may have got
+    // the receipt. So the proof expires long before that receipt can be forgotten.
     const isRemembered =
       this.#clock.monotonicMs() - unanswered.atMs <= LIMITS.retryMs &&
       this.#toldCount - unanswered.toldCount <= LIMITS.toldMax / 2;
@@ -217,7 +217,7 @@ export class ToldReceipts {
     });
   }
 
-  /** Reads its state synchronously. @param connection that of the second send, if it is at this node */
+  /** Reads the state synchronously. @param connection the connection of the second send, if that is at this node */
   async #wasHeardHere(use: ReceiptUse, connection: Recipient | null): Promise<boolean> {
     if (this.#contested.get(use.physicalOffset) === 'heard') return true;
     this.#contest(use.physicalOffset, 'asked');
@@ -266,7 +266,7 @@ export class ToldReceipts {
     return found;
   }
 
-  /** @returns the chunk whose last row it is */
+  /** @returns the chunk that has the new row as its last */
   #add(offset: PhysicalOffset, send: SendTimes, recipient: Recipient, nowMs: number): Chunk {
     const last = this.#chunks.at(-1);
     const hasRoom = last !== undefined && last.recipients.length < CHUNK_LENGTH;

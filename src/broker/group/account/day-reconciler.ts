@@ -8,7 +8,7 @@ import { type DayRule, UTC_DAYS } from '../../../store/state/tables/account/form
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 
-/** A group that has no leader for so long may begin a day at the wrong hour. */
+/** A group that has no leader for this long may begin a day at the wrong hour. */
 const AHEAD_DAY_COUNT = 60;
 const PERIOD_MS = 10 * 60_000;
 

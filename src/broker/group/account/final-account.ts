@@ -17,7 +17,7 @@ import { lossOf } from './topic-losses.ts';
 /** The kinds of rows. `end` comes last, and says that the others are complete. */
 export const PART = { counts: 0, loss: 1, end: 2 } as const;
 
-/** The JSON of a row of counts. Each pair holds from the end of its day on; the first one also before. */
+/** The JSON of a row of counts. Each pair applies from the end of its day on; the first pair also applies earlier. */
 export interface History<Counts, Note> {
   readonly days: readonly (readonly [day: number, counts: Counts])[];
   readonly notes: readonly Note[];

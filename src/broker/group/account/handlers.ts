@@ -44,7 +44,7 @@ function accountOf(context: GroupContext, request: TopicAccountRequest): TopicAc
   if (state.topic(request.topic) !== null || !hasInheritedCounts(state, retired, request.topic)) {
     return topicAccountOf(context, request);
   }
-  // The client learns from this answer whom to ask for.
+  // This answer tells the client which retired groups to ask about.
   return {
     kind: 'topicAccount',
     brokerGroup,

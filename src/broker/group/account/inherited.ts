@@ -121,7 +121,7 @@ export function inheritedAccountOf(
   };
 }
 
-/** One more than a page, if there are more. */
+/** Returns one more than a page, if there are more. */
 function groupAccountsOf(
   state: DerivedState,
   brokerGroup: string,
@@ -146,7 +146,7 @@ function groupAccountsOf(
     .slice(0, ACCOUNT_LIMITS.pageCountMax + 1);
   if (wanted === null || rows.length > 0 || wanted <= afterGroup || state.group(wanted) === null)
     return rows.map(({ group, json }) => accountOf(group, JSON.parse(json)));
-  // It never read there, so those messages were gone before its counting began.
+  // The consumer group never read from the retired group, so those messages were gone before its counting began.
   const isCounted = state.pulling.isBroadcasting(wanted, topic) !== true;
   const none = groupCountsOf(0, EMPTY_ACCOUNT);
   const days = ofTopic.days.map(

@@ -32,7 +32,7 @@ export async function listClients(
   return joinClientLists([named, ...theirs], CLIENT_LIST.perBrokerGroupMax);
 }
 
-/** Only the leader has any. Most of them also have a session, at some node. */
+/** Only the leader has pollers. Most of them also have a session at some node. */
 function consumersOf(pollers: Iterable<Poller>): Iterable<ConnectedClient> {
   const consumers = new Map<string, ConnectedClient & { readonly topics: string[] }>();
   const unknown = { protocol: 'unknown', address: '', language: '', version: '' } as const;

@@ -10,13 +10,13 @@ export interface MemberViews {
   /** A client appears once for each node that it is connected to. */
   readonly sessions: readonly ConnectedConsumer[];
   readonly pollers: readonly Poller[];
-  /** By client id. */
+  /** Messages in flight, by client id. */
   readonly inFlightCounts: ReadonlyMap<string, number>;
 }
 
 type Queue = GroupMember['queues'][number];
 
-/** Sorted by client id. */
+/** Returns the members sorted by client id. */
 export function mergeMembers({ sessions, pollers, inFlightCounts }: MemberViews): GroupMember[] {
   const connected = new Map(sessions.map((session) => [session.clientId, session]));
   // A poll is more recent than the subscriptions that the client announced when it started.

@@ -12,7 +12,7 @@ import type { LagWatch } from '../query/lag-watch.ts';
 
 type Subject = Pick<TrafficHistoryRequest, 'of' | 'name'>;
 
-/** From messages a millisecond to thousandths of a message a second. */
+/** Converts messages a millisecond to thousandths of a message a second. */
 const RATE_SCALE = 1_000_000;
 
 /** The largest values of one figure. */
@@ -31,7 +31,7 @@ class Largest {
     this.total = all.reduce((sum, [, value]) => sum + value, 0);
   }
 
-  /** null: it may be among those that were left out. */
+  /** null: the name may be among those that were left out. */
   of(name: string): number | null {
     return this.#values[this.#names.indexOf(name)] ?? (this.#isCut ? null : 0);
   }
@@ -42,7 +42,7 @@ type Figure = Readonly<Partial<Record<'topic' | 'group', Largest>>>;
 /** Where the node stood at the end of a period. */
 interface Standing {
   readonly term: number;
-  /** `apart`: it knows no leader, or is being rebuilt. */
+  /** `apart`: the node knows no leader, or is being rebuilt. */
   readonly role: 'leader' | 'follower' | 'apart';
   readonly appliedIndex: number;
   readonly monotonicMs: number;
@@ -160,7 +160,7 @@ export class TrafficHistory {
     });
   }
 
-  /** For each period the leader's sample, or else that of the follower that was furthest. */
+  /** Takes the leader's sample for each period, or else that of the follower that was furthest ahead. */
   async #ofAllNodes(request: TrafficHistoryRequest): Promise<readonly TrafficSample[]> {
     const { nodes } = this.#context;
     const asked = nodes.others().map((nodeId) => nodes.ask(nodeId, { ...request, isLast: true }));

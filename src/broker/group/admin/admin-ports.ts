@@ -40,10 +40,10 @@ export interface NodeFacts {
   /** Describes a repair that runs while the node follows; empty if there is none. */
   readonly repair: string;
   readonly departure: Departure;
-  /** As in NodeReport. */
+  /** What unauthenticated callers can do from other machines, as in NodeReport. */
   readonly exposure?: Worded | undefined;
   readonly nameConflict?: NameConflict | undefined;
-  /** Its values of the settings that the cluster has not recorded. */
+  /** This node's values of the settings that the cluster has not recorded. */
   readonly unrecorded?: readonly SettingRow[];
   readonly nameServers?: readonly KnownNameServer[];
 }
@@ -54,7 +54,7 @@ export interface NodeTasks {
   takeSnapshot(): Promise<string>;
   /** Resolves when the scrub has started. */
   scrub(): Promise<string>;
-  /** At the leader of a restored group. Resolves when it has rejoined its cluster. */
+  /** Runs at the leader of a restored group. Resolves when the group has rejoined its cluster. */
   rejoin(): Promise<string>;
 }
 
@@ -86,7 +86,7 @@ export interface AdminOptions {
   readonly featureLevelMax?: number | null;
   /** Default: leadership is not spread among the machines of several broker groups. */
   readonly brokerGroups?: BrokerGroups;
-  /** For join tokens. */
+  /** Randomness for join tokens. */
   readonly randomBytes: (count: number) => Uint8Array;
 }
 

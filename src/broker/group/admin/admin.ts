@@ -55,7 +55,7 @@ import { localHealth } from './view/local-health.ts';
 /** `again`: retry shortly, at the node that leads then. */
 type TryResult =
   | { readonly kind: 'reply'; readonly reply: AdminReply }
-  /** `interrupted`: a leader may have acted on it. */
+  /** `interrupted`: a leader may have acted on the call. */
   | { readonly kind: 'again' | 'interrupted' };
 
 const INTERRUPTED: TryResult = { kind: 'interrupted' };
@@ -150,7 +150,7 @@ export class Admin {
     const { replica } = this.#options;
     if (replica.leadership() === null) return;
     const successor = bestSuccessor(this.#observer.glance(), [this.#self]);
-    // It never rejects. If the transfer fails, the others elect a leader after this node is gone.
+    // The transfer never rejects. If it fails, the others elect a leader after this node is gone.
     if (successor !== null) await replica.transferLeadership(successor);
   }
 
@@ -198,7 +198,7 @@ export class Admin {
       if (isLeading) return answered(await this.#answerAsLeader(call));
       const leader = replica.leader();
       if (call.hops > 0) return { kind: 'reply', reply: this.#notLeader() };
-      // It was authorized on rules that no leader has confirmed, so it must not outlast them.
+      // The lift was authorized by rules that no leader has confirmed, so it must not outlast them.
       if (leader === null && request.kind === 'lift')
         return { kind: 'reply', reply: failure(timedOut(request, leader)) };
       if (leader === null || leader === this.#self) return { kind: 'again' };
@@ -245,7 +245,7 @@ export class Admin {
     return handler.answer(request);
   }
 
-  /** Adds what the new node must be started with to be like the others. */
+  /** Adds the startup settings that the new node needs to match the others. */
   #withWholeTicket(change: AdminChange, response: AdminResponse): AdminResponse {
     if (response.kind !== 'changed' || response.ticket === null) return response;
     const { ticket } = response;

@@ -3,7 +3,7 @@ import { GIB, MIB } from '../../../base/sizes.ts';
 
 /** A member that lags by more than the leader keeps in flight to it does not count as healthy. */
 export const WELL_LAG_SIZE_BYTES_MAX = 16 * MIB;
-/** `check` reports a standby that lacks older messages than this. */
+/** `check` reports a standby that lacks messages older than this. */
 export const STANDBY_LAG_MS_MAX = 60_000;
 /** Free space that a new member needs, as a multiple of the leader's log: the log grows while it is copied. */
 export const DISK_ROOM_FACTOR = 1.2;
@@ -64,7 +64,7 @@ export const MIXED_SUBSCRIPTIONS_TOLD_MAX = 3;
 export const BACKLOGS_TOLD_MAX = 5;
 /** How often the leader checks whether all members support a higher feature level. */
 export const FEATURE_POLL_PERIOD_MS = 5_000;
-/** The same period in a new group, whose first message may need the level. */
+/** The poll period in a new group, whose first message may need the level. */
 export const FEATURE_NEW_GROUP_POLL_MS = 100;
 /** How long a group that was empty at the election counts as new. Slow machines need this long until all members answer. */
 export const FEATURE_NEW_GROUP_MS = 15_000;
@@ -82,7 +82,7 @@ export const LEADER_ZONES = {
   pollPeriodMs: 1_000,
   /** How long a preferred voter must be healthy, so that a zone that comes and goes causes few transfers. Also the pause after a transfer. */
   fitMsMin: 30_000,
-  /** The same while the leader is in none of the zones, where every write is likely to be slow. */
+  /** Replaces `fitMsMin` while the leader is in none of the zones, where every write is likely to be slow. */
   fitMsMinOutside: 2_000,
 } as const;
 
@@ -95,12 +95,12 @@ export const SPREADING = {
   pollPeriodMs: 30_000,
   askMs: 2_000,
   asksAtOnceCount: 8,
-  /** No group moves for this long after any has begun a transfer. Well above the time that a transfer may take. */
+  /** No group moves for this long after any group has begun a transfer. This is well above the time that a transfer may take. */
   settleMs: 20_000,
   /** A group stays after it has tried to move, and after any change by an operator, such as a step of a rolling restart. */
   heldMs: 10 * 60 * 1_000,
-  /** The same after an operator has chosen its leader. */
+  /** How long a group stays after an operator has chosen its leader. */
   heldAfterTransferMs: 60 * 60 * 1_000,
-  /** The newest lines of the audit trail that are searched for those. */
+  /** The newest lines of the audit trail that are searched for such moves and changes. */
   eventsReadCount: 100,
 } as const;

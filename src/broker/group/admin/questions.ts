@@ -30,7 +30,7 @@ import { localHealth } from './view/local-health.ts';
 import { transactionCounts } from './view/node-report.ts';
 import { eventsReport, featuresReport, membersReport } from './view/reports.ts';
 
-/** Methods, not functions: admin.ts dispatches by kind. */
+/** These are methods, not function properties: admin.ts dispatches by kind. */
 export interface QuestionHandler<R extends AdminRequest, A extends AdminResponse> {
   /** Runs on the leader, or on any node if the request is declared so. */
   answer(request: R): Promise<A> | A;
@@ -56,7 +56,7 @@ export function questionHandlers(
 ): QuestionHandlers {
   const { replica, facts, mixedSubscriptions } = options;
   const { nodeId: self } = replica.status();
-  // A leader that waits for a second site may not be able to confirm a read, and is asked why.
+  // A leader that waits for a second site may be unable to confirm a read, but must still report why it waits.
   const fresh = async <A>(answer: () => A): Promise<A> =>
     stallOf(replica.status()) === null ? freshAnswer(replica, answer, () => true) : answer();
   const features = async () =>

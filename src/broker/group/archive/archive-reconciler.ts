@@ -1,4 +1,4 @@
-/** The leader's side of the archive: it records how far that has come, and gives one archiver its turn (ADR-31). */
+/** The leader's side of the archive: records the archive's progress, and gives one archiver its turn (ADR-31). */
 
 import { CorruptionError } from '../../../base/errors.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -100,7 +100,7 @@ export class ArchiveReconciler implements LeaderTask {
       clusterId,
       brokerGroup: groupId,
       term,
-      // The entry of the mark alone is no reason to write again, or an idle group would never rest.
+      // The entry that records the mark is no reason to write again, or an idle group would keep writing.
       lastIndex: LogIndex(
         mark !== null && unarchivedCountOf(context) === 0 ? mark.index : state.appliedIndex,
       ),

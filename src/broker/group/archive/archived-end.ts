@@ -14,13 +14,13 @@ export function markOf({ replica, settings, state }: Context) {
     : null;
 }
 
-/** The log may begin with this entry at the latest. */
+/** The first entry that the archive lacks. The log must not begin later than this. */
 export function firstUnarchivedOf(context: Context): LogIndex {
   if (context.settings.get('archive') === NO_ARCHIVE) return LogIndex(Number.MAX_SAFE_INTEGER);
   return LogIndex((markOf(context)?.index ?? 0) + 1);
 }
 
-/** Without the entry that has recorded the mark. */
+/** Counts the entries that the archive lacks, except the one that recorded the mark. */
 export function unarchivedCountOf(context: Context): number {
   const { appliedIndex, logStart } = context.state;
   const mark = markOf(context);

@@ -64,7 +64,10 @@ export class Admissions {
     });
   }
 
-  /** After `topic create`: opens the topic in the groups that have come since the last one, but not in those that it was moved from. */
+  /**
+   * Runs after `topic create`: opens the topic in the groups that have joined since the previous `topic create`, but not
+   * in those that the topic was moved from.
+   */
   extend(topic: string): Promise<void> {
     const { locks, state } = this.#context;
     return locks.withLock(topic, async () => {

@@ -1,4 +1,4 @@
-/** This broker group's part in the cluster's one catalogue (ADR-24): it has it, or its leader joins and copies it. */
+/** This broker group's part in the cluster's one catalogue (ADR-24): the group owns it, or its leader joins and copies it. */
 
 import { sharedRuns } from '../../../base/shared-runs.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
@@ -36,10 +36,10 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly #forming: Forming;
   readonly #tools: CopyTools;
   readonly #shares: TopicShares;
-  /** By broker group. Topics that move together share these calls. */
+  /** Catch-up calls by broker group. Topics that move together share these calls. */
   readonly #catchUps = new Map<string, () => Promise<unknown>>();
   readonly #rounds: PeriodicTask;
-  /** Since this node began to lead. */
+  /** Rounds since this node began to lead. */
   #roundCount = 0;
   #lastError: BrokerError | null = null;
 
@@ -144,7 +144,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     await this.copy.catchUp();
   }
 
-  /** A restored log may take a topic for spread that has become fixed, or lack one that a send would create. */
+  /** A restored log may treat a topic as spread although it has become fixed, or lack a topic that a send would create. */
   #requireCurrent(): void {
     const { awaitsRejoin, groupId } = this.#context;
     if (!awaitsRejoin() || this.home === null || this.copy.hasCaughtUp) return;
@@ -152,7 +152,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     throw brokerError('awaitsCatalogue', { brokerGroup: groupId, cause, command });
   }
 
-  /** Before a change in a group that knows no catalogue. @throws BrokerError */
+  /** Runs before a change in a group that knows no catalogue. @throws BrokerError */
   async seekIfNew(): Promise<void> {
     if (this.#rounds.isStarted && this.home === null) await this.#forming.seekIfNew();
   }
@@ -208,7 +208,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         await this.admissions.join(request);
         return { kind: 'catalogueJoined', position: positionOf(this.head.row) };
       }),
-      // Confirmed by a majority: an outdated leader would look like a restored catalogue.
+      // A majority confirms this read: an outdated leader would look like a restored catalogue.
       catalogueRead: read((request, call) => this.#read(request, call)),
       catalogueCatchUp: read(async () => {
         if (!this.isHere) await this.copy.catchUp();

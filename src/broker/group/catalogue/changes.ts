@@ -151,7 +151,7 @@ export class Changes {
     }
     // This group could not follow the change. The handler refuses.
     if (state.featureLevel < levelToFollow(request)) return this.#here(request, call);
-    // First, so that nothing is passed to a catalogue with another history.
+    // The copy catches up first, so that nothing is passed to a catalogue with another history.
     await copy.catchUp();
     // A deletion must not begin long after its caller has given up.
     requireCaller(call.signal);
@@ -159,7 +159,7 @@ export class Changes {
     const had = exists(itemOf(state, key));
     const isOnlyHere = had && (state.rows(catalogueItems).get({ key })?.id ?? 0) === 0;
     if (isOnlyHere && !creates(request) && !isDeletion(request)) {
-      // A change of its rules must not spread a user that only this group has.
+      // A change of a user's rules must not spread a user that only this group has.
       if ('user' in request) return this.#here(request, call);
       await this.#ask(home, { kind: 'catalogueTake', key, from, mayReplace: false }, call);
     }

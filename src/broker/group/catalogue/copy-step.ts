@@ -33,9 +33,11 @@ import { differenceOf } from './differences.ts';
 import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
 
 /**
- * `journal`: it has changed since this group's position. `first`: part of the first copy of a group that has served.
- * `new`: of one that has not. `whole`: of a later whole copy.
- * `compare`: this group has changed its own form. `settle`: an operator gives that up.
+ * `journal`: the item has changed since this group's position.
+ * `first`, `new`: the item is in the first copy of a group that has served, or has not.
+ * `whole`: the item is in a later whole copy.
+ * `compare`: this group has changed its own form of the item.
+ * `settle`: an operator gives up that form.
  */
 export type Occasion = 'journal' | 'new' | 'first' | 'whole' | 'compare' | 'settle';
 
@@ -53,7 +55,7 @@ export interface Step {
   readonly note: string;
 }
 
-/** Whether the item tells that the topic which this group has under its name was deleted. */
+/** Whether the item proves that this group's topic of the same name was deleted. */
 export function provesDeletion(row: ItemRow | null, item: CatalogueItem): boolean {
   return splitKey(item.key).kind === 'topic' && isTheCatalogues(row) && row?.id !== item.id;
 }
@@ -82,7 +84,7 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
         )
       : step(STANDING.same, settingCommands(state, item));
   if (item.membership !== undefined) return taken;
-  // Deleted and created again since the last read. What the deletion removes must not reach the new consumer group.
+  // The item was deleted and created again since the last read. The deletion must not affect the new consumer group.
   if (
     item.group !== undefined &&
     occasion === 'journal' &&

@@ -51,7 +51,7 @@ export interface CopyTools {
 export class Copy {
   /** Set while the last answer of the catalogue said that it has another history. */
   refusal: BrokerError | null = null;
-  /** Under this leader, the copy has once had every change. */
+  /** The copy has had every change at least once under this leader. */
   hasCaughtUp = false;
   /** The copy has every change that the catalogue had at this time, or the catalogue has another history. */
   copiedAtMs = Number.NEGATIVE_INFINITY;
@@ -66,7 +66,7 @@ export class Copy {
   }
 
   /**
-   * Takes every change that the catalogue had at the call. Shared, because of many reads from one position only one counts.
+   * Takes every change that the catalogue had at the call. Runs are shared: only one read per position counts.
    *
    * @throws BrokerError, LeadershipLost
    */
@@ -185,7 +185,7 @@ export class Copy {
     });
   }
 
-  /** In entries of their own, since a deletion waits for the topic's appends. Each takes the item's row with it. */
+  /** Each deletion has its own entry, since it waits for the topic's appends. It also removes the item's row. */
   async #deleteTopics(page: Page, isGone: typeof provesDeletion): Promise<void> {
     for (const item of this.#newsIn(page)) {
       const row = this.#context.state.rows(catalogueItems).get(item);

@@ -65,7 +65,7 @@ export class Forming {
       if (!(await this.#replace(term, before, promise))) return;
     }
     if (home === groupId) return;
-    // A second entry waits for the topics that were proposed meanwhile. One that the list lacks would be closed here.
+    // A second entry waits for the topics that were proposed meanwhile. A topic missing from the list would be closed here.
     if (before.phase === 'none' && this.#head.row.phase === 'promised')
       await this.#replace(term, this.#head.row, this.#promiseTo(home));
     const promised = this.#head.row;
@@ -78,8 +78,9 @@ export class Forming {
   }
 
   /**
-   * A new group that took a change for itself would keep it, such as a spread topic with the name of a fixed one. So it
-   * first needs the answer of the others, unless one is too old for a catalogue. @throws BrokerError
+   * A new group that applied a change on its own would keep it, such as a spread topic with the name of a fixed one. So
+   * the group first needs the answers of the others, unless one is too old for a catalogue.
+   * @throws BrokerError
    */
   async seekIfNew(): Promise<void> {
     const { groupId, raisesLevel, state } = this.#context;
@@ -88,7 +89,7 @@ export class Forming {
     const mayJoin = isStarting() || state.featureLevel >= LEVEL_OF.catalogue;
     if (this.#joining() !== 'new' || !mayJoin || this.#others().length === 0) return;
     const { hasOlder, silence, standings } = await this.#survey();
-    // A group that has served founds the catalogue when this one joins it. Its users must reach this group too.
+    // A group that has served founds the catalogue when this group joins. That group's users must reach this one too.
     const elder = hasOlder ? undefined : standings.find(({ seniority }) => seniority > 0);
     const home =
       standings.find(({ phase }) => phase === 'home' || hasJoined(phase))?.home ??
@@ -105,7 +106,7 @@ export class Forming {
     await this.seek();
   }
 
-  /** Does nothing if this group has the catalogue. @throws BrokerError if it may not found it */
+  /** Does nothing if this group has the catalogue. @throws BrokerError if the group may not found one */
   async found(): Promise<void> {
     const { groupId, locks, proposer, state, time } = this.#context;
     if (state.featureLevel < LEVEL_OF.catalogue) throw new FeatureNotYet();
@@ -130,7 +131,7 @@ export class Forming {
     });
   }
 
-  /** Another broker group that has a catalogue. Asks only those that this one does not list, so usually none. */
+  /** Another broker group that has a catalogue. Asks only the groups that this catalogue does not list, so usually none. */
   async rival(): Promise<string | null> {
     const rows = this.#context.state.rows(brokerGroups);
     const strangers = this.#others().filter((brokerGroup) => rows.get({ brokerGroup }) === null);

@@ -36,7 +36,7 @@ export class Head {
     });
   }
 
-  /** The same object until the row changes. Every request reads it. */
+  /** Returns the same object until the row changes. Every request reads it. */
   get row(): CatalogueHead {
     const { tables } = this.#context.state;
     const { version } = tables.of(catalogueHead);

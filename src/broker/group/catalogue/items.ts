@@ -129,7 +129,7 @@ export function openPlacement(topic: string): TopicPlacement {
   return { topic, topicId: '', fixedCount: 0, orderedCount: 0, home: '', ...nowhere };
 }
 
-/** They belong in one entry. A requirement has none: it is a change with checks (requirement-reconciler.ts). */
+/** The commands belong in one entry. A requirement has no commands: it is a change with checks (requirement-reconciler.ts). */
 export function settingCommands(state: DerivedState, item: CatalogueItem): readonly Command[] {
   const { name } = splitKey(item.key);
   const { createdAtMs: atMs, topic, group, user, limit, membership } = item;
@@ -157,7 +157,7 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
   return quota === null || limit === undefined ? [] : [{ kind: 'quotaPut', ...quota, limit }];
 }
 
-/** Only for settings that differ, since a new broker group copies thousands of topics with the default ones. */
+/** Makes commands only for settings that differ, since a new broker group copies thousands of topics with the defaults. */
 function topicCommands(
   state: DerivedState,
   topic: string,

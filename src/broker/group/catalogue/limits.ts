@@ -4,7 +4,7 @@ export const CATALOGUE = {
   brokerGroupNumberMax: 1_000,
   /** Items in one answer, and so in one entry of a copy. */
   itemsPerPageMax: 128,
-  /** A page ends early once its items have so many rules and spans. */
+  /** A page ends early once its items have this many rules and spans. */
   rowsPerPageMax: 4_096,
   /** Topics that one entry closes in a new broker group. */
   topicsPerEntryMax: 512,
@@ -12,18 +12,18 @@ export const CATALOGUE = {
   differencesListedMax: 1_000,
   /** How long a leader waits at the catalogue for a change. Below the time that a client gives one node. */
   pollMs: 2_000,
-  /** For one call to another broker group, with an election there. */
+  /** Timeout of one call to another broker group, including an election there. */
   callMs: 10_000,
-  /** For a call whose failure only means that it is asked again, or that the group counts as silent. */
+  /** Timeout of a call whose failure only means that it is repeated, or that the group counts as silent. */
   questionMs: 2_000,
-  /** For a broker group to bring its copy up to date. A move asks again. */
+  /** Time for a broker group to bring its copy up to date. A move asks again. */
   catchUpMs: 3_000,
   /** A tool that deletes a topic in the cluster asks all broker groups within this time. */
   deletionRoundMs: 60_000,
   /** Pairs of a topic and a broker group. */
   deletionsRememberedMax: 10_000,
   retryPauseMs: 500,
-  /** A new leader without a catalogue asks the name servers so often: groups that start together meet at once. */
+  /** A new leader without a catalogue polls the name servers this many times, so groups that start together meet at once. */
   eagerPollsMax: 20,
   eagerPollPauseMs: 250,
   pollPauseMs: 2_000,

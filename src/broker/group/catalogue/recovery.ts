@@ -46,7 +46,7 @@ export class Recovery {
     this.#term = context.proposer.requireTerm();
   }
 
-  /** @param standings of all other broker groups @returns sentences for the operator @throws BrokerError */
+  /** @param standings those of all other broker groups @returns sentences for the operator @throws BrokerError */
   async run(standings: Standings): Promise<readonly string[]> {
     const { groupId } = this.#context;
     const copies = [...standings]
@@ -56,7 +56,7 @@ export class Recovery {
     const [newest] = copies;
     if (newest === undefined) return [];
     if (this.#head.row.phase !== 'home') {
-      // Its own items get an id above every copy's, so none of them counts as deleted.
+      // This group's own items get an id above every copy's, so none of them counts as deleted.
       const position = { catalogueId: newest.catalogueId, version: newest.version + 1 };
       await this.#write([
         beginCommand({ home: groupId, phase: 'home', joining: 'used', ...position }),
@@ -147,7 +147,7 @@ export class Recovery {
   }
 }
 
-/** The same text for an item that was read here and one that was decoded. */
+/** Gives the same text for an item that was read here and one that was decoded. */
 function contentsOf(item: CatalogueItem): string {
   const sorted = (_: string, value: unknown) =>
     value instanceof Object && !Array.isArray(value)

@@ -132,7 +132,7 @@ export class ScopedChanges {
     if (!this.#isListed(itemKey('topic', topic))) return this.#here(request, call);
     const share = { topic, brokerGroup: this.#context.groupId, isTaken: false };
     const shared = await this.#askCatalogue({ kind: 'catalogueShare', ...share }, call);
-    // It would take messages that were stored after its caller was told of a failure.
+    // A late deletion would remove messages that were stored after its caller was told of a failure.
     requireCaller(call.signal);
     if (shared.isLast) return null;
     const { beforeOffset } = await this.#planPurge(topic, call);
@@ -184,7 +184,7 @@ export class ScopedChanges {
     return handler.answer(request, call);
   }
 
-  /** This group has the result when it resolves. */
+  /** Resolves once this group has copied the result. */
   async #askCatalogue<R extends BrokerRequest>(request: R, { remainingMs }: ServeContext) {
     const { copy, head, isHere } = this.#catalogue;
     const answer = await this.#context.brokerGroups().ask(head.row.home, request, remainingMs);

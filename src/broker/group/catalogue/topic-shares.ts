@@ -1,5 +1,5 @@
 /**
- * At the catalogue: one broker group takes up a topic or gives it up, as RocketMQ's tools ask it to (scoped-changes.ts).
+ * Runs at the catalogue when RocketMQ's tools ask one broker group to take up a topic or give it up (scoped-changes.ts).
  *
  * Invariant: the whole topic may be deleted only if every broker group that takes or stores its messages has been
  * asked to delete it.
@@ -16,7 +16,7 @@ import type { Surroundings } from './head.ts';
 import { openPlacement } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 
-/** Those that have not retired. */
+/** The broker groups that have not retired. */
 export function activeMembers({ state }: Pick<Surroundings, 'state'>): readonly string[] {
   const rows = [...state.rows(brokerGroups).rows()];
   return rows.flatMap(({ brokerGroup, heir }) => (heir === '' ? brokerGroup : []));
@@ -25,8 +25,8 @@ export function activeMembers({ state }: Pick<Surroundings, 'state'>): readonly 
 export class TopicShares {
   readonly #context: Surroundings;
   /**
-   * When each group asked to delete a topic. A group that owns fixed queues cannot close them, so nothing else tells.
-   * A new leader knows of none: the topic then stays, without messages, until the tool is run again.
+   * When each group asked to delete a topic. A group that owns fixed queues cannot close them, so this is the only record.
+   * A new leader has no entries: the topic then stays, without messages, until the tool is run again.
    */
   readonly #askedAtMs = new LruCache<string, number>(CATALOGUE.deletionsRememberedMax);
 

@@ -11,7 +11,7 @@ export class ClientTable {
   readonly #clock: Clock;
   /** Monotonic time of each client's last sign of life, oldest first. */
   readonly #lastSeenMs = new Map<string, number>();
-  /** A client keeps its type, so this outlives a leadership. */
+  /** Clients that are not lite consumers. A client keeps its type, so this outlives a leadership. */
   readonly #ordinary = new LruCache<string, true>(CLIENTS_MAX);
   #leadingSinceMs: number;
 
@@ -34,7 +34,7 @@ export class ClientTable {
     this.#note(clientId, this.#clock.monotonicMs());
   }
 
-  /** Records that it is no lite consumer. */
+  /** Records that the client is not a lite consumer. */
   noteOrdinary(clientId: string): void {
     if (!this.isOrdinary(clientId)) this.#ordinary.set(clientId, true);
   }

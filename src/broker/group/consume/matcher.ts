@@ -19,7 +19,7 @@ import { MATCHERS as LIMITS } from '../../common/limits.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
 
 export interface Condition {
-  /** Equal for equivalent filters. */
+  /** Equivalent filters have the same name. */
   readonly name: string;
   readonly takesAll: boolean;
   matches(message: StoredMessage): boolean;

@@ -40,7 +40,7 @@ export interface ReaderKey {
 export interface ReaderFacts extends ReaderKey {
   readonly sinceMs: number;
   readonly traits?: number;
-  /** A bit for each queue in which it has an offset. */
+  /** A bit for each queue in which the reader has an offset. */
   readonly queueBits?: bigint;
 }
 
@@ -81,7 +81,7 @@ export function checkClientId(clientId: string): void {
   );
 }
 
-/** For a clustering group that began below the feature level of the table. */
+/** Time of the first pull, for a clustering group that began below the feature level of the table. */
 function firstPullMs(state: DerivedState, { clientId, group, topic }: ReaderKey): number | null {
   if (clientId !== '') return null;
   const rows = state.rows(pulledQueues).rows({ topicNumber: state.topicNumber(topic), group });

@@ -32,7 +32,7 @@ export interface SubscribersOptions {
 interface BroadcastPull extends GroupQueue {
   readonly clientId: string;
   readonly queueOffset: QueueOffset;
-  /** Monotonic. */
+  /** Time of the pull, on the monotonic clock. */
   readonly atMs: number;
 }
 
@@ -40,7 +40,7 @@ export class Subscribers {
   readonly #options: SubscribersOptions;
   /** By consumer group and topic: when a clustering member was last seen. */
   readonly #sharedAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
-  /** By trait, consumer group and topic. */
+  /** Pull times by trait, consumer group and topic. */
   readonly #pulledAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
   /** The last pull of each broadcasting member and queue, the oldest first. */
   readonly #broadcastPulls = new Map<string, BroadcastPull>();
@@ -50,7 +50,7 @@ export class Subscribers {
     this.#options = options;
   }
 
-  /** The listener hears when a client has made a consumer group a consumer of a topic here. */
+  /** The listener runs when a client has made a consumer group a consumer of a topic here. */
   onNew(listener: (group: string, topic: string) => void): void {
     this.#onNew = listener;
   }
@@ -76,7 +76,7 @@ export class Subscribers {
     await this.#put(group, topic, false, traits);
   }
 
-  /** Adds to what is known of a reader. One that is new begins now. @throws BrokerError if there is no room for it */
+  /** Adds to what is known of a reader. A new reader begins now. @throws BrokerError if there is no room for it */
   async noteReader(facts: Omit<ReaderFacts, 'sinceMs'>): Promise<void> {
     await this.#write(facts, () => this.#readerCommands(facts));
   }

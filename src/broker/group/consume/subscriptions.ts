@@ -21,7 +21,7 @@ export interface MixedSubscription {
   readonly subscribers: readonly [Subscriber, Subscriber];
 }
 
-/** Each is reported at most once an hour per consumer group and topic. */
+/** Each kind is reported at most once an hour per consumer group and topic. */
 export type SubscriptionEvent =
   | ({ readonly kind: 'mixed' } & MixedSubscription)
   /** A message with this tag became a dead letter because no filter matches it. */
@@ -44,7 +44,7 @@ interface Filter {
   readonly condition: Condition;
   readonly firstAskedAtMs: number;
   readonly lastAskedAtMs: number;
-  /** Measured in {@link Watch.polledMs}. */
+  /** Time of the last use, measured in {@link Watch.polledMs}. */
   readonly lastAskedPolledMs: number;
 }
 
@@ -57,16 +57,16 @@ interface Watch {
   polledMs: number;
   /** No filter was evicted since then. */
   completeFromPolledMs: number;
-  /** By name, least recently used first. */
+  /** Filters by name, least recently used first. */
   readonly filters: Map<string, Filter>;
-  /** `atMs`: when both were last seen. */
+  /** Two members whose filters conflict; `atMs` is when both were last seen. */
   mixed: { readonly subscribers: readonly [Subscriber, Subscriber]; readonly atMs: number } | null;
   readonly toldAtMs: Record<SubscriptionEvent['kind'], number>;
 }
 
 export class Subscriptions {
   readonly #options: SubscriptionsOptions;
-  /** Least recently polled first. */
+  /** The watches, least recently polled first. */
   readonly #watches = new Map<string, Watch>();
 
   constructor(options: SubscriptionsOptions) {

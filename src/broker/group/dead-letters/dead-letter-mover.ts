@@ -55,7 +55,7 @@ export class DeadLetterMover {
     this.#context = context;
   }
 
-  /** On behalf of the holder of the delivery. */
+  /** Moves the message on behalf of the holder of the delivery. */
   async move(name: DeliveryName, reason: DeathReason): Promise<HandleOutcome> {
     const { locks, proposer, replica } = this.#context;
     return locks.withLock(keyOf(name), async () => {
@@ -69,7 +69,7 @@ export class DeadLetterMover {
     });
   }
 
-  /** For an expired delivery. Does nothing while the message is locked. */
+  /** Moves the message of an expired delivery. Does nothing while the message is locked. */
   moveInBackground(
     { group, topic, queueId, inFlight }: ExpiredDelivery,
     { reason, mayMove, onMoved }: MoveConditions = OUT_OF_ATTEMPTS,

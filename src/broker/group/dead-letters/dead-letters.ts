@@ -137,7 +137,7 @@ export class DeadLetters {
     const before = this.#replayOf(topic, offset);
     if (before?.runId === order.runId) return 'replayed';
     if (before !== null && !order.isRepeated) return 'before';
-    // A retirement does not wait for a letter that was replayed, and may have looked for the last time.
+    // A retirement does not wait for a letter that was replayed before, and may already have made its last check.
     if (before !== null && state.rows(brokerGroups).get({ brokerGroup: groupId })?.isLeaving) {
       throw brokerError('replayWhileLeaving', { brokerGroup: groupId });
     }
@@ -182,7 +182,7 @@ export class DeadLetters {
     const topic = topicOfDeath(letter);
     const original = await this.#originalOf(letter, group, topic);
     const isPulled = (each: string) => replica.state.pulling.queues(group, each).size > 0;
-    // A member sends a copy of its own to any broker group, also to one in which nobody pulls the topic.
+    // A member may send its own copy to any broker group, even one in which nobody pulls the topic.
     const isStray =
       original === null && letter.death?.clientId === '' && !descentOf(letter.message)?.original;
     if (isPulled(topic) || (isStray && isPulled(retryTopicOf(group)))) {

@@ -74,7 +74,7 @@ async function readQueue({ replica, state }: GroupContext, request: QueueReadReq
   return { records: concatBytes(records.filter((record) => record !== null)), next };
 }
 
-/** A full disk does not refuse it: the progress lets retention free space. */
+/** A save is accepted even on a full disk: the progress lets retention free space. */
 async function save(
   { proposer, state, time }: GroupContext,
   { run, incarnation, rows, isEnd }: ExportSaveRequest,

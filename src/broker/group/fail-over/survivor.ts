@@ -19,7 +19,7 @@ import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 
 export interface SurvivorPort extends Pick<RunningReplica, 'fence' | 'force'> {
-  /** For the node's own log: the group has no leader that could record it. */
+  /** Reports the fence in the node's own log: the group has no leader that could record it. */
   onFenced(request: FailOverFenceRequest, survivor: Survivor): void;
 }
 

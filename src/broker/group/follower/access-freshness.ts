@@ -35,12 +35,12 @@ export interface AccessFreshnessOptions {
   readonly catalogueSilenceMsMax: number;
   /** When this leader last had all of the catalogue; null: the group follows none. */
   readonly catalogueCopiedAtMs: () => number | null;
-  /** At the leader: takes every change that the catalogue has. */
+  /** Runs at the leader, and copies every change that the catalogue has. */
   readonly copyCatalogue: () => Promise<void>;
 }
 
 interface Held {
-  /** The first question that was asked after it arrived. */
+  /** Number of the first question that was asked after the held request arrived. */
   readonly number: number;
   readonly timer: Timer;
   readonly resolve: (isConfirmed: boolean) => void;
@@ -60,7 +60,10 @@ export class AccessFreshness implements Freshness {
   #digest: string | null = null;
   /** The copy equalled the leader's after this time, and has not changed since. */
   #matchedAtMs = NEVER_MS;
-  /** The last proof before the copy changed while this node was behind. Until a later proof, it may be any stage of the log. */
+  /**
+   * Time of the last proof before the copy changed while this node was behind. Until a later proof, the copy may be from
+   * any stage of the log.
+   */
   #stageAfterMs: number | null = null;
   #catalogueAtMs = NEVER_MS;
   /** Times of the catalogue that came with rules which this node lacked, by question. */
@@ -151,7 +154,7 @@ export class AccessFreshness implements Freshness {
     return (await this.#confirmInGroup()) && isRead;
   }
 
-  /** At the leader. @returns whether the group has every change that the catalogue had at the call */
+  /** Runs at the leader. @returns whether the group has every change that the catalogue had at the call */
   async readCatalogue(): Promise<boolean> {
     const { clock } = this.#context;
     const askedAtMs = clock.monotonicMs();
@@ -244,12 +247,12 @@ export class AccessFreshness implements Freshness {
       this.#noteOwnCatalogue(askedAtMs);
       return;
     }
-    // An older leader does not tell: its copy of the catalogue is trusted.
+    // An older leader does not report the age, so its copy of the catalogue is trusted.
     const { catalogueAgeMs = 0, rulesDigest, staleNodeIds = [] } = position;
     const atMs = askedAtMs - catalogueAgeMs;
     this.#staleNodeIds = staleNodeIds;
     if (rulesDigest !== undefined && rulesDigest !== this.#ownDigest()) {
-      // Taken now, it would vouch for older rules, which an earlier answer has confirmed.
+      // If it were accepted now, this time would vouch for older rules, which an earlier answer has confirmed.
       const earlier = this.#unappliedTimes.slice(1 - UNAPPLIED_TIMES_MAX);
       this.#unappliedTimes = [...earlier, { number, atMs }];
       return;
@@ -283,7 +286,7 @@ export class AccessFreshness implements Freshness {
       this.#catalogueAtMs = Math.max(this.#catalogueAtMs, atMs);
       return false;
     });
-    // If this node is behind, the client is better off at another. Without an answer, an election may end in time.
+    // If this node is behind, another node serves the client better. Without an answer, an election may end in time.
     for (const held of this.#held) {
       if (held.number <= (answered?.number ?? 0))
         this.#release(held, held.number <= this.contact.confirmedNumber);

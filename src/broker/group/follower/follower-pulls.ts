@@ -28,7 +28,7 @@ export class FollowerPulls {
   readonly #context: GroupContext;
   readonly #pulling: Pick<Pulling, 'places' | 'pulls' | 'reader'>;
   readonly #contact: LeaderContact;
-  /** By consumer group and queue. */
+  /** Permits by consumer group and queue. */
   readonly #permits = new LruCache<string, KeptPermit>(LIMITS.permitsMax);
 
   constructor(context: GroupContext, pulling: Pulling, contact: LeaderContact) {
@@ -75,8 +75,8 @@ export class FollowerPulls {
   }
 
   /**
-   * Only for a consumer that continues from the offset that it has saved. One before it has been reset, or reads a new
-   * topic of the same name.
+   * Serves only a consumer that continues from its saved offset. A consumer before that offset has been reset, or reads a
+   * new topic of the same name.
    */
   async unconfirmed(request: PullRequest): Promise<Pulled | null> {
     const { state } = this.#context;

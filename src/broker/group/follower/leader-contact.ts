@@ -31,7 +31,7 @@ export interface ContactObserver {
   readonly report: () => Pick<ReadPositionRequest, 'hasKey' | 'isStale'>;
   /** `own`: this node leads, and a majority has confirmed that. */
   readonly onPosition: (question: Question, position: Position | 'own') => void;
-  /** When the position is applied or the wait for that is over. null: there was no answer, or is no leader to ask. */
+  /** Called when the position is applied or the wait for it is over. null: there was no answer, or no leader to ask. */
   readonly onOutcome: (answered: Question | null) => void;
 }
 
@@ -51,11 +51,11 @@ export class LeaderContact {
   readonly #nodeId: NodeId;
   /** Reads that wait for an index to be applied; each for at most `catchUpMsMax`. */
   readonly #catchingUp = new Map<() => void, number>();
-  /** By consumer group and topic: what the leader has not been told yet. */
+  /** Deliveries not yet reported to the leader, by consumer group and topic. */
   readonly #delivered = new Map<string, Delivered>();
   /** Positions that are not applied yet, oldest first. */
   #unreached: (Question & { readonly index: number })[] = [];
-  /** The last position that only the leader's status has told. */
+  /** The last position that is known only from the leader's status. */
   #unproved: { readonly askedAtMs: number; readonly index: number } | null = null;
   #confirmedIndex = 0;
   #caughtUpAtMs = Number.NEGATIVE_INFINITY;
@@ -182,8 +182,8 @@ export class LeaderContact {
   }
 
   /**
-   * Below feature level 3 a leader tells its position only in its status. No majority confirms that, so it can be
-   * outdated by the time in which a leader notices that it is cut off.
+   * Below feature level 3, a leader reports its position only in its status. No majority confirms the status, so it can be
+   * outdated by as long as a leader takes to notice that it is cut off.
    */
   async #askLeader(askedAtMs: number, delivered: readonly Delivered[]): Promise<Position | null> {
     const { state } = this.#context;
@@ -251,7 +251,7 @@ export class LeaderContact {
     else this.#observer.onOutcome(null);
   }
 
-  /** One question at a time. One that is under way was asked too early for this caller, so another follows it. */
+  /** Asks one question at a time. A question in progress was asked too early for this caller, so another follows it. */
   #confirmIn(delayMs: number): void {
     if (this.#isClosed || this.#context.replica.leader() === null) return;
     if (this.#asking !== 'no') {

@@ -123,7 +123,7 @@ async function usersOf(peer: Peer, environment: Environment): Promise<readonly U
   return (await ask(environment.gateway, { kind: 'userList' }, context)).users;
 }
 
-/** Without the secret, which RocketMQ shows. */
+/** Omits the secret, although RocketMQ shows it. */
 function userInfo({ user, isSuper, isEnabled }: UserDescription): object {
   const userType = isSuper ? 'Super' : 'Normal';
   return { username: user, userType, userStatus: isEnabled ? 'enable' : 'disable' };
@@ -153,7 +153,7 @@ function rulesOf(policy: Json): readonly AccessRuleDescription[] {
   return objects(policy['entries'], LIMITS.listLengthMax).map(ruleOf);
 }
 
-/** RocketMQ consults a `Default` policy only if no other matches. Here it would overrule a wider denial, so it is refused. */
+/** RocketMQ consults a `Default` policy only if no other matches. Here one would overrule a wider denial, so it is refused. */
 function checkPolicyType(type: string): void {
   if (type === '' || type.toLowerCase() === 'custom') return;
   throw invalid(`The policy type is "${quoted(type)}"; there is only Custom.`);
@@ -166,7 +166,7 @@ function checkMembers(json: Json, known: readonly string[]): void {
   throw invalid(`The member "${quoted(odd)}" is unknown. There are ${known.join(', ')}.`);
 }
 
-/** Case-insensitive, as in RocketMQ. */
+/** The comparison is case-insensitive, as in RocketMQ. */
 function isFirstOf(what: string, word: string, first: string, second: string): boolean {
   const at = [first, second].findIndex((each) => each.toLowerCase() === word.toLowerCase());
   if (at >= 0) return at === 0;

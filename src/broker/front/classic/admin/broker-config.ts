@@ -15,7 +15,7 @@ const DAY_SECONDS = 86_400;
 /** Java's largest int. It stands for a retention without end, which is 0 here. */
 const FOR_EVER_HOURS = 2 ** 31 - 1;
 
-/** By RocketMQ's name. `factor` of its units make one of the setting's. */
+/** Settings by RocketMQ's name. `factor` is the number of RocketMQ's units in one unit of the setting. */
 const SETTINGS = new Map<string, { readonly key: SettingKey; readonly factor?: number }>([
   ['fileReservedTime', { key: 'retention-hours' }],
   ['autoCreateTopicEnable', { key: 'auto-create-topics' }],
@@ -26,7 +26,7 @@ const SETTINGS = new Map<string, { readonly key: SettingKey; readonly factor?: n
   ['transactionCheckMax', { key: 'transaction-checks' }],
 ]);
 
-/** As Java properties. */
+/** Returns the configuration as Java properties. */
 export const getBrokerConfig: Handler = async (_, peer, environment) => {
   const { brokerName, clusterName, gateway } = environment;
   const context = within(environment, peer, LIMITS.callMs);

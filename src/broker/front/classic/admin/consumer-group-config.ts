@@ -45,7 +45,7 @@ function configOf({
   };
 }
 
-/** The dashboard takes an empty list at one broker for an empty cluster. RocketMQ always lists this group. */
+/** The dashboard takes one broker's empty list to mean an empty cluster. RocketMQ always lists this group. */
 const OF_FOLLOWER = [{ group: TOOLS_GROUP, maxAttempts: DEFAULT_MAX_ATTEMPTS, retry: null }];
 
 /**
@@ -55,7 +55,7 @@ const OF_FOLLOWER = [{ group: TOOLS_GROUP, maxAttempts: DEFAULT_MAX_ATTEMPTS, re
 export const getAllGroupConfig: Handler = async (_, peer, environment) => {
   const { gateway } = environment;
   const context = within(environment, peer, LIMITS.listMs);
-  // Also on a follower: this checks the caller's permission, and waits for a leader.
+  // A follower asks too: the request checks the caller's permission, and waits for a leader.
   const listed = await ask(gateway, { kind: 'groupList' }, context);
   const { status } = await ask(gateway, { kind: 'status' }, context);
   const groups = status.role === 'leader' ? listed.groups : OF_FOLLOWER;

@@ -20,7 +20,7 @@ type Statistic = readonly [
   key: 'cluster' | 'topic' | 'topic@group',
 ];
 
-/** By RocketMQ's names. */
+/** Statistics by RocketMQ's names. */
 const STATISTICS = new Map<string, Statistic>([
   ['BROKER_PUT_NUMS', ['stored', 'messageCount', 'cluster']],
   ['BROKER_GET_NUMS', ['delivered', 'messageCount', 'cluster']],
@@ -31,7 +31,7 @@ const STATISTICS = new Map<string, Statistic>([
   ['SNDBCK_PUT_NUMS', ['sentBack', 'messageCount', 'topic@group']],
 ]);
 
-/** Never forwarded: tools ask the master and the relay, and add the answers. */
+/** The request is never forwarded: tools ask the master and the relay, and add the answers. */
 export const viewStatistic: Handler = async ({ fields }, _, environment) => {
   const { key, name } = readExt(STATISTIC, fields);
   const statistic = STATISTICS.get(name);
@@ -77,7 +77,7 @@ function figuresOf(flow: Flow, unit: Unit, period: Period, { clock, counters }: 
   return { sum, tps: (sum * SECOND_MS) / volume.lengthMs, avgpt };
 }
 
-/** For each queue: when its first and its last message were stored, and how far behind the group is. */
+/** Reports for each queue when its first and last messages were stored, and how far behind the group is. */
 export const getConsumeTimeSpans: Handler = async ({ fields }, peer, environment) => {
   const { brokerName, clock, gateway } = environment;
   const { group: consumerGroup, topic } = readExt(GROUP_TOPIC, fields);

@@ -8,7 +8,7 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
 export interface Subscription {
   readonly filter: MessageFilter;
-  /** Rises with each change. */
+  /** The version rises with each change. */
   readonly version: number;
   /** The JSON as received, which tools display. */
   readonly said: Json;
@@ -19,7 +19,7 @@ export interface ConsumerGroup {
   readonly isClustering: boolean;
   /** The JSON as received, which tools display. */
   readonly said: Json;
-  /** By topic. */
+  /** Subscriptions by topic. */
   readonly subscriptions: ReadonlyMap<string, Subscription>;
 }
 
@@ -90,7 +90,7 @@ function groupOf(json: Json): ConsumerGroup {
   };
 }
 
-/** `*` or nothing for all, else tags with `||` between them, or SQL. */
+/** The expression is `*` or empty for all messages, tags separated by `||`, or SQL. */
 export function filterOf(expression: string, type: string): MessageFilter {
   if (type !== '' && type !== 'TAG') return { sql: expression };
   const tags = expression.split('||').map((tag) => tag.trim());

@@ -10,7 +10,7 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
 type GroupQueue = Pick<PullRequest, 'group' | 'topic' | 'queueId'>;
 
-/** Longer than any valid group and topic together; such a pull is refused later. */
+/** This exceeds any valid group and topic together; a pull with longer names is refused later. */
 const KEY_LENGTH_MAX = 1_024;
 const QUEUE_ID_MAX = 0xffff;
 

@@ -1,7 +1,7 @@
 /**
  * What a connection remembers of its latest sends (../repeated-sends.ts).
  *
- * It recognises an object that is sent again sooner than a library retries. The leader cannot tell two sends of one
+ * This recognises an object that is sent again sooner than a library retries. The leader cannot tell two sends of one
  * millisecond apart, and would decide about a loop of them one at a time. A send that is recognised by mistake is stored
  * as usual, but its retry is stored again.
  */
@@ -19,7 +19,7 @@ const SALT_STEP = 0x9e37_79b1;
  */
 export type Sight = 'other' | 'twin' | 'repeat';
 
-/** One for all connections of a node. A send replaces the one that had its slot. */
+/** One table serves all connections of a node. A send replaces the earlier send in its slot. */
 export class SendSlots {
   readonly words = new Int32Array(LIMITS.latestSendsMax * SLOT.length);
   #salt = 0;
@@ -31,7 +31,7 @@ export class SendSlots {
 }
 
 export class LastSends {
-  /** Rises with each send whose id differs from that of the one before. */
+  /** The turn rises with each send whose id differs from that of the previous send. */
   turn = 0;
   readonly #slots: SendSlots;
   #salt: number;
@@ -60,7 +60,7 @@ export class LastSends {
     return gapMs === 0 || before === bodyCrc ? 'repeat' : 'other';
   }
 
-  /** After a failure, any of them may come again at once as a retry. */
+  /** After a failure, any remembered send may come again at once as a retry. */
   clear(): void {
     this.#salt = this.#slots.newSalt();
   }

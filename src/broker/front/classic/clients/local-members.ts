@@ -19,7 +19,7 @@ import { QueueStarts } from './queue-starts.ts';
 export interface LocalMembersOptions {
   readonly gateway: BrokerGateway;
   readonly clock: Clock;
-  /** Changes with each start of the process. */
+  /** An id that changes with each start of the process. */
   readonly bootId: string;
 }
 
@@ -109,7 +109,7 @@ export class LocalMembers {
     this.#timer?.cancel();
   }
 
-  /** One at a time, with a pause when there are many clients. Calls that arrive before its end share the next one. */
+  /** Sends one report at a time, with a pause when there are many clients. Calls made meanwhile share the next report. */
   #report(): Promise<readonly GroupMembers[]> {
     if (this.#busy === null) return this.#begin();
     this.#next ??= this.#busy.then(() => {
@@ -197,7 +197,7 @@ export class LocalMembers {
   }
 }
 
-/** Equal as long as a client is a member of the same groups. */
+/** The text stays equal as long as a client is a member of the same groups. */
 function namesIn(heartbeat: Heartbeat | null): string {
   if (heartbeat === null || heartbeat.consumerGroups.size === 0) return '';
   return [heartbeat.clientId, ...[...heartbeat.consumerGroups.keys()].sort()].join(' ');

@@ -12,7 +12,7 @@ export interface Peer {
   readonly certificate?: CertificateIdentity | null;
   /** The last heartbeat; null before the first. */
   heartbeat: Heartbeat | null;
-  /** Who signed the last heartbeat. Left out: there was none, or the node has no access control. */
+  /** The signer of the last heartbeat. Absent if there was none, or the node has no access control. */
   principal?: Principal;
   /** Ends the watch on that user's rights. */
   unwatch?: () => void;
@@ -23,7 +23,7 @@ export interface Peer {
   readonly latestSends: LastSends;
   /** Aborted when the connection is gone. */
   readonly signal: AbortSignal;
-  /** Also aborted when this node stops, which ends long polls. */
+  /** Like `signal`, but also aborted when this node stops, which ends long polls. */
   readonly polling: AbortSignal;
   /** Per queue, the last consumer offset forwarded from a pull, and when. */
   readonly commits: Map<string, { readonly offset: number; readonly atMs: number }>;

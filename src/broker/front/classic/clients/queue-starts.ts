@@ -12,7 +12,7 @@ type GroupQueue = Queue & { readonly group: string };
 
 interface Entry {
   readonly value: number;
-  /** On the monotonic clock. */
+  /** Expiry time, on the monotonic clock. */
   readonly untilMs: number;
 }
 
@@ -24,12 +24,14 @@ export class QueueStarts {
     this.#clock = clock;
   }
 
-  /** The client has heard that its group has no offset. Its next question, which names no group, is where to start. */
+  /**
+   * Limits the start of a client that was told its group has no offset. Its next request asks where to start, and names no group.
+   */
   limit(connection: object, { queueId, topic }: Queue, latestOffset: number): void {
     this.#set(connection, `${queueId} ${topic}`, latestOffset, READERS.startQuestionMs);
   }
 
-  /** Applies that limit, once. */
+  /** Applies the limit that `limit` has set, once. */
   limited(connection: object, { queueId, topic }: Queue, offset: number): number {
     const key = `${queueId} ${topic}`;
     const latestOffset = this.#get(connection, key) ?? offset;

@@ -30,7 +30,7 @@ async function announce(said: Heartbeat, peer: Peer, environment: Environment): 
     try {
       await ask(environment.gateway, { kind: 'subscribe', group, topics }, context);
     } catch (error) {
-      // The next heartbeat repeats it.
+      // The next heartbeat repeats the announcement.
       if (!(error instanceof BrokerError)) throw error;
     }
   }

@@ -50,8 +50,8 @@ export const queryConsumerOffset: Handler = async ({ fields }, peer, environment
 };
 
 /**
- * The client chooses where a group without an offset starts. It may pass only messages from before the group subscribed, so
- * a queue that has come since is read from its first message.
+ * The client chooses where a group without an offset starts. It may skip only messages from before the group subscribed,
+ * so a queue that was added since is read from its first message.
  */
 async function startOf(
   queue: ExtValues<typeof GROUP_QUEUE>,

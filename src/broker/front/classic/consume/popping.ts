@@ -35,7 +35,7 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 const IS_NO_RETRY = 0;
 const PROPERTY = 'POP_CK';
 const BYTE_BITS = 8;
-/** In the "revive queue" field, the broker group's number counts in this unit. */
+/** The "revive queue" field holds the broker group's number as a multiple of this unit. */
 const GROUP_UNIT = 2 ** 20;
 
 interface Popped {
@@ -43,7 +43,7 @@ interface Popped {
   readonly topic: string;
   readonly queueId: number;
   readonly queueOffset: number;
-  /** With the broker group's number. */
+  /** The attempt number, combined with the broker group's number. */
   readonly attempt: number;
 }
 
@@ -95,7 +95,7 @@ async function answerOf(
     const properties = new Map(stored.properties).set(PROPERTY, name.join(' '));
     return { ...stored, properties, reconsumeTimes: attempt - 1 };
   });
-  // A leader of version 0.2.0 leaves gzip as it is. What does not fit then comes again after its invisible time.
+  // A leader of version 0.2.0 does not expand gzip. Messages that then do not fit come again after their invisible time.
   const fitting = await bodies.fit(named, 'classic');
   const infos = queueInfosOf(messages.slice(0, fitting.length));
   return {

@@ -26,7 +26,10 @@ import { memberField, putOffset } from './offsets.ts';
 
 type PullHeader = ExtValues<typeof PULL>;
 
-/** In routes. The first slave is a follower in the client's zone, or else the one heard from last (namesrv/classic-routes.ts). */
+/**
+ * Broker ids in routes. The first slave is a follower in the client's zone, or else the one heard from last
+ * (namesrv/classic-routes.ts).
+ */
 const BROKER_ID = { master: 0, firstSlave: 1 } as const;
 
 const CODE_OF: Readonly<Record<PullOutcome, number>> = {
@@ -109,8 +112,8 @@ function answerOf(pulled: AnswerTo<PullRequest>, brokerId: number = BROKER_ID.ma
 }
 
 /**
- * A broadcasting client starts a queue that is not in its file at the end, and asks for that without naming itself. So its first
- * pull is sent back to the first message that it is owed.
+ * A broadcasting client starts at the end of any queue that is not in its file, and asks for the end without naming
+ * itself. So its first pull is redirected to the first message that it is owed.
  */
 async function pullAsBroadcaster(
   request: PullRequest,
@@ -129,7 +132,7 @@ async function pullAsBroadcaster(
   const owed =
     owedFromMs === undefined ? null : await owedOffset(gateway, request, owedFromMs, context);
   if (owed !== null && queueOffset > owed) {
-    // Not `moved`: after that the Java client asks for the end again.
+    // The answer must not be `moved`: the Java client would then ask for the end again.
     const range = { queueMin: QueueOffset(0), queueEnd: queueOffset };
     return { kind: 'pulled', outcome: 'passed', nextOffset: owed, ...range, records: NOTHING };
   }
@@ -157,7 +160,7 @@ function broadcastFields(header: PullHeader, peer: Peer, { members }: Environmen
   return { broadcaster, ...(topicNumber !== undefined && { topicNumber }) };
 }
 
-/** Taken from the pull, or from the consumer group's last heartbeat. */
+/** Takes the filter from the pull, or from the consumer group's last heartbeat. */
 function filterFor(header: PullHeader, { members }: Environment): MessageFilter {
   const { group, topic, sysFlag, subscription, expressionType } = header;
   if ((sysFlag & PULL_FLAG.subscription) !== 0) return filterOf(subscription, expressionType);

@@ -22,7 +22,7 @@ interface Activity {
   /** Messages delivered here and not yet acknowledged here. */
   inFlightCount: number;
   deliveredAtMs: number;
-  /** Number of the departure during which its send was refused; 0: none. */
+  /** Number of the departure during which the client's send was refused; 0: none. */
   turnedAwayIn: number;
   turnedAwayAtMs: number;
 }
@@ -118,7 +118,7 @@ export class ClientDrain {
     const hasInFlight =
       activity.inFlightCount > 0 && nowMs - activity.deliveredAtMs < LEAVE_LIMITS.heldMs;
     if (hasInFlight) return true;
-    // It may still send here, but no longer depends on this node.
+    // The client may still send here, but no longer depends on this node.
     if (activity.turnedAwayIn === this.#departureCount) {
       return nowMs - activity.turnedAwayAtMs < LEAVE_LIMITS.retriesMs;
     }

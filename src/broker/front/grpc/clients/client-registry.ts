@@ -34,7 +34,7 @@ export interface ClientStream {
   readonly peer: string;
   /** `host:port` that the client meant to reach; another node's address after a failover. */
   readonly wanted: string;
-  /** From the client's headers. */
+  /** The namespace from the client's headers. */
   readonly namespace: string;
   readonly version: string;
   readonly user?: string | undefined;
@@ -51,7 +51,7 @@ export interface ClientStream {
 /** A client with an open stream that publishes to a topic. */
 export interface LiveProducer {
   readonly streams: readonly ClientStream[];
-  /** It has sent transactional messages to the topic. */
+  /** The client has sent transactional messages to the topic. */
   readonly isProven: boolean;
 }
 
@@ -68,13 +68,13 @@ export interface LiveConsumer extends LiveClient {
 /** One front process of a node tells the others about a client. */
 export interface ClientNotice {
   readonly clientId: string;
-  /** The stream that it has just opened; null: it has left. */
+  /** The stream that the client has just opened; null: the client has left. */
   readonly opened: Pick<ClientStream, 'peer' | 'wanted'> | null;
 }
 
 export interface ClientPresence {
   readonly isKnown: boolean;
-  /** As in Client. */
+  /** Two connections began to use this client id at the same time. */
   readonly isShared: boolean;
 }
 
@@ -83,14 +83,14 @@ export type Siblings = (notice: ClientNotice) => Promise<ClientPresence>;
 
 interface Client {
   readonly id: string;
-  /** With the time at which each was opened. */
+  /** The client's streams, each with the time at which it was opened. */
   readonly streams: Map<ClientStream, number>;
   /** Two connections began to use this client id at the same time. */
   isShared: boolean;
   settings: Settings | null;
-  /** From its heartbeats; 0: none has named one. */
+  /** The client type from heartbeats; 0: no heartbeat has named one. */
   heartbeatType: number;
-  /** Topics to which it has sent transactional messages. */
+  /** Topics to which the client has sent transactional messages. */
   readonly transactionTopics: Set<string>;
   heardAtMs: number;
   reportedAtMs: number;
@@ -194,7 +194,7 @@ export class ClientRegistry {
   }
 
   /**
-   * @returns what the answer to its settings must wait for, since the client begins to send after that
+   * @returns a promise that the answer to the client's settings must await, since the client then begins to send
    * @throws StatusError when this node has too many clients.
    */
   streamOpened(clientId: string, stream: ClientStream): Promise<void> | undefined {

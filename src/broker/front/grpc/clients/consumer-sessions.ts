@@ -7,7 +7,7 @@ import { storageName } from '../resource-names.ts';
 import type { ClientRegistry } from './client-registry.ts';
 import { languageOf } from './settings.ts';
 
-/** By their number in the protocol, spelled as on the classic port. */
+/** Languages by their number in the protocol, spelled as on the classic port. */
 const LANGUAGES = [
   '',
   'JAVA',

@@ -43,7 +43,7 @@ const CONSUMER_DELAYS_MS = [
   ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30].map((minutes) => minutes * MINUTE_MS),
   ...[1, 2].map((hours) => hours * HOUR_MS),
 ];
-/** For the Node client, which accepts no list: doubles from the first delay to the last. */
+/** The Node client accepts no list, so its backoff doubles from the first delay to the last. */
 const NODE_CONSUMER_BACKOFF = { firstMs: SECOND_MS, lastMs: 2 * HOUR_MS };
 
 /** @returns null when the settings belong to neither a producer nor a consumer */
@@ -65,7 +65,7 @@ export function answerSettings(
   };
 }
 
-/** Taken from the settings, because the Node client sends HTTP as its language in the headers. */
+/** Takes the language from the settings, because the Node client sends HTTP as its language in the headers. */
 export function languageOf(settings: Settings): number {
   return settings.userAgent?.language ?? 0;
 }

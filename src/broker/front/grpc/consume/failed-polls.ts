@@ -3,7 +3,7 @@
  * repeats an attempt id only if it got no answer at all, so it would never ask for those messages. They would be renewed
  * for hours, and hold up their message groups.
  *
- * Its next poll here therefore goes under the failed attempt's id, for which the leader repeats what it has delivered.
+ * The client's next poll here therefore uses the failed attempt's id, for which the leader repeats its deliveries.
  */
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { BrokerError, type ReceiveRequest } from '../../../common/broker-api.ts';
@@ -12,7 +12,7 @@ import { FAILED_POLLS } from '../limits.ts';
 export class FailedPolls {
   /** Attempt ids that no poll uses now, by client, consumer group and topic. */
   readonly #failed = new LruCache<string, readonly string[]>(FAILED_POLLS.lanesMax);
-  /** The id under which an attempt went, in case the client repeats it. */
+  /** The id that was used in place of an attempt's own, in case the client repeats the attempt. */
   readonly #borrowed = new LruCache<string, string>(FAILED_POLLS.lanesMax);
 
   /** @param signal aborted if the client will get no answer */

@@ -157,7 +157,7 @@ export async function getOffset(
   const { owedFromMs, queueOffset } = await confirmedStart(gateway, question, saved, context);
   if (queueOffset !== null) return { status: OK, offset: queueOffset };
   if (owedFromMs !== undefined) {
-    // The whole queue has come since the group began, so there is nothing to choose.
+    // All messages of the queue are newer than the group, so there is nothing to choose.
     const first = await owedOffset(gateway, queue, 0, context);
     if ((await owedOffset(gateway, queue, owedFromMs, context)) <= first)
       return { status: OK, offset: first };

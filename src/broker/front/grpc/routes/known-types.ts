@@ -5,7 +5,7 @@
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
 import type { ClientSoftware } from '../dialing.ts';
 
-/** Every client of RocketMQ 5 knows them. */
+/** The types that every client of RocketMQ 5 knows. */
 const FIRST_TYPES: readonly number[] = [
   MESSAGE_TYPES.normal,
   MESSAGE_TYPES.fifo,

@@ -148,7 +148,7 @@ export async function queryAssignment(
 /** The topic in one broker group. */
 interface Route extends Omit<TopicRoute, 'topic'> {
   readonly topic: TopicView;
-  /** Prefix of its broker names. */
+  /** Prefix of the group's broker names. */
   readonly brokerPrefix: string;
 }
 
@@ -182,7 +182,7 @@ async function routesOf(
   topic: TopicView | null,
 ): Promise<readonly Route[]> {
   const others = await gateway.elsewhere(name);
-  // Read after the answer, which brings the node's status up to date.
+  // The nodes are read after the answer, which brings this node's status up to date.
   const nodes = gateway.local.liveNodes();
   const own = { group: groupId, topic, nodes, hasLeader: gateway.local.hasLeader() };
   const routes = [own, ...others];
@@ -224,7 +224,7 @@ async function create(
     await gateway.makeTopic(topic, DEFAULT_QUEUE_COUNT, context);
     logger.info({ event: 'topic.autoCreated', topic }, 'Created a topic for a route query');
   } catch (error) {
-    // It was created meanwhile with more queues, and the queue count never shrinks.
+    // The topic was created meanwhile with more queues, and the queue count never shrinks.
     if (!(error instanceof BrokerError && error.code === 'badRequest')) throw error;
   }
 }
@@ -240,7 +240,7 @@ function wirePermission(bits: number): number {
 function brokersFor(environment: Environment, route: Route, caller: Caller): WireBroker[] {
   const { groupId, nodeId, advertisedAddress } = environment;
   const known = route.nodes.flatMap((node) => {
-    // A peer that announced something else than an address is of no use to a client.
+    // A peer that announced something other than an address is of no use to a client.
     const isAsked = route.group === groupId && node.nodeId === nodeId;
     const address = isAsked ? advertisedAddress : node.grpcAddress;
     const endpoints = endpointsOf(address);

@@ -32,7 +32,7 @@ export function accountQuestions(
         ask: (brokerGroup, request) => cluster.ask(brokerGroup, request, callMs),
         onSilentGroup: (group, error) => {
           const { code } = error;
-          // The sum of the others would pass for the whole.
+          // The sum of the other groups would be mistaken for the total.
           if (code === 'badRequest' || code === 'unsupported') throw error;
           silent.push(silentGroup(group, error));
         },
@@ -49,7 +49,7 @@ export function accountQuestions(
         readAccountPage(source, query),
       );
     },
-    // A file must not pass for the whole, so it fails if a broker group does not answer.
+    // A partial file would be mistaken for a complete one, so the request fails if a broker group does not answer.
     accountFile: async ({ losses, ...asks }) => {
       const query = queryOf(asks, clock.wallMs());
       const source: AccountSource = {

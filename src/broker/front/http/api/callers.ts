@@ -39,7 +39,7 @@ export function refusalOf(request: Request, right: Right, trust: CallerTrust): B
   return hasToken(headers, trust.token) ? null : brokerError('pageOutdated');
 }
 
-/** The address of such a request is the proxy's, and says nothing about the caller. */
+/** The address of a proxied request is the proxy's, and says nothing about the caller. */
 export function isProxied({ headers }: Request): boolean {
   return ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'].some(
     (name) => headers[name] !== undefined,
@@ -50,7 +50,7 @@ function isOnThisMachine(request: Request): boolean {
   return !isProxied(request) && isLoopback(request.socket.remoteAddress ?? '');
 }
 
-/** Without its port. */
+/** The host without its port. */
 function hostOf({ host = '' }: IncomingHttpHeaders): string {
   return host
     .replace(/:\d+$/, '')

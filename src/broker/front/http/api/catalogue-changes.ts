@@ -141,7 +141,7 @@ export function catalogueChanges({
   };
 }
 
-/** Those that can remove messages. The account of the losses names the actor. */
+/** The changes that can remove messages. The account of the losses names the actor. */
 function removingChanges(
   cluster: PageSources['cluster'],
   inAll: <R extends BrokerRequest>(request: R) => Promise<AnswerTo<R>>,

@@ -175,7 +175,7 @@ function totalOf(
   return Number.isNaN(total) ? null : total / unitCount;
 }
 
-/** From each broker group's own list, because a merged one does not say which of them are closed. */
+/** Reads each broker group's own list, because a merged list does not say which groups are closed. */
 async function placement({ clock, cluster }: PageSources) {
   const { parts, silent } = await askEach(cluster, async (brokerGroup) => {
     const request = { kind: 'topicList', withoutQueues: true } as const;

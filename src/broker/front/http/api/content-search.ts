@@ -104,7 +104,7 @@ class Step {
     return null;
   }
 
-  /** A step reads at least one message, so that a slow node still gets on. */
+  /** A step reads at least one message, so that a slow node still makes progress. */
   get #isSpent(): boolean {
     return (
       this.#messages.length >= LIMITS.messagesMax ||

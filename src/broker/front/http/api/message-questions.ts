@@ -97,7 +97,7 @@ interface Listed {
 }
 
 /**
- * The first messages that the visitor may read. If those of other topics have filled the answer, it asks topic by topic.
+ * The first messages that the visitor may read. Asks topic by topic if other topics have filled the answer.
  * @param topic empty: all
  */
 async function readable<Answer extends Listed>(
@@ -173,7 +173,7 @@ function letterPage(
   return letters(sources, consumerGroup, brokerGroup || only, numberOf(before || undefined));
 }
 
-/** Newest first. Other consumer groups may share the topic, so a page may hold few letters. */
+/** Lists dead letters, newest first. Other consumer groups may share the topic, so a page may hold few letters. */
 async function letters(
   sources: PageSources,
   consumerGroup: string,
@@ -206,7 +206,7 @@ async function letters(
   };
 }
 
-/** The newest of all broker groups. @param cursor as `broker-a:12,broker-b:0` */
+/** The newest dead letters of all broker groups. @param cursor such as `broker-a:12,broker-b:0` */
 async function lettersOfAll(
   sources: PageSources,
   consumerGroup: string,

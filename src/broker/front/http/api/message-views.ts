@@ -29,7 +29,7 @@ export function numberOf(text: string | undefined): number | null {
   throw brokerError('notWholeNumber', { text: text.slice(0, 40) });
 }
 
-/** Sequential, so that only one decompressed body is in memory. */
+/** Works sequentially, so that only one decompressed body is in memory. */
 export async function withViews<Row extends { readonly message: DeliveredMessage }>(
   sources: PageSources,
   rows: readonly Row[],
@@ -42,7 +42,7 @@ export async function withViews<Row extends { readonly message: DeliveredMessage
   return views;
 }
 
-/** With all of its body, for a download. Held messages have no place, so it is found by id and store time. */
+/** A message with its whole body, for a download. It is found by id and store time, since held messages have no place. */
 export async function wholeMessage(
   sources: PageSources,
   asks: MessageQuery,

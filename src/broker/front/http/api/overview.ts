@@ -41,12 +41,12 @@ export type GroupRows = Rows<GroupRow> & LagAge;
 
 export interface Lists {
   topics(): Promise<Rows<TopicRow>>;
-  /** The one with the largest lag first. */
+  /** The consumer groups, largest lag first. */
   groups(): Promise<GroupRows>;
   transactions(): ReturnType<typeof strandedOf>;
 }
 
-/** Waits for no list, so that it says at once when a broker group is lost. */
+/** Waits for no list, so that a lost broker group shows at once. */
 export async function overview(sources: PageSources, status: ClusterStatus): Promise<Overview> {
   const brokerGroups = await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     return groupView(brokerGroup, await membersOf(sources, brokerGroup));
@@ -172,7 +172,7 @@ function nodeRow(
   const error =
     report?.checkpoints.divergence ?? report?.repair?.damage ?? report?.scrub?.damage ?? '';
   const state = shownState(node, leader);
-  // What a starting node says only repeats its state and its task.
+  // The message of a starting node would only repeat its state and its task.
   const silence =
     state === 'starting' ? { message: '' } : { message: node.why, reason: node.reason };
   const why = report === null ? silence : { message: error };

@@ -131,7 +131,7 @@ export class PageApi {
   }
 }
 
-/** undefined: there is none, or it is too long. */
+/** undefined: the body is missing or too long. */
 async function jsonOf(request: IncomingMessage): Promise<unknown> {
   const parts: Buffer[] = [];
   let sizeBytes = 0;

@@ -29,7 +29,7 @@ export type { SilentGroup };
 
 /** Requests to one broker group or to all. They reject with BrokerError. */
 export interface ClusterSource {
-  /** Sorted by name. */
+  /** The broker groups, sorted by name. */
   readonly groups: readonly string[];
   ask<R extends BrokerRequest>(
     brokerGroup: string,
@@ -63,7 +63,7 @@ export interface PageSources extends Omit<CallerTrust, 'isGuarded'> {
     options: AdminCallOptions,
   ): Promise<AdminResponse>;
   audit(query: AuditQuery): Promise<ClusterAudit>;
-  /** By path. */
+  /** The page's files, by path. */
   readonly files: ReadonlyMap<string, PageFile>;
 }
 

@@ -127,7 +127,7 @@ async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow
   return { rows, silent, atMs: clock.wallMs() };
 }
 
-/** null: no broker group told them. An older leader has topics, but no rates. */
+/** null: no broker group reported rates. An older leader has topics, but no rates. */
 async function ratesOf(cluster: ClusterSource) {
   try {
     const { answer, silent } = await cluster.askAll({ kind: 'topicRates' }, listMs);

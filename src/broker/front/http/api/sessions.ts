@@ -10,7 +10,7 @@ const SECRET_SIZE_BYTES = 32;
 
 export interface BrowserSession {
   readonly user: UserPrincipal;
-  /** Sent in a header with each change; another site can neither read nor set it. */
+  /** The token is sent in a header with each change; another site can neither read nor set it. */
   readonly csrfToken: string;
   readonly openedAtMonotonicMs: number;
   usedAtMonotonicMs: number;
@@ -19,7 +19,7 @@ export interface BrowserSession {
 export class Sessions {
   readonly #clock: Clock;
   readonly #cookieName: string;
-  /** By hash of the cookie, so lookup time reveals nothing about it. Oldest first. */
+  /** Sessions, oldest first. The key is a hash of the cookie, so lookup time reveals nothing about the cookie. */
   readonly #open = new Map<string, BrowserSession>();
 
   /** @param nodeName part of the cookie name, because nodes on one host share their cookies */

@@ -20,7 +20,7 @@ interface Before {
 
 export class SharedAnswers {
   readonly #clock: Clock;
-  /** The oldest first. */
+  /** Cached answers, oldest first. */
   readonly #kept = new Map<string, Kept>();
 
   constructor(clock: Clock) {
@@ -39,7 +39,7 @@ export class SharedAnswers {
       known !== undefined && nowMs < known.untilMs ? known : this.#ask(name, ask, restPerWork);
     const { before } = kept;
     const shown = before !== null && nowMs < before.untilMs ? before : kept;
-    // The same name, and so the same type.
+    // The name is the same, so the type is too.
     return shown.answer as Promise<Answer>;
   }
 

@@ -82,7 +82,7 @@ export class ChangeRunner {
    * @throws BrokerError busy
    */
   run(change: AdminChange, options: ChangeOptions): Promise<AdminResponse> {
-    // These do not queue: an earlier change may be waiting for the lost site.
+    // These changes do not queue: an earlier change may be waiting for the lost site.
     if (change.kind === 'lift' || stallOf(this.#options.replica.status()) !== null)
       return this.#decide(change, options);
     const running = this.#last.then(() => this.#decide(change, options));
@@ -120,7 +120,7 @@ export class ChangeRunner {
           { kind: 'releaseLock', operationId },
           { ...words, phase: 'done' },
         );
-      // A switch-over always ends at another leader than the one that began it.
+      // A switch-over always ends at a different leader from the one that began it.
       if (change.kind === 'switchOver' && wasOurs)
         return done(decision, doneMessage(change, options));
       return alreadySo(decision, change);
@@ -165,7 +165,7 @@ export class ChangeRunner {
     if (!courseOf(desired, observer.glance()).isReached) return false;
     const { operationId, owner, action } = lock;
     const events = replica.state.admin.eventsAfter(0, AUDIT_LINES_MAX);
-    // The lock has the operator's own word, and the events of the change have the authenticated user.
+    // The lock has the name that the operator gave; the events of the change have the authenticated user.
     const actor = events.findLast((event) => event.action === action)?.actor ?? owner;
     await log.write({ kind: 'releaseLock', operationId }, { actor, action, phase: 'done' });
     return true;
@@ -357,7 +357,7 @@ function drainMessage(nodeId: NodeId, departure: Departure | null): Worded {
       clients: userCount === 0 ? worded('noClientLeft') : users,
     });
   }
-  // Must fit in one terminal line, where it is redrawn repeatedly.
+  // The message must fit in one terminal line, where it is redrawn repeatedly.
   return userCount === 0
     ? worded('drainedAwaitingRoutes', { nodeId })
     : worded('drainedInUse', { nodeId, clients: users });

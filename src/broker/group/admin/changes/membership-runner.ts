@@ -156,7 +156,7 @@ export class MembershipRunner {
     return null;
   }
 
-  /** Also for a learner whose ticket was lost: a token is shown only once, and a new one voids it. */
+  /** Also serves a learner whose ticket was lost: a token is shown only once, and a new token voids the old one. */
   async issueTicket(
     change: DesiredMembership,
     words: Omit<Words, 'phase'>,
@@ -193,7 +193,7 @@ export class MembershipRunner {
     const { change } = undertaking;
     const plan = planOf(change, view);
     const course = courseOf(change, view);
-    // The Raft core may consider a node behind that counts as caught up here.
+    // A node that counts as caught up here may still be behind for the Raft core.
     const awaited = awaitedOf(course, view) ?? course.newcomers[0];
     assert(awaited !== undefined, 'somebody is waited for');
     const progress = this.#options.meter.report(awaited, view);
@@ -224,7 +224,7 @@ export class MembershipRunner {
     if (hasFailed(checks)) return this.#refuse(undertaking, plan, checks);
     const course = courseOf(change, view);
     const leavers = view.members.filter(({ nodeId }) => course.leavers.includes(nodeId));
-    // Before the removal, after which their stores are no longer known.
+    // The leavers are retired before the removal, after which their stores are no longer known.
     for (const { nodeId, raftAddress, ...leaver } of leavers) {
       const storeUuid = leaver.storeUuid ?? leaver.health?.storeUuid ?? '';
       const isNoted = replica.state.admin.retired.some((one) => one.nodeId === nodeId);

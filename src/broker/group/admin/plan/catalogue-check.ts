@@ -1,11 +1,11 @@
-/** For `check`: whether this broker group is as the catalogue says. */
+/** Tells `check` whether this broker group agrees with the catalogue. */
 
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { verbatim, worded } from '../../../../protocol/failures/reasons.ts';
 import type { CatalogueHealth } from '../admin-ports.ts';
 import { checkOf } from './check-builder.ts';
 
-/** None if all is well. */
+/** Returns no checks if all is well. */
 export function catalogueChecks({
   trouble,
   reason,

@@ -127,7 +127,7 @@ function membershipChecks(
   return [...checks, ...buildingChecks(course, view)];
 }
 
-/** A voter that is building hides from the quorums that nobody could take over from the leader. */
+/** A voter that is building counts towards the quorums, which can hide that no voter could take over from the leader. */
 function buildingChecks(course: Course, view: GroupView): readonly Check[] {
   const staying = view.members.filter(({ nodeId }) => course.votersAfter.includes(nodeId));
   const isNew = ({ nodeId }: MemberView) => course.newcomers.includes(nodeId);

@@ -218,7 +218,7 @@ export function resumedBy(
   return acceptsSkips === true ? [...pauses, 'freeStarts'] : pauses;
 }
 
-/** What the request leaves out may be anything, so that the node id alone gets a new ticket. */
+/** Fields that the request omits match any value, so the node id alone is enough to get a new ticket. */
 function isAsAdded({ membership }: GroupView, add: Extract<AdminChange, { kind: 'add' }>): boolean {
   const member = membership.members.find((one) => one.nodeId === add.nodeId);
   if (member === undefined) return false;

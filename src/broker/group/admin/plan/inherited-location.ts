@@ -1,4 +1,4 @@
-/** A replacement is where the replaced member was, unless it says otherwise. */
+/** A replacement inherits the location of the replaced member, unless it has its own. */
 import { type Location, locationOf } from '../../../../protocol/requests/sites.ts';
 import type { Membership } from '../../../../raft/membership.ts';
 

@@ -78,7 +78,7 @@ export function planOf(change: AdminChange, view: GroupView): Plan {
   });
   const plan = { hash: hashOf(action, view, steps), configIndex: view.configIndex, action, steps };
   if (KEEPS_LEADER.includes(change.kind)) return plan;
-  // A backup does not have the files of the former nodes, and deletion begins now.
+  // A backup lacks the configuration files of the former nodes, and deletion begins now.
   const namedKeys = change.kind === 'resume' ? ['retention-hours', 'retention-bytes'] : [];
   const settingsCheck = sameSettingsCheck(
     view.members.flatMap(({ health }) => health ?? []),
@@ -93,7 +93,7 @@ export function nextStepOf({ steps }: Plan): PlanStep | null {
 
 /** Covers what is decided, not what is observed: sizes, liveness and leadership change from second to second. */
 function hashOf(action: string, { configIndex }: GroupView, steps: readonly PlanStep[]): string {
-  // A leader that drains itself may step down before it answers. The request then reaches the next one with that step done.
+  // A leader that drains itself may step down before it answers. The request then reaches the next leader with that step done.
   const left = steps.filter(
     ({ kind, status }) => kind === 'drain' || (status !== 'done' && kind !== 'handOver'),
   );
@@ -342,7 +342,7 @@ export function bestSuccessor(view: GroupView, except: readonly NodeId[]): NodeI
     const isOut = except.includes(nodeId) || view.drained.includes(nodeId);
     return member === null || member.isSelf || isOut || !canLead(member) ? [] : [member];
   });
-  // The Raft core hands over to no node that lags further, however it is preferred.
+  // The Raft core hands over to no node that lags further, whatever its priority.
   const rankOf = ({ nodeId, lagBytes }: MemberView): number =>
     lagBytes <= HANDOVER_LAG_BYTES_MAX ? priorityOf(view.membership, nodeId) : -1;
   const [best] = fit.toSorted(

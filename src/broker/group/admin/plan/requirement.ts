@@ -134,7 +134,7 @@ function superUserCheck({ hasSuperUser }: GroupView): Check {
   });
 }
 
-/** For `check`, with or without a requirement. Programs that do not tell are left out. */
+/** Runs in `check`, with or without a requirement. Nodes that do not report their security settings are left out. */
 export function sameSecurityCheck(healths: readonly NodeHealth[]): Check {
   const nodesBySettings = new Map<string, { said: Worded; ids: NodeHealth['nodeId'][] }>();
   for (const { nodeId, security } of healths) {

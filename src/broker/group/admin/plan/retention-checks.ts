@@ -1,4 +1,4 @@
-/** For `check`: what retention will soon take from consumer groups, and who keeps the log from shrinking. */
+/** Tells `check` what retention will soon take from consumer groups, and what keeps the log from shrinking. */
 
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { joined, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
@@ -10,7 +10,7 @@ import { checkOf } from './check-builder.ts';
 
 const MS_PER_HOUR = 3_600_000;
 
-/** @param isRoomShort every holder is named then, not only those that are past the retention */
+/** @param isRoomShort if true, every holder is named, not only those that are past the retention */
 export function retentionChecks(
   { expiring, holders }: WholeOutlook,
   nowMs: number,

@@ -31,7 +31,10 @@ export function sameSettingsCheck(
   });
 }
 
-/** An upgraded cluster can drop a classic message in doubt, and nobody has chosen that. undefined: it has chosen, or stores. */
+/**
+ * Warns that an upgraded cluster can drop a doubtful classic message although nobody chose that. undefined: the cluster
+ * has made a choice, or stores such messages.
+ */
 export function classicRepeatsCheck(healths: readonly NodeHealth[]): Check | undefined {
   const rows = healths.flatMap(({ unrecorded }) => unrecorded?.settings ?? []);
   if (!rows.some(({ key, value }) => key === 'classic-repeats' && value === 'drop'))

@@ -33,7 +33,7 @@ import { membershipAfter, type SiteChange } from './site-change.ts';
 
 type Allowing = Pick<ChangeOptions, 'allow'>;
 
-/** For a change of voters. A new voter counts as live, and one that has not joined yet is judged when it has. */
+/** Checks a change of voters. A new voter counts as live, and one that has not joined yet is checked once it has. */
 export function siteChecks(
   votersAfter: readonly NodeId[],
   view: GroupView,
@@ -59,7 +59,7 @@ export function siteChecks(
   );
 }
 
-/** For `site set` and `site locate`. */
+/** Checks `site set` and `site locate`. */
 export function siteChangeChecks(
   change: Exclude<SiteChange, { kind: 'lift' }>,
   view: GroupView,
@@ -79,7 +79,7 @@ export function siteChangeChecks(
   ];
 }
 
-/** For `check`. @returns nothing if the group knows nothing of sites */
+/** The site checks of `check`. @returns nothing if the group knows nothing of sites */
 export function siteHealthChecks(view: GroupView, stall: Worded | null): readonly Check[] {
   const { membership } = view;
   const { members, policy } = membership;
@@ -121,7 +121,7 @@ export function restartSiteChecks(view: GroupView): readonly Check[] {
   return failed === undefined ? without.slice(0, 1) : [withRemedy(failed, remedy)];
 }
 
-/** Only a warning: the leader may have reasons to be elsewhere, and moves back by itself. */
+/** These checks only warn: the leader may have reasons to be elsewhere, and moves back by itself. */
 export function leaderChecks(leader: NodeId, membership: Membership): readonly Check[] {
   const { leaderZones } = membership.policy ?? {};
   if (leaderZones === undefined) return [];
@@ -159,7 +159,7 @@ function survivalChecks(after: Membership, now: Membership, { allow }: Allowing)
   ];
 }
 
-/** Cannot be waived: the group would commit nothing, or count a voter whose site nobody knows. */
+/** These checks cannot be waived: the group would commit nothing, or count a voter whose site is unknown. */
 function ruleChecks(
   { members, policy, voters: ids }: Membership,
   isLive: (nodeId: NodeId) => boolean,

@@ -13,7 +13,7 @@ import type { Course } from './desired-membership.ts';
 
 type Newcomer = Pick<Extract<AdminChange, { kind: 'add' }>, 'isStandby' | 'region' | 'zone'>;
 
-/** None for a node that is added without a location. */
+/** Returns no checks for a node that is added without a location. */
 export function locationChecks(newcomer: Newcomer, view: GroupView): readonly Check[] {
   const { isStandby, region, zone } = newcomer;
   const names = [region, zone].filter((name) => name !== undefined);
@@ -73,7 +73,7 @@ export function switchOverChecks(region: string, course: Course, view: GroupView
   ];
 }
 
-/** Without a standby the bound on the loss would end in silence. */
+/** Without a standby, the bound on the loss would silently stop applying. */
 export function lastStandbyChecks(course: Course, { membership }: GroupView): readonly Check[] {
   const countMax = membership.policy?.standbyLagMaxMessages;
   const goers = [...course.leavers, ...course.joiners];
@@ -90,7 +90,7 @@ export function lastStandbyChecks(course: Course, { membership }: GroupView): re
   ];
 }
 
-/** Judged before the first voter is drained: the standbys have restarted by then. */
+/** These checks run before the first voter is drained: the standbys have restarted by then. */
 export function restartStandbyChecks(view: GroupView): readonly Check[] {
   const { drained, membership } = view;
   const countMax = membership.policy?.standbyLagMaxMessages;

@@ -1,4 +1,4 @@
-/** For `check`: what the loss of the voters' region would cost now. */
+/** Tells `check` what the loss of the voters' region would cost now. */
 
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { joined, worded } from '../../../../protocol/failures/reasons.ts';

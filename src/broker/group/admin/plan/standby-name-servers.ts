@@ -1,4 +1,7 @@
-/** For `check`: after the loss of the voters' region, clients and operators find the standbys only through a name server of theirs. */
+/**
+ * A part of `check`. If the voters' region is lost, clients and operators find the standbys only through a name server
+ * in the standbys' region.
+ */
 
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
@@ -7,7 +10,7 @@ import { regionsOfNameServer } from '../../../../protocol/name-server-list.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import { checkOf } from './check-builder.ts';
 
-/** One for each region that has standbys. Members of older versions do not report their name servers. */
+/** One check for each region that has standbys. Members of older versions do not report their name servers. */
 export function standbyNameServerChecks(
   members: readonly Member[],
   healths: readonly NodeHealth[],

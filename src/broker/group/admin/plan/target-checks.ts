@@ -12,7 +12,7 @@ import { canLead, type GroupView, isUnderRepair, type MemberView } from '../view
 import { check, checkOf, silenceOf, withRemedy } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 
-/** In the place of a dead voter, a copy of the log is a gain at once. A working voter stays until its successor can serve too. */
+/** Replacing a dead voter with any copy of the log helps at once. A working voter stays until its successor can serve too. */
 export function mustBuildFirst({ leavers, demoted }: Course, view: GroupView): boolean {
   const isGoing = (nodeId: NodeId) => leavers.includes(nodeId) || demoted.includes(nodeId);
   return view.members.some((member) => isGoing(member.nodeId) && canLead(member));
@@ -40,7 +40,7 @@ export function targetChecks(
   ];
 }
 
-/** In bytes. A standby is always behind by what is on the way to it. */
+/** The largest lag, in bytes, that allows a promotion. A standby always lags by the data in flight to it. */
 export function promotionLagMax(nodeId: NodeId, { membership }: GroupView): number {
   return isStandby(membership, nodeId) ? INFLIGHT_SIZE_BYTES_MAX : HANDOVER_LAG_BYTES_MAX;
 }

@@ -18,8 +18,8 @@ import { arithmeticOf, arithmeticPhrase } from './quorum-arithmetic.ts';
 const VOTERS_MIN = 3;
 
 /**
- * A new voter counts as down, since it may be the very machine that fails. A group of one voter could never grow by
- * that rule, and no group could switch over, so there it counts as observed.
+ * A new voter counts as down, since it may be the very machine that fails. By that rule a group of one voter could never
+ * grow and no group could switch over, so in those cases the voter's observed state counts.
  */
 export function countsAsLive(course: Course, view: GroupView): (nodeId: NodeId) => boolean {
   const isLive = isWellIn(view);

@@ -69,7 +69,7 @@ export class ClockReconciler {
   #compare(): void {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    // It rejects only on a bug, which ends the process.
+    // The promise rejects only on a bug, which ends the process.
     void this.#askPeers().then((peers) => {
       this.#isAsking = false;
       if (this.#timer === null) return;

@@ -29,7 +29,7 @@ export class LeaderTimer {
     this.#runs.start(this.#delayMs());
   }
 
-  /** Something may be left to do again. */
+  /** Resumes the runs, because there may be work again. */
   wake(): void {
     if (this.#runs.isIdle) this.#runs.start(this.#delayMs());
   }

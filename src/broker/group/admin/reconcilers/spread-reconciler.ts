@@ -34,7 +34,7 @@ async function look({ replica, brokerGroups, transfer }: SpreadReconcilerOptions
   const [, first] = await ask(groupId);
   if (first.successors.length === 0) return;
   const standings = await mapBounded(others, SPREADING.asksAtOnceCount, ask);
-  // Again, because an operator may have acted meanwhile.
+  // This group is asked again, because an operator may have acted meanwhile.
   const next = nextHandOver(new Map([...standings, await ask(groupId)]));
   if (next?.brokerGroup === groupId) await transfer(next.to);
 }

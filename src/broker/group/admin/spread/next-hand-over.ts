@@ -13,7 +13,7 @@ export interface HandOver {
   readonly to: NodeId;
 }
 
-/** @param standings of all broker groups, by name @returns null: nothing should move now */
+/** @param standings those of all broker groups, by name @returns null if nothing should move now */
 export function nextHandOver(standings: ReadonlyMap<string, LeaderStanding>): HandOver | null {
   const all = [...standings.values()];
   if (all.some(({ isMoving }) => isMoving)) return null;

@@ -14,7 +14,7 @@ import { type GroupView, memberOf } from './group-view.ts';
 import { type Answers, type SurveyOptions, surveyMembers } from './survey.ts';
 import { type Locations, viewOf } from './view-of.ts';
 
-/** Assumed for a live node that did not answer in time. */
+/** The departure that is assumed for a live node that did not answer in time. */
 const NOT_HEARD: Departure = { state: 'serving', userCount: 0 };
 
 export class GroupObserver {

@@ -22,7 +22,7 @@ export interface GroupView {
   /** The leader has committed an entry of its own term. */
   readonly isOwnTermCommitted: boolean;
   readonly transferTo: NodeId | null;
-  /** In the order of the membership. */
+  /** The members, in the order of the membership. */
   readonly members: readonly MemberView[];
   readonly lock: OperatorLock | null;
   readonly drained: readonly NodeId[];
@@ -41,23 +41,23 @@ export interface MemberView {
   readonly storeUuid: string | null;
   readonly raftAddress: string;
   readonly isSelf: boolean;
-  /** Answered within the last election timeout. */
+  /** The member answered within the last election timeout. */
   readonly isActive: boolean;
-  /** Has answered this leader at least once. */
+  /** The member has answered this leader at least once. */
   readonly isMet: boolean;
   readonly lagBytes: number;
-  /** The highest index that this leader knows to be durable there; 0 if none yet. */
+  /** The highest index that this leader knows to be durable on the member; 0 if none yet. */
   readonly durableIndex: LogIndex;
   readonly isDiskStalled: boolean;
-  /** It has the log, but its derived state is far behind. */
+  /** The member has the log, but its derived state is far behind. */
   readonly isBuilding?: true;
-  /** null: it did not answer, or was not asked. */
+  /** null: the member did not answer, or was not asked. */
   readonly health: NodeHealth | null;
   readonly silence: string;
   readonly silenceReason?: MemberHealth['silenceReason'];
-  /** It is silent because it repairs its log before it starts. */
+  /** The member is silent because it repairs its log before it starts. */
   readonly isUnderRepair?: boolean | undefined;
-  /** The recorded zone, or else the one that it last reported; empty if unset, null if not reported yet. */
+  /** The recorded zone, or else the one that the member last reported; empty if unset, null if not reported yet. */
   readonly zone: string | null;
 }
 

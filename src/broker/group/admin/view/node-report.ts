@@ -29,7 +29,7 @@ export interface IntegrityReport {
   readonly checkpoints: CheckpointReport;
   /** Default: TLS is switched off. */
   readonly certificate?: CertificateReport | null;
-  /** As in NodeReport. */
+  /** What unauthenticated callers can do from other machines, as in NodeReport. */
   readonly exposure?: Worded | undefined;
   readonly security?: SecurityReport;
   readonly nameConflict?: NameConflict | undefined;

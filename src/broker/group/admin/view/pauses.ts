@@ -2,7 +2,7 @@ import type { Pause } from '../../../../protocol/admin/pause.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import { awaitsRejoin } from '../../../../store/state/features/placement/histories.ts';
 
-/** In the order in which `resume` ends them: nothing is deleted by a group that cannot rejoin. */
+/** Lists the pauses in the order in which `resume` ends them, so a group that cannot rejoin deletes nothing. */
 export function pausesOf(
   { state }: Pick<Replica, 'state'>,
   status: ReplicaStatus,

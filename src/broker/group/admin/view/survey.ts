@@ -24,7 +24,7 @@ export interface SurveyOptions {
   readonly ownHealth: () => NodeHealth;
 }
 
-/** @param isAsked members that it rejects are left out of the result */
+/** @param isAsked selects the members; the others are left out of the result */
 export async function surveyMembers(
   options: SurveyOptions,
   isAsked: (nodeId: NodeId) => boolean,
