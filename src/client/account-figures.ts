@@ -2,14 +2,14 @@
 import { dayText } from '../base/parse-day.ts';
 import { DAY_MS, type GroupCounts, type TopicCounts } from '../protocol/requests/account.ts';
 
-/** The counts that say how things stand. All others are totals. */
+/** The counts that describe the current state. All others are totals. */
 const BALANCES = ['waiting', 'inFlight', 'retained', 'delayed', 'undecided'];
 
-/** Without a day the period is all the time of counting, and it opens with nothing. */
+/** Without a day, the period covers all the time since counting began, and its opening balance is 0. */
 export interface Period<Counts> {
   readonly openingBalance: number;
   readonly closingBalance: number;
-  /** How much each total rose in the period. Balances are as at its end. */
+  /** How much each total rose in the period. Balances are those at the end of the period. */
   readonly figures: Counts;
 }
 
@@ -37,7 +37,7 @@ function periodOf<Counts extends Readonly<Record<string, number>>>(
   return {
     openingBalance: opening === null ? 0 : balanceOf(opening),
     closingBalance: balanceOf(counts),
-    // It has the names of `counts`.
+    // `entries` has the same keys as `counts`.
     figures: Object.fromEntries(entries) as Counts,
   };
 }

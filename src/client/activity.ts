@@ -11,7 +11,7 @@ export interface Member extends GroupMember {
 
 export interface GroupDetails {
   readonly members: readonly Member[];
-  /** The oldest first. */
+  /** The heads of the queues, oldest first. */
   readonly heads: readonly Located<QueueHead>[];
   readonly silentNodes: readonly string[];
 }

@@ -48,7 +48,7 @@ export interface AdminClientOptions {
   readonly directory: NodeDirectory;
   readonly connect: (raftAddress: string) => AdminCallClient;
   readonly clock: Clock;
-  /** For a whole call, including all attempts. */
+  /** Timeout of a whole call, including all attempts. */
   readonly timeoutMs: number;
   /** The broker group to ask; null: the only one. */
   readonly group: string | null;
@@ -71,7 +71,7 @@ export class GroupUnclear extends Error {
   }
 }
 
-/** @param asked null: the only one @throws GroupUnclear, NoNodesKnown */
+/** @param asked the group's name; null selects the only group @throws GroupUnclear, NoNodesKnown */
 export async function chosenGroup(
   directory: NodeDirectory,
   asked: string | null,

@@ -11,7 +11,7 @@ import type { KnownNode } from './node-directory.ts';
 import type { Attempt, AttemptOutcome } from './rounds.ts';
 import { shortFailure } from './short-reason.ts';
 
-/** Their work grows with the number of topics or consumer groups, so a repeat with the same time would fail again. */
+/** Requests whose work grows with the number of topics or consumer groups. A retry with the same timeout would fail again. */
 const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
   'topicList',
   'groupList',
@@ -31,7 +31,7 @@ const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
 export function attemptMsOf(request: BrokerRequest, leftMs: number): number {
   if ((request.kind === 'receive' || request.kind === 'pull') && request.waitMs > 0)
     return request.waitMs + LONG_POLL_SLACK_MS;
-  // The other half is for another node.
+  // Half of the time is left for another node.
   return Math.max(ATTEMPT_TIMEOUT_MS, WHOLE_LISTS.includes(request.kind) ? leftMs / 2 : 0);
 }
 

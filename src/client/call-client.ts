@@ -9,7 +9,7 @@ import { CallConnections } from './call-connections.ts';
 import { DIRECT_CHANNEL } from './limits.ts';
 import { shortReason } from './short-reason.ts';
 
-/** The list of as many consumer groups as can be set, with the longest names. Answers with messages are far smaller. */
+/** Fits the largest possible list of consumer groups, with the longest names. Answers with messages are far smaller. */
 export const REPLY_SIZE_BYTES_MAX = 64 * MIB;
 const RECONNECT_BACKOFF_MIN_MS = 50;
 /** A restarted node is found again within this time. */
@@ -33,7 +33,7 @@ export const CALL_CHANNEL_OPTIONS = {
 
 /**
  * `unreachable`: no answer came; the effect of the call is unknown. `timedOut`: the same, after all
- * of the caller's time. `cancelled`: the caller's signal ended it. `unsupported`: it answers, and does not
+ * of the caller's time. `cancelled`: the caller's signal ended it. `unsupported`: the node answers, but does not
  * know the method or the request.
  */
 export type CallFailureReason = 'unreachable' | 'timedOut' | 'cancelled' | 'unsupported';

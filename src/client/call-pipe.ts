@@ -21,7 +21,7 @@ export class CallPipe {
     this.#write = write;
   }
 
-  /** Ask before a call is pushed. Replies need no bound of their own: there are no more of them than calls. */
+  /** Check this before pushing a call. Replies need no bound of their own: there are no more of them than calls. */
   get isFull(): boolean {
     return this.#waitingSizeBytes >= WAITING_SIZE_BYTES_MAX;
   }

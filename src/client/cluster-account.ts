@@ -28,7 +28,7 @@ type Position = Pick<TopicAccount, 'brokerGroup' | 'logIndex' | 'atMs'>;
 export interface ClusterAccount extends Omit<TopicAccount, 'kind' | keyof Position> {
   readonly topic: string;
   readonly day: number | null;
-  /** The topic and every listed consumer group balance in each broker group. Errors cannot cancel out. */
+  /** Whether the topic and every listed consumer group balance in each broker group, so errors cannot cancel out. */
   readonly balanced: boolean;
   readonly isTopicBalanced: boolean;
   /** Where each broker group's counts of the topic were read. */
@@ -36,7 +36,7 @@ export interface ClusterAccount extends Omit<TopicAccount, 'kind' | keyof Positi
 }
 
 /**
- * With as many consumer groups as one answer has.
+ * Reads the account with as many consumer groups as fit in one answer.
  * @throws BrokerError topicNotFound or groupNotFound only if every broker group says so
  */
 export async function readAccountPage(
@@ -70,7 +70,7 @@ export async function readAccountPage(
   };
 }
 
-/** With all consumer groups. Those of later pages are read at later positions of the logs. */
+/** Reads the account with all consumer groups. Groups on later pages are read at later positions of the logs. */
 export async function readAccount(
   source: AccountSource,
   query: AccountQuery,
@@ -181,9 +181,9 @@ function sumOfAccounts(a: GroupAccount, b: GroupAccount): GroupAccount {
 export type ClusterLoss = Loss & { readonly brokerGroup: string };
 
 export interface ClusterLosses {
-  /** The oldest first. */
+  /** The losses, oldest first. */
   readonly losses: readonly ClusterLoss[];
-  /** Older ones that the caller had no room for. */
+  /** Number of older losses that exceeded the caller's limit. */
   readonly omittedCount: number;
   /** Losses up to this time may be missing: a broker group keeps a bounded number. */
   readonly droppedUntilMs: number | null;
@@ -191,7 +191,7 @@ export interface ClusterLosses {
   readonly retired: readonly string[];
 }
 
-/** @param countMax the newest so many */
+/** @param countMax how many of the newest losses to return */
 export async function readLosses(
   source: AccountSource,
   { day, group, topic }: AccountQuery,

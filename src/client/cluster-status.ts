@@ -1,5 +1,5 @@
 /**
- * The state of all groups as their nodes tell it themselves. Members that name servers do not know
+ * The state of all groups as their own nodes report it. Members that name servers do not know
  * (never started, or silent for long) are found through the peers of those that answer, so that a
  * node which is down is shown as down instead of missing.
  */
@@ -38,7 +38,7 @@ export interface MemberStatus {
   readonly why: string;
   /** The reason code of `why`. */
   readonly reason?: FailureReason;
-  /** Its long tasks, also while it is starting and has no report. */
+  /** The node's long tasks; also present while the node is starting and has no report. */
   readonly tasks?: readonly TaskReport[] | undefined;
 }
 

@@ -9,7 +9,7 @@ import {
   readLosses,
 } from './cluster-account.ts';
 
-/** Queues that one page of the list of topics has. */
+/** Most queues in one page of the topic list. */
 const LISTED_QUEUES_MAX = 4_096;
 
 export interface TopicDay {
@@ -20,7 +20,7 @@ export interface TopicDay {
   readonly losses: ClusterLosses;
 }
 
-/** The business day by the first broker group that answers. Before feature level 4 it is that of UTC. */
+/** The business day according to the first broker group that answers. Before feature level 4, days are in UTC. */
 export async function todayOf(source: AccountSource, nowMs: number): Promise<number> {
   for (const [at, brokerGroup] of source.brokerGroups.entries()) {
     try {
@@ -34,7 +34,7 @@ export async function todayOf(source: AccountSource, nowMs: number): Promise<num
   return dayOf(nowMs);
 }
 
-/** Sorted by name. Every broker group must answer. */
+/** Yields the topics sorted by name. Every broker group must answer. */
 export async function* topicDaysOf(
   { ask, brokerGroups }: AccountSource,
   day: number,

@@ -20,16 +20,16 @@ import { NoNodesKnown } from './node-directory.ts';
 /** An item with the broker group that has it. Absent: the cluster has one group. */
 export type Located<Item> = Item & { readonly brokerGroup?: string };
 
-/** Is told of a broker group whose part is missing from an answer. */
+/** Called for a broker group whose part is missing from an answer. */
 export type OnSilentGroup = (brokerGroup: string, error: BrokerError) => void;
 
-/** The broker group does not have the topic or consumer group, and is left out of the merged answer. */
+/** Whether the broker group lacks the topic or consumer group. Such a group is left out of the merged answer. */
 function isAbsence({ code }: BrokerError): boolean {
   return code === 'topicNotFound' || code === 'groupNotFound';
 }
 
 /**
- * At least one answer, in the order of the groups. Changes in some groups are not undone when another fails.
+ * Returns at least one answer, in the order of the groups. Changes in some groups are not undone when another fails.
  *
  * @param onSilentGroup allows a partial result. Absent: a group that fails ends the call
  * @throws BrokerError an absence only if every group reports one

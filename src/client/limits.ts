@@ -11,12 +11,12 @@ export const LOOKUP_PATIENCE_MS_MAX = 10_000;
 export const ATTEMPT_TIMEOUT_MS = 3_000;
 /** One node gets this long for a change of the group, which is several entries, one after the other. */
 export const CHANGE_ATTEMPT_TIMEOUT_MS = 10_000;
-/** Between rounds over all nodes, doubled each time. */
+/** The pause between rounds over all nodes; it doubles each time. */
 export const RETRY_DELAY_MS_MIN = 50;
 export const RETRY_DELAY_MS_MAX = 500;
-/** Routes older than this are asked for again, and at once after a failed attempt. */
+/** Routes are fetched again at this age, and at once after a failed attempt. */
 export const ROUTES_AGE_MS_MAX = 30_000;
-/** A long poll may take its wait time, and this for the way there and back. */
+/** Time for the round trip, added to the wait time of a long poll. */
 export const LONG_POLL_SLACK_MS = 2_000;
 
 export const STATUS_TIMEOUT_MS = 1_500;
@@ -41,7 +41,7 @@ export const NAME_SERVER_KEEPALIVE = {
   'grpc.keepalive_timeout_ms': 3_000,
   'grpc.keepalive_permit_without_calls': 1,
 } as const;
-/** For an application's connections to brokers. The timeout allows for an application that blocks its event loop. */
+/** Keepalive of an application's connections to brokers. The timeout allows for an application that blocks its event loop. */
 export const APPLICATION_KEEPALIVE = {
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 10_000,

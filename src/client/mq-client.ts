@@ -68,31 +68,31 @@ export interface MqClientOptions {
   readonly directory: NodeDirectory;
   readonly connect: (raftAddress: string) => BrokerCallClient;
   readonly clock: Clock;
-  /** For a whole call, including all attempts. */
+  /** Timeout of a whole call, including all attempts. */
   readonly timeoutMs: number;
 }
 
 export interface CallOptions {
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** A wait after which a refused call starts over, or null to retry as usual. */
+  /** Returns a wait after which a refused call starts over, or null to retry as usual. */
   readonly waitOut?: (refusal: BrokerError) => Promise<void> | null;
   /** Allows a node without a leader to answer a read, and is called if one does. Newer data may then be missing. */
   readonly onUnconfirmed?: () => void;
-  /** For reads from all broker groups: allows an answer without those that fail, and is called for each. */
+  /** Lets a read from all broker groups succeed without the groups that fail, and is called for each of them. */
   readonly onSilentGroup?: OnSilentGroup;
-  /** For reads from all broker groups: is called if the client has node addresses instead of name servers. */
+  /** Called in a read from all broker groups if the client has node addresses instead of name servers. */
   readonly onOneGroup?: () => void;
-  /** For reads from all broker groups: asks only this one. */
+  /** Limits a read from all broker groups to this one. */
   readonly brokerGroup?: string;
-  /** For reads from all broker groups: does not ask these. */
+  /** Broker groups that a read from all broker groups skips. */
   readonly exceptGroups?: ReadonlySet<string>;
   /** The broker group whose nodes get every attempt. They pass on a request that belongs to another. */
   readonly via?: string;
 }
 
 export interface SendOptions extends CallOptions {
-  /** Identifies the sender for de-duplication. Absent: the born host and time do. */
+  /** Identifies the sender for de-duplication. If absent, the born host and time are used. */
   readonly clientId?: string;
 }
 
@@ -136,7 +136,7 @@ export class MqClient {
     return (await this.#ask({ kind: 'ack', ...request }, options)).outcomes;
   }
 
-  /** @returns whether it is new; false also when a first attempt, whose answer was lost, made it. */
+  /** @returns whether the topic is new; also false if an earlier attempt created it and its answer was lost. */
   async topicPut(topic: string, queueCount: number, options: CallOptions = {}): Promise<boolean> {
     return (await this.#ask({ kind: 'topicPut', topic, queueCount }, options)).created;
   }
@@ -152,7 +152,7 @@ export class MqClient {
   /**
    * `latest` moves between calls, so repeat only an offset that a dry run has returned.
    *
-   * @param brokerGroup left out: all that have the topic
+   * @param brokerGroup if omitted, all broker groups that have the topic
    */
   async resetOffset(
     { brokerGroup, ...request }: Located<Omit<ResetOffsetRequest, 'kind'>>,
@@ -213,7 +213,7 @@ export class MqClient {
       .created;
   }
 
-  /** Also deletes its offsets and its own topics. @throws BrokerError `forbidden` while it has consumers */
+  /** Also deletes the group's offsets and its own topics. @throws BrokerError `forbidden` while the group has consumers */
   async groupDelete(consumerGroup: string, options: CallOptions = {}): Promise<boolean> {
     const everything = { withOffsets: true, withTopics: true };
     return (await this.#ask({ kind: 'groupDelete', group: consumerGroup, ...everything }, options))
@@ -235,7 +235,7 @@ export class MqClient {
     ).messageId;
   }
 
-  /** @returns whether the same was decided before */
+  /** @returns whether the transaction already had this outcome */
   async transactionEnd(
     request: Omit<TransactionEndRequest, 'kind'>,
     options: CallOptions = {},
@@ -292,7 +292,7 @@ export class MqClient {
     return this.#ask({ kind: 'messageTrace', ...request }, options, brokerGroup);
   }
 
-  /** From an offset of a queue on, consuming nothing. */
+  /** Reads a queue from an offset on, without consuming anything. */
   async browse(
     { brokerGroup, ...request }: Located<Omit<MessageBrowseRequest, 'kind'>>,
     options: CallOptions = {},
@@ -371,7 +371,7 @@ export class MqClient {
     return this.#ask({ kind: 'accessExplain', ...request }, options);
   }
 
-  /** Asks only this node, so it gets all of the time. @returns the reason if it does not answer */
+  /** Asks only this node, with the whole timeout. @returns the reason if the node does not answer */
   async askNode<R extends BrokerRequest>(
     node: KnownNode,
     request: R,
@@ -444,7 +444,7 @@ export class MqClient {
     return checkedAnswer(request, await this.#callGroup(find, request, options));
   }
 
-  /** Empty if no name server answers yet; the call itself then retries. */
+  /** Returns an empty list if no name server answers yet; the call itself then retries. */
   async brokerGroupNames(): Promise<readonly string[]> {
     try {
       return await this.directory.names();

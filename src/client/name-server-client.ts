@@ -34,7 +34,7 @@ export interface NameServer {
   unregister(unregistration: Unregistration, timeoutMs: number): Promise<boolean>;
   routes(topics: readonly string[], timeoutMs: number): Promise<Routes>;
   groups(timeoutMs: number): Promise<readonly GroupRoute[]>;
-  /** Calls the listener once when the present connection ends, or soon if there is none. It replaces an earlier one. */
+  /** Calls the listener once when the current connection ends, or soon if there is none. Replaces any earlier listener. */
   onceDisconnected?(listener: () => void): void;
   close(): void;
 }

@@ -41,7 +41,7 @@ export interface NodeDirectoryOptions {
   readonly endpoints: readonly KnownNode[];
   readonly clock: Clock;
   /**
-   * How long a lookup is repeated while every name server times out; absent: it is not. A first connection, with TLS
+   * How long a lookup is repeated while every name server times out; absent: no repeats. A first connection, with TLS
    * or from a busy machine, can take longer than one lookup may.
    */
   readonly patienceMs?: number;
@@ -52,7 +52,7 @@ type Answer =
   | { readonly kind: 'away'; readonly why: string };
 
 interface Listing {
-  /** With registered nodes, also retired ones. */
+  /** The groups that have registered nodes, including retired groups. */
   readonly registered: readonly KnownGroup[];
   readonly groups: readonly KnownGroup[];
   readonly absent: readonly KnownGroup[];
@@ -64,7 +64,7 @@ export class NodeDirectory {
   #isClosed = false;
   #known: Listing | null = null;
   #asking: Promise<Listing> | null = null;
-  /** Valid as long as `groups` is, so that a bulk send does not ask for a route per message. */
+  /** The last route, cached as long as `groups` is valid, so that a bulk send does not ask for a route per message. */
   #lastRoute: {
     readonly topic: string;
     readonly groups: readonly KnownGroup[];
@@ -86,7 +86,7 @@ export class NodeDirectory {
     return this.#reports;
   }
 
-  /** At least one group with at least one node. Retired groups are left out. @throws NoNodesKnown */
+  /** Returns at least one group with at least one node. Retired groups are left out. @throws NoNodesKnown */
   async groups(): Promise<readonly KnownGroup[]> {
     return (await this.#listing()).groups;
   }
@@ -157,7 +157,7 @@ export class NodeDirectory {
     throw new NoNodesKnown(`No node of broker group ${name} is registered`);
   }
 
-  /** From now on it asks these name servers. Connections to the others are closed. */
+  /** Switches to these name servers, and closes the connections to the others. */
   moveTo(addresses: readonly string[], connect: (address: string) => NameServer): void {
     if (this.#isClosed) return;
     const before = this.#options.nameServers;

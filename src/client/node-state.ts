@@ -48,7 +48,7 @@ export function lagOf(report: NodeReport | null, leader: NodeReport | null): num
 /** A node's own state, corrected by what the leader reports. */
 export function shownState(node: MemberStatus, leader: NodeReport | null): NodeState {
   const state = stateOf(node, leader);
-  // It may not have noticed yet that the leader it follows is gone.
+  // The node may not have noticed yet that its leader is gone.
   if (state === 'ready' && leader === null) return 'no leader';
   // A node with a full disk or unrepaired damage still serves, so these matter only if it is otherwise ready.
   if (state !== 'ready') return state;

@@ -7,7 +7,7 @@ import type {
 } from '../protocol/broker-api.ts';
 
 export interface MessageTrace {
-  /** In log order. */
+  /** The events in log order. */
   readonly events: readonly TraceEvent[];
   readonly groups: readonly MessageInGroup[];
   readonly isPurged: boolean;
@@ -17,7 +17,7 @@ export interface MessageTrace {
 }
 
 export interface TraceBudget {
-  /** No further page is asked for beyond this. */
+  /** No further page is requested once this many bytes have been scanned. */
   readonly scannedBytesMax: number;
   /** Stops as soon as the events explain the present state of every group. */
   readonly stopsWhenExplained: boolean;
@@ -31,7 +31,7 @@ export async function readTrace(
 ): Promise<MessageTrace> {
   const events: TraceEvent[] = [];
   let scannedBytes = 0;
-  // Ends with the log or the budget: every page reads at least one entry.
+  // The loop ends at the end of the log or of the budget, because every page reads at least one entry.
   for (let position = {}; ; ) {
     const { groups, isPurged, next, ...page } = await askPage(position);
     events.push(...page.events);
@@ -45,7 +45,7 @@ export async function readTrace(
   }
 }
 
-/** Not `dead`: the first page has that event before the attempts that led to it. */
+/** `dead` is not final: the first page has that event before the attempts that led to it. */
 const FINAL: readonly TraceEvent['event'][] = ['acknowledged', 'filtered', 'passed'];
 
 function explains(

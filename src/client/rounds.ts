@@ -23,25 +23,25 @@ export type AttemptOutcome<Answer, RoundError> =
 export interface RoundsOptions<Answer, RoundError> {
   readonly directory: Pick<NodeDirectory, 'forget'>;
   readonly clock: Clock;
-  /** For all rounds together. */
+  /** Timeout of all rounds together. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   /** @throws NoNodesKnown, which is retried; any other error ends the call */
   readonly findGroup: () => Promise<KnownGroup>;
   /** Rejects if a retry cannot help. */
   readonly attempt: (node: KnownNode, how: Attempt) => Promise<AttemptOutcome<Answer, RoundError>>;
-  /** A wait after which the same node is asked again with a new deadline; null to go on as usual. */
+  /** Returns a wait after which the same node is asked again with a new deadline, or null to go on as usual. */
   readonly waitOut?: (problem: RoundError) => Promise<void> | null;
 }
 
 export interface Attempt {
-  /** Until the deadline of the whole call. */
+  /** Time left until the deadline of the whole call. */
   readonly leftMs: number;
   /** An earlier attempt of this call may have had its effect. */
   readonly isRetry: boolean;
 }
 
-/** For the final error message. */
+/** A failed attempt, kept for the final error message. */
 export interface FailedAttempt<RoundError> {
   readonly node: string;
   readonly problem: RoundError;
@@ -49,7 +49,7 @@ export interface FailedAttempt<RoundError> {
 
 export type RoundsOutcome<Answer, RoundError> =
   | { readonly kind: 'answer'; readonly answer: Answer }
-  /** In the order in which they were made. */
+  /** `attempts` is in the order in which they were made. */
   | { readonly kind: 'unanswered'; readonly attempts: readonly FailedAttempt<RoundError>[] };
 
 /** @throws NoNodesKnown if no node was ever found; the call then had no effect */
@@ -60,7 +60,7 @@ export async function inRounds<Answer, RoundError>(
   let deadlineAtMs = clock.monotonicMs() + timeoutMs;
   const attempts: FailedAttempt<RoundError>[] = [];
   let pauseMs = RETRY_DELAY_MS_MIN;
-  // Ends at the deadline; each round takes at least its pause.
+  // The loop ends at the deadline; each round takes at least its pause.
   for (;;) {
     const group = await groupOrNone(options.findGroup);
     for (const node of group instanceof NoNodesKnown ? [] : leaderFirst(group)) {

@@ -10,7 +10,7 @@ const WORDS: Readonly<Record<string, Worded>> = {
   ETIMEDOUT: worded('hostSilent'),
 };
 
-/** @returns the text as it is when it names no cause that is known. */
+/** @returns the text unchanged if it names no known cause. */
 export function shortReason(text: string): Worded {
   if (text.includes('does not implement the method /mqraft.NameServer')) {
     return worded('notANameServerPort');

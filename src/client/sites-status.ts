@@ -13,7 +13,7 @@ export type SiteMember = SitesReport['members'][number] & {
   readonly claims: Location | null;
 };
 
-/** Goes by the node with the most advanced log. @returns null if no node knows of a location or a policy */
+/** Uses the report of the node with the most advanced log. @returns null if no node knows of a location or a policy */
 export function sitesStatusOf({ nodes }: GroupStatus): SitesStatus | null {
   const reports = nodes.flatMap(({ report }) => (report?.sites === undefined ? [] : [report]));
   const [best] = reports.toSorted(

@@ -16,7 +16,7 @@ export interface StoringClient extends Pick<MqClient, 'askGroup'> {
 
 /** What one broker group has answered. */
 export interface GroupSurvey extends Omit<ExportSurvey, 'hasMore'> {
-  /** Its name for the client: empty if the client has node addresses instead of name servers. */
+  /** The broker group's name in the client; empty if the client has node addresses instead of name servers. */
   readonly askedAs: string;
 }
 
@@ -28,7 +28,7 @@ export interface QueuePart {
 }
 
 export interface QueuePage {
-  /** Those that have left the queue are missing. */
+  /** Messages that have left the queue are missing. */
   readonly messages: readonly StoredMessage[];
   readonly next: number;
 }
@@ -42,7 +42,7 @@ export class StoredQueues {
     this.#signal = signal;
   }
 
-  /** With those that are down. */
+  /** The names of all broker groups, including those that are down. */
   brokerGroups(): Promise<readonly string[]> {
     return this.#client.directory.names();
   }
@@ -54,7 +54,7 @@ export class StoredQueues {
 
   async survey(askedAs: string): Promise<GroupSurvey> {
     const request = { kind: 'exportSurvey', afterTopic: '', withoutTopics: false } as const;
-    // After a failover between two pages, reads and saves are refused for the incarnation of the first.
+    // The survey keeps the incarnation of its first page, so reads and saves are refused after a failover between two pages.
     const first = await this.ask(askedAs, request);
     const topics = [...first.topics];
     for (let page = first; page.hasMore; ) {
@@ -98,7 +98,7 @@ export function importsInto({ topic, queue }: QueuePart): readonly ImportProgres
   return topic.imports.filter(({ queueId }) => queueId === queue.queueId);
 }
 
-/** From `first` up to here, the queue has only messages of this import, and none is left out. */
+/** From `first` up to the returned offset, the queue has only messages of this import, and none is left out. */
 export function evenEndOf({ next, unevenFrom = next }: ImportProgress): number {
   return Math.min(next, unevenFrom);
 }

@@ -1,4 +1,4 @@
-/** Tells a command that waits for nodes whether their long tasks advance, so that it does not give up on them. */
+/** Tells a waiting command whether the nodes' long tasks advance, so that the command does not give up on them. */
 import type { TaskReport } from '../base/task-progress.ts';
 
 interface NodeTasks {
@@ -7,10 +7,10 @@ interface NodeTasks {
 }
 
 export class TaskWatch {
-  /** The most that was done, by node and kind. */
+  /** The highest progress seen, by node and kind of task. */
   readonly #best = new Map<string, number>();
 
-  /** Work that is done again does not count, so a node that crashes in a loop is given up. */
+  /** Repeated work does not count, so the command gives up on a node that crashes in a loop. */
   hasAdvanced(nodes: readonly NodeTasks[]): boolean {
     let hasAdvanced = false;
     for (const { nodeId, tasks = [] } of nodes) {

@@ -3,7 +3,7 @@ import type { TopicDescription } from '../protocol/broker-api.ts';
 import { LISTED_QUEUES_PER_PAGE } from './limits.ts';
 import type { CallOptions, MqClient } from './mq-client.ts';
 
-/** Sorted by name. A broker group that has failed is not asked again. */
+/** Yields the topics sorted by name. A broker group that has failed is not asked again. */
 export async function* topicPages(
   client: MqClient,
   options: CallOptions,
@@ -19,7 +19,7 @@ export async function* topicPages(
   for (let next: string | undefined = ''; next !== undefined; ) {
     const page: { after: string; queueCountMax: number } = { after: next, queueCountMax };
     const { topics, until } = await client.askCatalogue({ kind: 'topicList', page }, how);
-    // A broker group of an older version lists all each time.
+    // A broker group of an older version lists all its topics for every page.
     yield topics
       .filter(({ topic }) => topic > page.after && topic <= (until ?? topic))
       .sort((a, b) => (a.topic < b.topic ? -1 : 1));

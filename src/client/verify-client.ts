@@ -1,4 +1,4 @@
-/** The asking side of verification on one node after the other (proto/mqraft/verify.proto). */
+/** The client for verification, which asks one node after the other (proto/mqraft/verify.proto). */
 import { status } from '@grpc/grpc-js';
 import type { LogIndex } from '../base/units.ts';
 import { nodeClient } from '../io/node-channel.ts';
@@ -15,7 +15,7 @@ import { VERIFY_KEEPALIVE_MS } from './limits.ts';
 
 /** A string result is the reason why there is no answer. */
 export interface VerifyClient {
-  /** At the leader; null: the node does not lead. Never rejects. */
+  /** Asks the leader for a checkpoint; null if the node does not lead. Never rejects. */
   checkpoint(address: string, timeoutMs: number): Promise<LogIndex | null | string>;
   /** Takes as long as the node needs. Rejects only with BrokerError `forbidden`. */
   run(
@@ -26,12 +26,12 @@ export interface VerifyClient {
   ): Promise<VerifyVerdict | string>;
 }
 
-/** A connection for each question. */
+/** The client opens a connection for each call. */
 export function createVerifyClient(): VerifyClient {
   return { checkpoint, run };
 }
 
-/** A node that hangs is noticed, however long a run takes. */
+/** Keepalive pings detect a node that hangs, however long a run takes. */
 const CHANNEL_OPTIONS = {
   'grpc.keepalive_time_ms': VERIFY_KEEPALIVE_MS,
   'grpc.keepalive_timeout_ms': VERIFY_KEEPALIVE_MS,

@@ -1,6 +1,6 @@
 /**
  * Versions up to 0.3.0 send no reason with a failure, and drop the reason of one that they forward. This is the only
- * place that reads their wording. They read it too, so these words must stay in our messages while they are supported.
+ * place that reads their wording. They parse our messages too, so the words must stay while they are supported.
  */
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import type { ReasonCode } from '../protocol/failures/reasons.ts';

@@ -11,13 +11,13 @@ import {
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
 
-/** Where the configurations that we write expect the cluster key. */
-/** As long as a node serves reads without a leader. */
+/** Equals the time for which a node serves reads without a leader. */
 const CATALOGUE_SILENCE_SECONDS_DEFAULT = 300;
 
+/** Where the configurations that we write expect the cluster key. */
 export const ACCESS_KEY_FILE = '/etc/mq-raft/access.key';
 
-/** In `admin-from`: the machines of the cluster's brokers. */
+/** The word in `admin-from` that stands for the machines of the cluster's brokers. */
 export const BROKERS = 'brokers';
 
 export function isAdminSource(text: string): boolean {

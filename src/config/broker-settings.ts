@@ -343,7 +343,7 @@ export interface RemotingAddresses {
   readonly listen: string;
   /** The address given to clients. */
   readonly advertised: string;
-  /** Set explicitly, so a failure to bind it is fatal. */
+  /** The port was set explicitly, so a failure to bind it is fatal. */
   readonly isAsked: boolean;
 }
 
@@ -357,7 +357,7 @@ export function remotingAddresses(values: BrokerValues): RemotingAddresses | nul
   return { listen, advertised, isAsked: asked !== null };
 }
 
-/** Whether it is a wildcard address (`0.0.0.0` or `::`), which cannot be advertised. */
+/** Whether the address is a wildcard (`0.0.0.0` or `::`), which cannot be advertised. */
 export function isEveryAddress(address: string): boolean {
   return ['0.0.0.0', '[::]', '::', '*'].includes(hostOf(address));
 }

@@ -1,4 +1,4 @@
-/** The settings of the cluster (protocol/cluster-settings.ts) as a broker's flags, variables and file have them. */
+/** The settings of the cluster (protocol/cluster-settings.ts) as a broker's flags, variables and file keys. */
 import * as z from 'zod';
 import {
   declarationOf,
@@ -13,7 +13,7 @@ import {
 import type { Setting } from './setting.ts';
 import { type Origin, valueOfText } from './settle.ts';
 
-/** In a file, `keep-unconsumed` is null by default: as a leader last recorded it. */
+/** In a file, `keep-unconsumed` defaults to null, which means the value that a leader last recorded. */
 type Values = Pick<SettingValues, Exclude<OwnSettingKey, 'keep-unconsumed'>> & {
   readonly 'keep-unconsumed': boolean | null;
 };
@@ -44,7 +44,7 @@ export const clusterSettings = Object.fromEntries(
   OWN_SETTING_KEYS.map((key) => [key, settingOf(key)]),
 ) as Table;
 
-/** Those that the operator has given. @param origins omitted: a value counts as given unless it is the default */
+/** The settings that the operator has given. @param origins if omitted, a value counts as given unless it is the default */
 export function ownSettingsOf(values: Values, origins?: ReadonlyMap<string, Origin>): OwnSettings {
   const given = OWN_SETTING_KEYS.filter((key) =>
     origins ? origins.get(key)?.kind !== 'default' : values[key] !== unrecordedDefault(key),

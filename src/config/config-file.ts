@@ -12,7 +12,7 @@ const FILE_SIZE_CHARACTERS_MAX = 256 * 1024;
 export interface FileEntry {
   readonly key: string;
   readonly line: number;
-  /** As parsed from YAML. */
+  /** The value as parsed from YAML. */
   readonly value: unknown;
   /** A number as it was written, such as `007`; null for other values. */
   readonly digits: string | null;

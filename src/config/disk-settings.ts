@@ -1,4 +1,4 @@
-/** The settings of a broker about how it reads and writes its log. */
+/** The settings for how a broker reads and writes its log. */
 import * as z from 'zod';
 import { GIB, MIB } from '../base/sizes.ts';
 import { wholeBytes } from './common-settings.ts';

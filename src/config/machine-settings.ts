@@ -1,4 +1,4 @@
-/** The settings of a broker about using the cores of its machine. */
+/** The settings for how a broker uses the cores of its machine. */
 import * as z from 'zod';
 import { setting } from './setting.ts';
 

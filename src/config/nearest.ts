@@ -1,6 +1,6 @@
 /** Suggests the known word that is closest to a misspelt one. */
 
-/** At a greater edit distance it is probably a different word. */
+/** A word at a greater edit distance is probably a different word. */
 const DISTANCE_MAX = 3;
 /** A shorter word is a substring of too many others. */
 const PART_LENGTH_MIN = 4;

@@ -30,7 +30,7 @@ export interface Setting<Schema extends z.ZodType = z.ZodType> {
   readonly example: string;
   /** The value is never printed. */
   readonly isSecret?: true;
-  /** It applies only until the cluster has recorded a value. */
+  /** The setting applies only until the cluster has recorded a value. */
   readonly isOfCluster?: true;
 }
 

@@ -24,7 +24,7 @@ export type Origin =
   | { readonly kind: 'default' };
 
 export interface Sources {
-  /** By key; `true` for a switch without a value. */
+  /** Flag values by key; `true` for a switch without a value. */
   readonly flags: Readonly<Record<string, string | true>>;
   readonly variables: Readonly<Record<string, string | undefined>>;
   readonly file: ConfigFile | null;
@@ -85,7 +85,7 @@ export function settle<Table extends SettingTable>(
 const isUnread = (file: ConfigFile | null): boolean =>
   file !== null && file.entries.length === 0 && file.problems.length > 0;
 
-/** In order of precedence. */
+/** The values given for a key, in order of precedence. */
 function foundFor(server: ServerSettings, key: string, line: Setting, sources: Sources): Found[] {
   const found: Found[] = [];
   const home = sources.variables['HOME'];
@@ -173,13 +173,13 @@ export function valueOfText(text: string, { form, value: unit }: Setting, home?:
 
 const isPath = (value: string): boolean => value === 'path' || value === 'file';
 
-/** null: the unit is not one of time. */
+/** Returns null if the unit is not a unit of time. */
 const unitMsOf = (unit: string): number | null => parseDuration(`1 ${unit}`, 0);
 
 const isAmbiguousAmount = (text: string, unit: string): boolean =>
   unitMsOf(unit) === null && ambiguityOf(text, 'amount') !== null;
 
-/** `1 GiB` in bytes, `30m` in hours; null: it has no such unit. */
+/** Converts text to the unit, such as `1 GiB` to bytes or `30m` to hours; null if it cannot be read in that unit. */
 function quantityIn(text: string, unit: string): number | null {
   if (unit === 'bytes') return parseSize(text);
   const unitMs = unitMsOf(unit);
@@ -195,7 +195,7 @@ function memberOf(text: string): object {
   return { nodeId: text.slice(0, cut), raftAddress: text.slice(cut + 1) };
 }
 
-/** `a,b`, or as RocketMQ has it `a;b`. */
+/** Splits `a,b`, or RocketMQ's form `a;b`. */
 function partsOf(text: string): string[] {
   return text
     .split(/[,;]/)
@@ -212,7 +212,7 @@ function valueOfYaml({ value, digits }: FileEntry, line: Setting, home?: string)
   if (typeof value === 'string') return valueOfText(value, line, home);
   if (line.form !== 'members' || typeof value !== 'object' || value === null) return value;
   if (!Array.isArray(value)) return membersIn(value);
-  // A list of `n1=host:port`, of `n1: host:port`, or of both fields by their names.
+  // Each item of the list is `n1=host:port`, `n1: host:port`, or a map with both fields by name.
   return value.flatMap((each: unknown) => {
     if (typeof each === 'string') return [memberOf(each)];
     const isShort = typeof each === 'object' && each !== null && !('nodeId' in each);

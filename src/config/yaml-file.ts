@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import { oddCharacterIn } from '../base/odd-characters.ts';
 
-/** Text copied from a web page can have one in every line. */
+/** Text copied from a web page can have a suspect character in every line. */
 const SUSPECTS_MAX = 3;
 
 export interface LineProblem {

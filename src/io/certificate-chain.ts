@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 export interface Chain {
   /** The certificate, its issuer, and so on, as far as they are known. */
   readonly path: readonly [X509Certificate, ...X509Certificate[]];
-  /** The last one is a trusted authority. */
+  /** Whether the last certificate of the path is a trusted authority. */
   readonly isAnchored: boolean;
 }
 

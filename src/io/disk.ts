@@ -37,13 +37,13 @@ export function isOutOfSpace(error: unknown): error is DiskError {
 /** Space on the file system that holds a directory. */
 export interface DiskRoom {
   readonly totalBytes: number;
-  /** Available to this process. */
+  /** Bytes available to this process. */
   readonly freeBytes: number;
 }
 
 /** The result of a read that bypasses the page cache. */
 export interface DeviceRead {
-  /** As from `Disk.read`. */
+  /** The same bytes that `Disk.read` would return. */
   readonly bytes: Uint8Array;
   /** false: the platform has no direct reads, so the bytes may come from the page cache. */
   readonly isFromDevice: boolean;
@@ -59,7 +59,7 @@ export interface PreallocateOptions {
 }
 
 export interface RemoveOptions {
-  /** For a large file, so that syncs need not wait for all of it. A reader that still has it open sees it get shorter. */
+  /** Frees a large file in steps, so that syncs need not wait for all of it. A reader that has the file open sees it shrink. */
   readonly freesInSteps?: boolean;
 }
 
@@ -69,9 +69,9 @@ export interface Disk {
   list(directory: string): Promise<readonly string[]>;
   /** null when there is no such file. */
   sizeOf(path: string): Promise<number | null>;
-  /** With its parents; durable when it resolves. */
+  /** Creates the directory and its parents. They are durable when the promise resolves. */
   makeDirectory(path: string): Promise<void>;
-  /** The caller owns the bytes. Shorter than asked only at the end of the file. */
+  /** The caller owns the bytes. The result is shorter than asked only at the end of the file. */
   read(path: string, position: number, sizeBytes: number): Promise<Uint8Array>;
   /**
    * Like `read`, but bypasses the page cache where the platform allows it. It is slower, and meant for checking the
@@ -106,9 +106,9 @@ export interface Disk {
   room(directory: string): Promise<DiskRoom>;
   /** Makes the directory's entries durable, including those that an earlier process created (H8). */
   syncDirectory(directory: string): Promise<void>;
-  /** Durable when it resolves. Removing what is not there is no error. */
+  /** The removal is durable when the promise resolves. A missing file is not an error. */
   remove(path: string, options?: RemoveOptions): Promise<void>;
-  /** Removes its files one by one, so a crash may leave some. Durable when it resolves. */
+  /** Removes the directory's files one by one, so a crash may leave some. The removal is durable when the promise resolves. */
   removeDirectory(path: string): Promise<void>;
   /**
    * Locks the directory against other processes until it is released or this process ends.
@@ -126,7 +126,7 @@ export interface DirectoryLock {
 export interface LogWriterEvents {
   /** Called at most once. No batch completes afterwards, because the page cache may differ from the disk (H2). */
   readonly onFail: (error: DiskError) => void;
-  /** After each fdatasync of a group of batches, before their `onDone`. */
+  /** Called after each fdatasync of a group of batches, before their `onDone`. */
   readonly onSync: (durationMs: number) => void;
 }
 

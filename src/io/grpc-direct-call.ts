@@ -141,7 +141,7 @@ class DirectCall extends EventEmitter implements StreamingCall<object, object> {
     return this.#direct.deadlineAtMs;
   }
 
-  /** All responses leave with `end`, so the handler bounds their size. */
+  /** All responses are sent by `end`, so the handler must bound their size. */
   write(response: object): boolean {
     this.#responses.push(response);
     return true;

@@ -26,7 +26,7 @@ import { type DirectMethod, serveDirectly } from './grpc-direct-call.ts';
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /**
- * Per connection; the rate is per second. Far above a client's concurrent polls, but a flood still closes the
+ * Limits per connection; the rate is per second. They are far above a client's concurrent polls, but a flood still closes the
  * connection.
  */
 const RESET_LIMITS = { streamResetBurst: 10_000, streamResetRate: 1_000 };
@@ -35,7 +35,7 @@ const RESET_LIMITS = { streamResetBurst: 10_000, streamResetRate: 1_000 };
 const REQUEST_SIZE_BYTES_DEFAULT = 4 * MIB;
 
 const TIMEOUT_HEADER = 'grpc-timeout';
-/** As the library reads the header, so that both see the same number. */
+/** Parses the header as the library does, so that both see the same number. */
 const TIMEOUT = /(\d{1,8})\s*([HMSmun])/;
 const UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -54,11 +54,11 @@ export type GrpcSession = Pick<ServerHttp2Session, 'destroyed' | 'socket' | 'onc
 export interface GrpcServerOptions extends ChannelOptions {
   /** Runs for each new connection, before its first call. */
   readonly onSession?: (session: GrpcSession) => void;
-  /** For the connection and for each stream. Default: 65,535, as in HTTP/2. */
+  /** The flow window of the connection and of each stream. Default: 65,535, as in HTTP/2. */
   readonly flowWindowSizeBytes?: number;
   /** Default: every connection is HTTP/2 in plain text. */
   readonly acceptor?: ConnectionAcceptor | null;
-  /** By path. Add them to the server too: it serves their compressed calls. */
+  /** Direct methods by path. Add them to the server too, which serves their compressed calls. */
   readonly directMethods?: ReadonlyMap<string, DirectMethod>;
 }
 
@@ -110,7 +110,7 @@ export function createGrpcServer(options: GrpcServerOptions): Server {
       const sizeBytesMax = options['grpc.max_receive_message_length'];
       divert(http2Server, directMethods, sizeBytesMax ?? REQUEST_SIZE_BYTES_DEFAULT);
     }
-    // Before the listener of the library, which reads the headers.
+    // This runs before the library's listener, which reads the headers.
     http2Server.prependListener('stream', (_, headers) => {
       dropDistantDeadline(headers);
       // `http` or `https`. The library hides pseudo-headers from call handlers.
@@ -211,7 +211,7 @@ export function dropDistantDeadline(headers: IncomingHttpHeaders): void {
   if ((timeoutMsOf(headers) ?? 0) > TIMEOUT_MS_MAX) delete headers[TIMEOUT_HEADER];
 }
 
-/** Infinite without the header; null when it is malformed. */
+/** Returns infinity without the header, and null if the header is malformed. */
 function timeoutMsOf(headers: IncomingHttpHeaders): number | null {
   const text = headers[TIMEOUT_HEADER];
   if (text === undefined) return Number.POSITIVE_INFINITY;

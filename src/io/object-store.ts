@@ -15,17 +15,17 @@ export interface ByteRange {
 export interface ObjectStore {
   /** Replaces an object of that name. */
   put(name: string, bytes: Uint8Array): Promise<void>;
-  /** @returns null if there is no such object; less than the range where the object ends before it */
+  /** @returns null if there is no such object; fewer bytes than the range if the object ends earlier */
   get(name: string, range?: ByteRange): Promise<Uint8Array | null>;
   /** The objects and folders directly in a folder, sorted. The empty name is the top. */
   list(folder: string): Promise<readonly string[]>;
-  /** Removing what is not there is no error. */
+  /** A missing object is not an error. */
   remove(name: string): Promise<void>;
-  /** For a folder whose objects are removed. */
+  /** Removes a folder whose objects have been removed. */
   removeFolder(folder: string): Promise<void>;
 }
 
-/** As large as an object may be. A larger one is refused unread. */
+/** The maximum size of an object. A larger one is refused without being read. */
 export const OBJECT_SIZE_BYTES_MAX = 64 * 1024 * 1024;
 /** What `Disk.writeFile` leaves when it is interrupted, and what a file system has of its own. */
 const NO_OBJECT = /\.new$|^lost\+found$/;
@@ -49,7 +49,7 @@ export function directoryStore(disk: Disk, directory: string): ObjectStore {
     if (range !== undefined) return disk.read(path, range.position, range.sizeBytes);
     if (sizeBytes > OBJECT_SIZE_BYTES_MAX)
       throw new StoreError(`${path} is too large for an object`);
-    // Reading back has to prove that the device has it.
+    // Reading an object back must prove that the device has it.
     return (await disk.readPastCache(path, 0, sizeBytes)).bytes;
   };
   const put = async (path: string, bytes: Uint8Array) => {

@@ -16,7 +16,7 @@ export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promi
   });
 }
 
-/** The same, but an early end rejects with the reason of the signal. */
+/** Like `pause`, but an early end rejects with the reason of the signal. */
 export async function delay(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   if (!(await pause(clock, delayMs, signal))) throw signal.reason;
 }

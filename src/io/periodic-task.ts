@@ -7,7 +7,7 @@ export type PauseMs = number | null;
 /** The time from one `start` to its `stop`. A run that outlives it schedules nothing. */
 interface Activation {
   timer: Timer | null;
-  /** Monotonic; infinite without a timer. */
+  /** Monotonic time of the next run; infinite without a timer. */
   dueAtMs: number;
   isRunning: boolean;
   /** The shortest pause that `wake` has asked for during this run. */
@@ -33,12 +33,12 @@ export class PeriodicTask {
     return this.#active?.isRunning === true;
   }
 
-  /** It is started, and only `wake` leads to another run. */
+  /** Whether the task is started, but only `wake` leads to another run. */
   get isIdle(): boolean {
     return this.#active?.timer === null && !this.#active.isRunning;
   }
 
-  /** Begins anew if it is started already. */
+  /** Restarts the task if it is already started. */
   start(pauseMs: PauseMs): void {
     this.stop();
     this.#active = { timer: null, dueAtMs: Infinity, isRunning: false, wokenMs: Infinity };

@@ -1,6 +1,6 @@
 /**
  * A gRPC channel that does not wait for a silent address. grpc-js has no time limit for connecting: if packets are
- * dropped it waits for minutes, if the peer accepts and says nothing for ever, and meanwhile it does not resolve the
+ * dropped it waits for minutes, if the peer accepts but stays silent it waits for ever, and meanwhile it does not resolve the
  * name again. So a machine that comes back at another address would stay unreachable.
  */
 import {
@@ -12,9 +12,9 @@ import {
 } from '@grpc/grpc-js';
 
 export interface ConnectLimits {
-  /** Without a connection after so long, the next call resolves the name and connects anew. */
+  /** If there is no connection after this time, the next call resolves the name and connects again. */
   readonly renewAfterMs: number;
-  /** The earlier attempt goes on for so long, because a slow resolver or link may still succeed. */
+  /** The earlier attempt continues for this long, because a slow resolver or link may still succeed. */
   readonly graceMs: number;
 }
 

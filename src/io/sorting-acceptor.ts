@@ -6,7 +6,7 @@ import type { ConnectionAcceptor, OpenAcceptor } from './grpc-server.ts';
 const SILENCE_MS_MAX = 10_000;
 
 export interface SortingAcceptorOptions {
-  /** Runs before this one, and may terminate TLS. */
+  /** An acceptor that runs before the sorting, and may terminate TLS. */
   readonly acceptor: ConnectionAcceptor | null;
   readonly isOther: (firstByte: number) => boolean;
   /** Receives the connections of the other protocol. They close with the port. */
@@ -24,7 +24,7 @@ export function createSortingAcceptor({
       const sort = (connection: Duplex): void => {
         others.add(connection);
         connection.once('close', () => others.delete(connection));
-        // Its close follows; without a listener the error would end the process.
+        // A `close` event follows each error. Without a listener, the error would end the process.
         connection.on('error', () => {});
         firstBytes(connection, SILENCE_MS_MAX, (bytes) => {
           if (isOther(bytes[0] ?? 0)) {

@@ -29,7 +29,7 @@ export interface IssueOptions extends Validity {
   readonly hosts: readonly string[];
 }
 
-/** Both as PEM; the key as PKCS#8. */
+/** A certificate and its key as PEM; the key is PKCS#8. */
 export interface CertificatePair {
   readonly cert: string;
   readonly key: string;
@@ -54,7 +54,7 @@ export function createAuthority(validity: Validity): CertificatePair {
   return withNewKey((publicKey, privateKey) => {
     const subject = authorityName(publicKey);
     const extensions = [
-      // Path length 0: it cannot issue further authorities.
+      // Path length 0: this authority cannot issue further authorities.
       critical(BASIC_CONSTRAINTS, sequence(TRUE, tagged(TAG.integer, Buffer.of(0)))),
       // keyCertSign and cRLSign.
       critical(KEY_USAGE, tagged(TAG.bitString, Buffer.of(1, 0x06))),
@@ -110,10 +110,10 @@ interface Content extends Validity {
   readonly extensions: readonly Buffer[];
 }
 
-/** RFC 5280, 4.1. */
+/** Encodes and signs a certificate (RFC 5280, 4.1). */
 function signed(content: Content, signer: KeyObject): string {
   const { publicKey } = content;
-  // Positive, and not zero.
+  // The first byte keeps the serial number positive and non-zero.
   const serialNumber = Buffer.concat([Buffer.of(0x01), randomBytes(15)]);
   const extensions = sequence(
     ...content.extensions,
@@ -190,7 +190,7 @@ function tagged(tag: number, ...parts: readonly Buffer[]): Buffer {
   return Buffer.concat([Buffer.of(tag), lengthOf(content.byteLength), content]);
 }
 
-/** Below 128 one byte; else the count of the bytes that follow, with the highest bit. */
+/** A DER length is one byte below 128. Otherwise the first byte has its highest bit set, and counts the bytes that follow. */
 function lengthOf(sizeBytes: number): Buffer {
   if (sizeBytes < 0x80) return Buffer.of(sizeBytes);
   const digits = Buffer.alloc(4);
@@ -225,7 +225,7 @@ function critical(id: Buffer, value: Buffer): Buffer {
   return sequence(id, TRUE, tagged(TAG.octetString, value));
 }
 
-/** Two digits of the year until 2049, four from then on. */
+/** The year has two digits until 2049, and four from then on. */
 function time(ms: number): Buffer {
   const digits = `${new Date(ms).toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`;
   const isShort = Number(digits.slice(0, 4)) < 2050;

@@ -47,7 +47,7 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
   [319, SETTINGS],
 ]);
 
-/** Their answers would say that something does not exist. */
+/** Requests that an incomplete table would answer by saying that something does not exist. */
 const LOOKUPS: readonly number[] = [
   REQUEST_CODE.getRouteByTopic,
   REQUEST_CODE.getClusterInfo,
@@ -92,7 +92,7 @@ export class ClassicPort {
     });
   }
 
-  /** While it is not ready, it gives only routes that it has. Clients keep their old route after any error. */
+  /** A name server that is not ready returns only the routes that it has. Clients keep their old route after any error. */
   async #lookUp(request: Frame, dismissal: Dismissal): Promise<FrameAnswer> {
     dismissal.onLookup();
     const warmAtMs = this.#startedAtMs + WARM_UP_MS;

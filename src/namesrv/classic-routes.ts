@@ -57,7 +57,7 @@ interface ClassicGroup {
 
 type ClassicNode = Registration & { readonly classic: ClassicPort };
 
-/** @param zone the client's; empty if it tells none @returns null if no broker group has the topic */
+/** @param zone the client's zone; empty if it names none @returns null if no broker group has the topic */
 export function topicRoute(
   said: readonly GroupRegistrations[],
   topic: string,

@@ -10,7 +10,7 @@ export class Dismissal {
   readonly #clock: Clock;
   readonly #end: () => void;
   #openCount = 0;
-  /** From then on the end waits for no pause. null: the client may stay. */
+  /** From this time on, the connection ends without waiting for a pause. null: the client may stay. */
   #dueAtMs: number | null = null;
   #timer: Timer | null = null;
 
@@ -24,7 +24,7 @@ export class Dismissal {
     this.#timer?.cancel();
   }
 
-  /** @param notBeforeMs until then lookups are held, and so follow each other slowly */
+  /** @param notBeforeMs until this time lookups are held back, so they follow each other slowly */
   onAnswer(outcome: 'ready' | 'known' | 'refused', notBeforeMs: number): void {
     const nowMs = this.#clock.monotonicMs();
     if (outcome === 'ready') this.#dueAtMs = null;
@@ -35,7 +35,7 @@ export class Dismissal {
     else this.#timer = this.#clock.setTimer(DISMISS_PAUSE_MS, this.#end);
   }
 
-  /** The connection has closed. */
+  /** Called when the connection has closed. */
   cancel(): void {
     this.#timer?.cancel();
   }

@@ -29,9 +29,9 @@ const PLACE_COUNT_MAX = 64;
 
 interface Served {
   readonly cluster: string;
-  /** The highest rank that one of its nodes registered with. Later they all report "served". */
+  /** The highest rank with which a node of this history registered. Later all its nodes report "served". */
   rank: number;
-  /** Stores with their addresses, also of nodes that have left since; the oldest first. */
+  /** Stores with their addresses, oldest first. Includes nodes that have left since. */
   readonly places: Set<string>;
 }
 
@@ -39,10 +39,10 @@ export class Histories {
   readonly #table: RouteTable;
   readonly #chosen: ReadonlyMap<string, string>;
   readonly #settledAtMs: number;
-  /** By broker name. */
+  /** The served history, by broker name. */
   readonly #served = new Map<string, Served>();
   readonly #refused = new Map<string, NodeName & { readonly heardAtMs: number }>();
-  /** As the brokers report them; the oldest first. */
+  /** The replaced histories that the brokers report, oldest first. */
   readonly #replaced = new Set<string>();
 
   /** @param chosen cluster ids by broker name */
@@ -67,7 +67,7 @@ export class Histories {
     this.#served.set(group, kept);
     const place = placeOf(registration);
     if (kept.places.has(place)) return { kind: 'served', displaced };
-    // A displaced history still believes that it is served, and must not win the name back by saying so.
+    // A displaced history still reports itself as served, which must not win the name back.
     kept.rank = Math.max(kept.rank, displaced !== null ? RANK.served : rankOf(registration));
     kept.places.add(place);
     const [oldest = ''] = kept.places;
@@ -121,10 +121,10 @@ export class Histories {
     if (chosen !== undefined) return chosen === cluster;
     if (this.isReplaced(registration)) return false;
     if (served?.cluster === cluster) return true;
-    // It has rejoined its cluster, and only met a former node that was quicker to register.
+    // This history has rejoined its cluster, and was refused only because a former node registered first.
     const isSuccessor = ({ group: name }: { readonly group: string }) => name === group;
     if (served === null && registration.roster?.replaced.some(isSuccessor)) return true;
-    // The same store at the same address: no copy, but the node itself after a recovery.
+    // The same store at the same address is not a copy, but the node itself after a recovery.
     if (served?.places.has(placeOf(registration)) === true) return true;
     const wasRefused = standing === 'refused' || this.refusedAs(group).includes(cluster);
     if (served === null) return !wasRefused;

@@ -14,7 +14,7 @@ export type IncarnationVerdict =
 
 export class Incarnations {
   readonly #table: RouteTable;
-  /** By cluster id and broker group; the oldest first. */
+  /** The latest incarnation that has had a leader, by cluster id and broker group; oldest entry first. */
   readonly #led = new Map<string, number>();
 
   constructor(table: RouteTable) {
@@ -25,7 +25,7 @@ export class Incarnations {
   admit(registration: Registration): IncarnationVerdict {
     const { cluster, group, term, claimsLeadership } = registration;
     const key = JSON.stringify([cluster, group]);
-    // A node can only join a group that runs, so this one is founded again under its old name.
+    // A node can only join a running group, so a new node at term 0 means that the group is founded again under its old name.
     if (term === 0 && !this.#table.has(registration)) this.#led.delete(key);
     const incarnation = this.#led.get(key) ?? 0;
     if (isBefore(term, incarnation)) return { kind: 'superseded', incarnation };

@@ -12,27 +12,27 @@ export const SETTLING_MS = 70_000;
 
 /** A broker registers within 2 s of a start. One of 0.3.0 or older notices the start only at its next interval. */
 export const REGISTERED_WITHIN_MS = 33_000;
-/** For so long after its start, a name server that is not ready lets classic requests wait for the brokers. */
+/** For this long after its start, a name server that is not ready lets classic requests wait for the brokers. */
 export const WARM_UP_MS = 5_000;
 /** Classic clients give up after 3 s. */
 export const WARM_UP_WAIT_MS = 2_000;
 export const WARM_UP_POLL_MS = 50;
-/** A classic client that was refused is disconnected after such a pause in its lookups, or after the second time without one. */
+/** A refused classic client is disconnected after this pause in its lookups, or after DISMISS_MS_MAX if it never pauses. */
 export const DISMISS_PAUSE_MS = 200;
 export const DISMISS_MS_MAX = 2_000;
-/** For the first bytes of a connection. */
+/** Timeout for the first bytes of a connection. */
 export const PROBE_SILENCE_MS_MAX = 10_000;
 
 /** Registrations kept. A fleet has tens of groups of three, so more means a faulty client. */
 export const NODE_COUNT_MAX = 10_000;
 /** Topics in one registration or request: the most that a broker can be set to, and room for its dead-letter topics. */
 export const TOPIC_COUNT_MAX = CAPACITY_MAX + 20_000;
-/** A registration with that many topics, each with the longest name, its queue count and its permission. */
+/** Fits a registration with TOPIC_COUNT_MAX topics, each with the longest name, its queue count and its permission. */
 export const REQUEST_SIZE_BYTES_MAX = 16 * MIB;
 /** Keepalive pings. A silent connection is closed after the period plus the timeout. */
 export const KEEPALIVE_TIME_MS = 5_000;
 export const KEEPALIVE_TIMEOUT_MS = 3_000;
-/** Closes a connection that is silent for so long. RocketMQ 4 clients ask every 30 s. */
+/** A connection that is silent for this long is closed. RocketMQ 4 clients ask every 30 s. */
 export const CLASSIC_SILENCE_MS_MAX = 120_000;
 /** Unanswered requests on one classic connection. */
 export const CLASSIC_OPEN_MAX = 1_024;

@@ -82,7 +82,7 @@ export type NameServerEvent =
       readonly master: NodeId | null;
       readonly term: Term;
     }
-  /** `sameTerm` needs an operator: two nodes believe that they lead one term of one group. */
+  /** `sameTerm` needs an operator: two nodes claim to lead the same term of one group. */
   | {
       readonly kind: 'claimRefused';
       readonly node: NodeName;

@@ -17,7 +17,7 @@ export function withProbes(
         receive: (connection) => {
           waiting.add(connection);
           connection.once('close', () => waiting.delete(connection));
-          // Its close follows; without a listener the error would end the process.
+          // A `close` event follows each error. Without a listener, the error would end the process.
           connection.on('error', () => {});
           firstBytes(connection, PROBE_SILENCE_MS_MAX, (bytes) => {
             waiting.delete(connection);

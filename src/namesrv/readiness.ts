@@ -1,5 +1,5 @@
 /**
- * Whether the routes of a name server can be believed. It starts empty, and another one may know more. Pure.
+ * Whether the routes of a name server can be trusted. A name server starts empty, and another one may know more. Pure.
  *
  * | State | Meaning |
  * |---|---|
@@ -13,7 +13,7 @@ import type { GroupRegistrations } from './route-table.ts';
 
 export type Readiness = 'empty' | 'partial' | 'ready';
 
-/** @param heardForMs since the first of the present run of registrations */
+/** @param heardForMs time since the route table last stopped being empty */
 export function readinessOf(said: readonly GroupRegistrations[], heardForMs: number): Readiness {
   if (said.length === 0) return 'empty';
   if (heardForMs >= REGISTERED_WITHIN_MS) return 'ready';

@@ -93,7 +93,7 @@ export class RouteTable {
     return dropped;
   }
 
-  /** Addresses and topics of a refused claim count all the same: the node is there and serves. */
+  /** The addresses and topics count even if the claim is refused: the node is there and serves. */
   register(registration: Registration, nowMs: number): RegisterOutcome {
     const group = this.#groupFor(registration);
     const known = group.nodes.get(registration.nodeId);
@@ -146,13 +146,13 @@ export class RouteTable {
     });
   }
 
-  /** Like `said`, but the same array until the table changes. So its `silentMs` tell only which node was heard last. */
+  /** Like `said`, but returns the same array until the table changes, so `silentMs` tells only which node was heard last. */
   lastSaid(nowMs: number): readonly GroupRegistrations[] {
     this.#lastSaid ??= this.said(nowMs);
     return this.#lastSaid;
   }
 
-  /** @param topics none: all of them */
+  /** @param topics an empty list selects all topics */
   routes(topics: readonly string[], nowMs: number): Routes {
     const groups = this.groups(nowMs);
     const topicSets = groups.map((route) => this.#topicsOf(route));

@@ -91,7 +91,7 @@ export function Confirmation({
   readonly run: string;
   readonly word?: string | null;
   readonly isDanger?: boolean;
-  /** It has run, and can run again. */
+  /** The change has run, and can run again. */
   readonly isDone?: boolean;
   /** null: there is nothing to run. */
   readonly onRun: (() => void) | null;

@@ -9,7 +9,7 @@ import type { ListedClient } from '../protocol/requests/watching.ts';
 
 /** Numbers are strings, because they are URL parameters. */
 export interface ListQuery {
-  /** Part of the name. */
+  /** A substring of the name to search for. */
   readonly find?: string;
   readonly sort?: string;
   readonly from?: string;
@@ -29,7 +29,7 @@ export interface Paged<Row> extends Incomplete {
   readonly from: number;
 }
 
-/** Neither: the whole cluster. */
+/** A topic or a consumer group. If neither is given, the subject is the whole cluster. */
 export interface Subject {
   readonly topic?: string;
   readonly group?: string;
@@ -56,7 +56,7 @@ interface OfUser {
   readonly user: string;
 }
 
-/** The server makes it, and no later answer has it. */
+/** The server generates the secret, and no later answer contains it. */
 interface Secret {
   readonly secret: string;
 }
@@ -68,7 +68,7 @@ export interface ClusterChanges {
     answer: object;
   };
   topicEdit: { asks: TopicEdit; answer: object };
-  /** The offsets are those of a plan, so that messages which have come since stay. */
+  /** The offsets come from a plan, so that messages stored since then are kept. */
   topicPurge: {
     asks: {
       readonly topic: string;
@@ -127,12 +127,12 @@ export interface ClientRow extends Omit<ListedClient, 'node'> {
 export interface ClientPage extends Paged<ClientRow> {
   readonly producerCount: number;
   readonly consumerCount: number;
-  /** There are more than are listed and counted. */
+  /** There are more clients than are listed and counted. */
   readonly isCut: boolean;
   readonly silentNodes: readonly string[];
 }
 
-/** Rates are messages a second. null: not known. */
+/** Rates are in messages per second; null if unknown. */
 export interface HistoryPoint {
   readonly atMs: number;
   readonly stored: number | null;

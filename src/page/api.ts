@@ -63,7 +63,7 @@ export interface Questions extends ClusterQuestions {
     answer: ClusterAccount & Incomplete;
   };
   losses: { asks: AccountAsked; answer: ClusterLosses & Incomplete };
-  /** As `mq-raft account -o csv` prints it. */
+  /** The account as `mq-raft account -o csv` prints it. */
   accountFile: {
     asks: AccountAsked & { readonly losses?: string };
     answer: { readonly csv: string };
@@ -123,17 +123,17 @@ export interface Totals extends Incomplete {
         readonly delayedCount: number;
         /** Undecided transactions. */
         readonly openCount: number;
-        /** Those about which no producer is asked any more. */
+        /** Undecided transactions about which no producer is asked any more. */
         readonly parkedCount: number;
-        /** At least so many have no producer to ask. */
+        /** At least this many transactions have no producer to ask. */
         readonly strandedCount: number;
         readonly groupCount: number;
         readonly lag: number;
-        /** Those that were not replayed. */
+        /** Dead letters that were not replayed. */
         readonly deadLetterCount: number;
         /** The consumer groups with the largest lag. */
         readonly behind: readonly GroupRow[];
-        /** The consumer groups with the newest of those dead letters. */
+        /** The consumer groups with the newest dead letters that were not replayed. */
         readonly failing: readonly GroupRow[];
         readonly failingCount: number;
       })
@@ -167,7 +167,7 @@ export interface BrokerGroupView {
 
 export interface SitesView {
   readonly survival: Survival;
-  /** What the group has declared that it survives, if it does not. */
+  /** The failure domain whose loss the group is declared to survive but would not; otherwise null. */
   readonly unmet: FailureDomain | null;
   /** The rule of two sites stops writes. */
   readonly isStalled: boolean;
@@ -185,13 +185,13 @@ export interface NodeRow {
   readonly why: string;
   readonly reason?: FailureReason | undefined;
   readonly tasks: readonly TaskReport[];
-  /** What other machines can do there without credentials; null if nothing. */
+  /** What other machines can do on this node without credentials; null if nothing. */
   readonly exposure: string | null;
   readonly exposureReason?: FailureReason | undefined;
-  /** Set only when its TLS certificate expires soon. */
+  /** Set only when the node's TLS certificate expires soon. */
   readonly certificateEndsAtMs: number | null;
   readonly isDrained: boolean;
-  /** Both are empty if unknown. */
+  /** Region and zone are empty if unknown. */
   readonly region: string;
   readonly zone: string;
   /** Entries of the leader that are not on this node's disk; null if unknown. */
@@ -269,9 +269,9 @@ export interface MessagePage extends Incomplete {
 }
 
 export interface SearchQuery extends BrowseQuery {
-  /** Looked for in the body, the keys, the tag and the values of properties. Case matters. */
+  /** The text to find in the body, the keys, the tag and the values of properties. Case matters. */
   readonly text: string;
-  /** From the step before. */
+  /** The cursor from the previous step. */
   readonly cursor?: string;
 }
 
@@ -291,7 +291,7 @@ export interface TestMessage {
   readonly messageId: string;
   readonly bornAtMs: number;
   readonly body: string;
-  /** Empty: none, like the message group. */
+  /** An empty tag or message group means none. */
   readonly tag: string;
   readonly keys: readonly string[];
   readonly messageGroup: string;
@@ -333,7 +333,7 @@ export interface LetterView {
 }
 
 export interface LetterPage extends Incomplete {
-  /** Empty: all of several. */
+  /** Empty: the page covers all of several broker groups. */
   readonly brokerGroup: string;
   /** All broker groups of the cluster. */
   readonly brokerGroups: readonly string[];
@@ -380,7 +380,7 @@ export interface ReplayOrder {
   readonly group: string;
   readonly brokerGroup: string;
   readonly offsets: readonly number[];
-  /** One for each run, so that a repeated request replays nothing twice. */
+  /** Each run has its own id, so that a repeated request replays nothing twice. */
   readonly runId: string;
 }
 

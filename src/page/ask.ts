@@ -14,7 +14,7 @@ type Name = keyof Questions;
 /** The broker refused the request or did not answer. `message` is shown to the user. */
 export class AskFailed extends Error {
   override readonly name = 'AskFailed';
-  /** The server's; empty if there is none. */
+  /** The server's error code; empty if there is none. */
   readonly code: string;
   readonly reason: FailureReason | undefined;
 
@@ -48,7 +48,7 @@ export async function change<N extends keyof Changes>(
   const headers = { 'content-type': 'application/json', 'x-mq-raft-token': token };
   const init = { method: 'POST', headers, body: JSON.stringify(order) };
   const answer = await fetched<Changes[N]['answer']>(`/api/${name}`, init);
-  // These two are repeated while a plan is shown.
+  // `operate` and `planReset` are repeated while a plan is shown.
   if (name !== 'operate' && name !== 'planReset') dispatchEvent(new Event(CHANGED));
   return answer;
 }

@@ -13,7 +13,7 @@ export type Series = Exclude<keyof HistoryPoint, 'atMs'>;
 interface Lines {
   readonly label: string;
   readonly points: readonly HistoryPoint[];
-  /** One or two. */
+  /** One or two series. */
   readonly series: readonly Series[];
 }
 

@@ -6,7 +6,7 @@ import { AskFailed, ask } from './ask.ts';
 import { errorText } from './format.ts';
 import { useWords } from './language.ts';
 
-/** The browser has begun to save by then. */
+/** How long the file's URL is kept. The browser has begun to save by then. */
 const KEPT_MS = 60_000;
 
 export function Download({
@@ -54,7 +54,7 @@ export function Download({
   );
 }
 
-/** As JSON lines, with whole bodies. */
+/** Saves messages as JSON lines, with whole bodies. */
 export function DownloadMessages({ found }: { readonly found: readonly FoundView[] }): VNode {
   const { common } = useWords();
   const read = async (): Promise<readonly string[]> => {

@@ -21,7 +21,7 @@ const UNITS = [
   ['second', 1_000],
 ] as const;
 
-/** In the largest unit that fits: `3 hours`. */
+/** Formats a duration in the largest unit that fits: `3 hours`. */
 export function durationText(ms: number, { locale }: Words): string {
   const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? ['second', 1_000];
   const value = Math.floor(Math.max(0, ms) / unitMs);
@@ -42,12 +42,12 @@ export function timeText(atMs: number): string {
   return `${day} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
 }
 
-/** By its reason, or else by its wording. */
+/** Translates a failure by its reason, or else by its wording. */
 export function failureText({ message, reason }: Worded, words: Words): string {
   return (reason && words.reason(reason, message)) ?? words.said(message);
 }
 
-/** In the page's language; empty if the server gave no answer. A sentence without a translation is explained by its code. */
+/** The error in the page's language; empty if the server gave no answer. An untranslated sentence is explained by its code. */
 export function errorText(failure: Worded & { readonly code: string }, words: Words): string {
   const { code, message } = failure;
   const text = failureText(failure, words);

@@ -11,7 +11,7 @@ export interface JsonPiece {
 const INDENT_LEVELS_MAX = 16;
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
 
-/** null: the text is no complete JSON object or array. */
+/** Returns null unless the text is a complete JSON object or array. */
 export function formattedJson(text: string): readonly JsonPiece[] | null {
   if (!isStructure(text)) return null;
   const tokens = text.match(TOKEN) ?? [];

@@ -72,7 +72,7 @@ export interface Column<Row> {
 }
 
 export interface TableProps<Row> {
-  /** For screen readers. */
+  /** The label for screen readers. */
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];

@@ -43,7 +43,7 @@ export function reasonZh(reason: FailureReason, message: string): string | null 
   return fromGroup === undefined ? text : `Broker 组 ${fromGroup}：${text}`;
 }
 
-/** `<0>；<1>`. undefined: the reason is no list. */
+/** The wording of a list, such as `<0>；<1>`; undefined if the reason is not a list. */
 function listWording({ code, values }: FailureReason): string | undefined {
   const separator = LISTS.get(code);
   const places = Object.keys(values).filter((name) => /^\d+$/.test(name));

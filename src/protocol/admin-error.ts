@@ -9,7 +9,7 @@ export const ADMIN_FAILURES = [
   'underRepair',
   'busy',
   'timeout',
-  /** For `join`; the message gives the reason. Repeating the request does not help. */
+  /** A `join` was refused; the message gives the reason. Repeating the request does not help. */
   'joinRefused',
   'internal',
 ] as const;

@@ -1,7 +1,7 @@
 /**
  * What a broker can be asked, independent of protocol: every endpoint translates to these and back, and a node
- * that does not lead forwards them. Each request is declared once, in requests/; here are its types for those
- * who ask and answer.
+ * that does not lead forwards them. Each request is declared once, in requests/; this file has the types for
+ * callers and handlers.
  *
  * Names of topics and groups are storage names: namespace already folded in (`ns%name`).
  */

@@ -30,7 +30,7 @@ export const BROKER_ERROR_CODES = [
   'unauthenticated',
   /** Refused before anything was appended; try later. */
   'busy',
-  /** The same because of a quota; the message names it, and says when to retry. */
+  /** Like `busy`, but because of a quota. The message names the quota, and says when to retry. */
   'quotaExceeded',
   /** Refused before anything was appended; an operator must make room. */
   'diskFull',
@@ -44,7 +44,7 @@ export const BROKER_ERROR_CODES = [
 export type BrokerErrorCode = (typeof BROKER_ERROR_CODES)[number];
 
 export interface Owner {
-  /** Empty: it is unknown. */
+  /** Empty if the owner is unknown. */
   readonly brokerGroup: string;
   readonly epoch: number;
 }

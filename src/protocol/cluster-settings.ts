@@ -20,11 +20,11 @@ interface Words<Value> {
   readonly standardText?: string;
   /** A topic can have a value of its own. */
   readonly isPerTopic?: true;
-  /** Only `cluster settings` gives it a value: a broker has no flag for it. */
+  /** Only `cluster settings` can set this key: a broker has no flag for it. */
   readonly isRecordedOnly?: true;
   /** One line, for lists. */
   readonly help: string;
-  /** When to set it, and caveats. */
+  /** When to change the setting, and caveats. */
   readonly more: string;
   readonly example: string;
 }
@@ -45,7 +45,7 @@ export type SettingDeclaration = Words<SettingValue> &
   );
 
 interface Syntax {
-  /** Completes "must be". */
+  /** Text that follows "must be" in an error message. */
   readonly syntax: string;
   readonly isValid: (text: string) => boolean;
 }

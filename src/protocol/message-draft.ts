@@ -45,7 +45,7 @@ const TEXT_LENGTHS_SIZE_BYTES = 1 + 2;
 /** Reconsume times and the offset of a prepared transaction. Both are 0. */
 const UNUSED_WORDS = 3;
 
-/** Everything before the body, for the drafts of one connection. @param bornHost valid */
+/** The part of a draft before the body, shared by all drafts of one connection. @param bornHost must be valid */
 export function draftHeadOf(bornHost: string): Uint8Array {
   const record = encodeMessageRecord({
     topic: '-',
@@ -70,7 +70,7 @@ export interface DraftParts {
   readonly queueId: number;
   readonly bornTimestampMs: number;
   readonly body: Uint8Array;
-  /** A leader that decodes the draft checks it. One that copies the draft computes its own. */
+  /** A leader that decodes the draft checks this CRC. A leader that copies the draft computes its own. */
   readonly bodyCrc: number;
   /** ASCII, at most 127 characters. */
   readonly topic: string;
@@ -155,7 +155,7 @@ export function writePlacedDraft(
   const { buffer, byteOffset } = drafts;
   const sizeBytes = placedSizeOf(draft, place.storeHost);
   const storeTimestampAt = recordAt + draft.storeTimestampAt - draft.at;
-  // Aligned at its end, the draft has its body and texts in place. A longer store host needs the fields before it moved.
+  // Aligning the draft with the record's end puts its body and texts in place. A longer store host moves the fields before it.
   const copyAt = recordAt + sizeBytes - draft.sizeBytes;
   bytes.set(new Uint8Array(buffer, byteOffset + draft.at, draft.sizeBytes), copyAt);
   if (copyAt > recordAt) copyShort(drafts, draft.at, view, recordAt, storeTimestampAt - recordAt);
@@ -173,15 +173,15 @@ export function writePlacedDraft(
   for (let word = 0; word < UNUSED_WORDS; word++, at += 4) view.setUint32(at, 0);
 }
 
-/** The answer to drafts has one of these for each: queue id u32, queue offset u64, physical offset u64. */
+/** The answer to drafts has one receipt for each draft: queue id u32, queue offset u64, physical offset u64. */
 export const DRAFT_RECEIPT = { queueOffsetAt: 4, physicalOffsetAt: 12, sizeBytes: 20 } as const;
-/** In the place of the queue id: the draft was not stored. */
+/** This value in place of the queue id means that the draft was not stored. */
 export const DECLINED = 0xffff_ffff;
 
-/** Receipts that decline all. */
+/** Receipts that decline all drafts. */
 export function declinedReceipts(count: number): Uint8Array {
   return new Uint8Array(count * DRAFT_RECEIPT.sizeBytes).fill(0xff);
 }
 
-/** For an answer in which every send has an outcome. */
+/** The receipts of an answer in which every send has an outcome. */
 export const NO_RECEIPTS = declinedReceipts(0);

@@ -9,7 +9,7 @@ export const NAME_SERVER_COUNT_MAX = 16;
 const ENTRY = /^((?:[\w.-]{1,253}|\[[0-9A-Fa-f:.]+\]):(\d{1,5}))(?:\/([\w-]{1,64}))?$/;
 const PORT_MAX = 65_535;
 
-/** An empty region is not known. */
+/** An empty region means that the region is unknown. */
 export const nameServerPlace = { address: field(1, text), region: field(2, text) };
 export type NameServerPlace = ValueOf<typeof nameServerPlace>;
 

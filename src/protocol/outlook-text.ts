@@ -58,7 +58,7 @@ function amountPhrase({ messageCount, of }: Backlog): Worded {
   return worded(messageCount === 1 ? one : many, { count: countText(messageCount) });
 }
 
-/** To the nearest hour from two hours on, and so for minutes. */
+/** Rounds to the nearest hour from two hours on, and likewise for minutes. */
 function withinPhrase(leftMs: number): Worded {
   const found = UNITS_MS.find(([, unitMs]) => leftMs >= 2 * unitMs);
   return found === undefined

@@ -5,20 +5,20 @@
 import { isIP, SocketAddress } from 'node:net';
 
 export interface Source {
-  /** In the form in which a socket reports it. */
+  /** The address in the form in which a socket reports it. */
   readonly address: string;
   readonly port: number;
 }
 
 export type ProxyHeader =
-  /** The header may be complete with so many bytes, and is not with fewer. */
+  /** The header needs at least `sizeBytesMin` bytes, and may be complete with that many. */
   | { readonly kind: 'incomplete'; readonly sizeBytesMin: number }
   | { readonly kind: 'invalid'; readonly why: string }
   /** Without a source the connection is the proxy's own, such as a health check. */
   | { readonly kind: 'header'; readonly sizeBytes: number; readonly source: Source | null };
 
 const V1_SIGNATURE = Buffer.from('PROXY ');
-/** With the line's end. */
+/** The size includes the line ending. */
 const V1_SIZE_BYTES_MAX = 107;
 const V1_ADDRESSES = /^PROXY TCP([46]) ([\da-fA-F:.]+) ([\da-fA-F:.]+) (\d{1,5}) (\d{1,5})$/;
 const V1_UNKNOWN = /^PROXY UNKNOWN( |$)/;

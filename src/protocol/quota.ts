@@ -12,7 +12,7 @@ export const QUOTA_MEASURES = [
 ] as const;
 export type QuotaMeasure = (typeof QUOTA_MEASURES)[number];
 
-/** As a name: the default, which applies separately to each user, topic or group without a limit of its own. */
+/** The name of the default quota, which applies separately to each user, topic or group without a limit of its own. */
 export const DEFAULT_QUOTA = '*';
 
 export interface QuotaKey {
@@ -25,7 +25,7 @@ export interface Quota extends QuotaKey {
   readonly limit: number;
 }
 
-/** Unique, because only the last part is free text. */
+/** The id is unique, because only its last part is free text. */
 export function quotaId({ scope, name, measure }: QuotaKey): string {
   return `${scope} ${measure} ${name}`;
 }

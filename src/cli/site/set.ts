@@ -71,7 +71,7 @@ function set(invocation: Invocation, options: SetOptions): Promise<number> {
       'give --survives, --leader-zones, --commit-in-two or --standby-lag-max',
     );
   }
-  // Both decide when sends stop, and what a disaster can cost.
+  // These two options decide when sends stop, and what a disaster can cost.
   const isWeighty = commitsInTwo !== undefined || standbyLagMax !== undefined;
   const what = `site set ${policyFlags(change)}`;
   const kind = { change, what, confirm: isWeighty ? 'set' : null, isAllOrNone: false };

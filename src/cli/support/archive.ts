@@ -9,7 +9,7 @@ const CHECKSUM = { at: 148, length: 6, sizeBytes: 8 } as const;
 
 export class CompressedText {
   readonly members: Uint8Array[] = [];
-  /** Before compression. */
+  /** The size before compression. */
   sizeBytes = 0;
 
   add(text: string): this {
@@ -39,7 +39,7 @@ export function archiveOf(files: readonly ArchivedFile[], atMs: number, mode: nu
   return Buffer.concat([...members, gzipSync(Buffer.alloc(paddingBytes + 2 * BLOCK_SIZE_BYTES))]);
 }
 
-/** The library wants a file whole, so it gets an empty one, and the size is put in afterwards. */
+/** The library needs a file's whole content, so this builds the header of an empty file and patches in the size. */
 function headerOf(name: string, sizeBytes: number, atMs: number, mode: number): Buffer {
   const tar = createTar([{ name, data: '' }], { attrs: { mtime: atMs, mode: mode.toString(8) } });
   const header = Buffer.from(tar.subarray(0, BLOCK_SIZE_BYTES));

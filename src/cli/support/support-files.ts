@@ -19,7 +19,7 @@ import { type ArchivedFile, CompressedText } from './archive.ts';
 export type RunCli = (args: readonly string[], environment: CliEnvironment) => Promise<number>;
 
 export interface Collected {
-  /** Redacted. */
+  /** The collected files, with secrets redacted. */
   readonly files: ArchivedFile[];
   readonly missing: { readonly name: string; readonly why: string }[];
 }
@@ -40,7 +40,7 @@ const BROKER_GROUP_COMMANDS = {
   'features.json': 'cluster features --stale -o json',
   'nodes.json': 'node status -o json',
 };
-/** It grows with topics times broker groups, and is printed in pieces. */
+/** This file grows with topics times broker groups, so it is printed in pieces. */
 const STREAMED_FILE: keyof typeof CLUSTER_COMMANDS = 'topics.json';
 const INCLUDED_MIB_MAX = 32;
 /** A path in a plain tar header has at most 100 bytes. */

@@ -35,7 +35,7 @@ interface Section {
   readonly rows: readonly (readonly Cell[])[];
 }
 
-/** A blank line and the titles. */
+/** Lines above each section: a blank line and the titles. */
 const SECTION_HEAD_LINES = 2;
 const NAME_WIDTH_MIN = 8;
 /** Numbers get a fixed width, so that columns stay in place from frame to frame. */

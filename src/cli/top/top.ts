@@ -25,7 +25,7 @@ const INTERVAL_MS_DEFAULT = 2_000;
 const INTERVAL_MS_MIN = 100;
 /** Height of a frame that is printed instead of drawn. */
 const PRINTED_ROWS = 50;
-/** Alternate screen, no cursor, no line wrap; and back. */
+/** ENTER switches to the alternate screen, hides the cursor and disables line wrap. LEAVE undoes that. */
 const ENTER = '\u001b[?1049h\u001b[?25l\u001b[?7l';
 const LEAVE = '\u001b[?7h\u001b[?25h\u001b[?1049l';
 const HOME = '\u001b[H';
@@ -89,7 +89,7 @@ function exitOf({ brokerGroups, problems }: Frame): CliExit {
   return problems.length > 0 ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
 }
 
-/** Ends when the signal is aborted. An outage is shown in the frames and does not end them. */
+/** Yields frames until the signal is aborted. An outage is shown in the frames and does not end them. */
 async function* frames(
   invocation: Invocation,
   { interval = INTERVAL_MS_DEFAULT }: TopOptions,

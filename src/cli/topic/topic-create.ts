@@ -10,7 +10,7 @@ import { KEEP_OPTION, NO_KEEP_OPTION, QUEUE_COUNT_MAX, typeOption } from './topi
 import { keepingText, topicJson, typesText } from './topic-output.ts';
 import { settingsOf, settingsText } from './topic-settings.ts';
 
-/** RocketMQ's default of queues of a topic that is created by hand. */
+/** RocketMQ's default queue count for a topic that is created by hand. */
 const DEFAULT_QUEUE_COUNT = 8;
 
 const CREATE_HELP = `

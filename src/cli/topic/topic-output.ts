@@ -89,7 +89,7 @@ export function topicText(topic: TopicDescription, paint: Paint): string {
   return `${[...head, '', ...tableLines(columns, rows, paint)].join('\n')}\n`;
 }
 
-/** null without traffic, and from older nodes, which do not count it. */
+/** Returns null if there is no traffic, or if the node is too old to count it. */
 function ratesText(topic: TopicDescription): string | null {
   const { storedPerMinute = 0, deliveredPerMinute = 0 } = topic;
   if (storedPerMinute + deliveredPerMinute === 0) return null;
@@ -126,7 +126,7 @@ export function retentionText({
   return `between ${ageText(minRetentionMs)} and ${ageText(maxRetentionMs)}`;
 }
 
-/** In the largest unit that needs no fraction. */
+/** Formats an age in the largest unit that needs no fraction. */
 function ageText(ageMs: number): string {
   const [unit, unitMs] = Object.entries(TIME_UNITS_MS).find(([, ms]) => ageMs % ms === 0) ?? [
     'millisecond',
@@ -147,7 +147,7 @@ export function liteExpiryText({ liteExpiryMs }: TopicDescription): string {
   return `expires a lite topic after ${plural(minutes, 'minute')} without a message`;
 }
 
-/** One line, in pieces that end between topics. */
+/** Yields one line of JSON, in pieces that end between topics. */
 export async function* topicListJson(
   pages: AsyncIterable<readonly TopicDescription[]>,
 ): AsyncGenerator<string> {

@@ -32,7 +32,7 @@ export function userLines({ user, isSuper, isEnabled, rules }: UserDescription):
   return [`user ${user}${state}${none}`, ...rules.map((rule) => `  ${ruleText(rule)}`)];
 }
 
-/** @param uses of all users; left out: the nodes were not asked */
+/** @param uses the uses of all users' old secrets; omitted if the nodes were not asked */
 export function oldSecretLines(
   { user, oldSecretUntilMs }: UserDescription,
   uses?: readonly NodeOldSecretUse[],

@@ -170,7 +170,7 @@ function resourceOf({ topic, group, cluster }: ResourceOptions): Resource {
   throw usageError('A rule applies to exactly one resource', 'give --topic, --group or --cluster');
 }
 
-/** A shell variable that is not set leaves an empty value, and the rule would hold from anywhere. */
+/** Refuses an empty value, which an unset shell variable leaves: the rule would then hold from anywhere. */
 function parseFrom(text: string): string {
   if (/[^\s,]/.test(text)) return text;
   throw usageError('--from names no address', 'write one such as 10.0.0.7, or leave --from out');

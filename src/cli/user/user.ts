@@ -302,7 +302,7 @@ async function showList(invocation: Invocation): Promise<CliExit> {
   return CLI_EXIT.ok;
 }
 
-/** Most recent first. */
+/** The uses of old secrets on all nodes, most recent first. */
 async function oldSecretUses({
   client,
   note,

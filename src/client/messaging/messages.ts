@@ -22,21 +22,21 @@ export interface NewMessage {
 
 export interface Receipt {
   readonly messageId: string;
-  /** For recalling a delayed message. */
+  /** The handle that recalls a delayed message. */
   readonly recallHandle: string | null;
 }
 
 export interface Subscription {
   readonly topic: string;
   readonly group: string;
-  /** `paid`, `paid || refunded`. Default: every message. */
+  /** A tag filter, such as `paid` or `paid || refunded`. Default: every message. */
   readonly tag?: string;
-  /** Instead of a tag: `amount > 100 AND region = 'eu'`. */
+  /** An SQL filter instead of a tag, such as `amount > 100 AND region = 'eu'`. */
   readonly sql?: string;
 }
 
 export interface ReceiveOptions extends Subscription {
-  /** Default: 32, the maximum. */
+  /** How many messages to receive at most. Default: 32, the maximum. */
   readonly count?: number;
   /** How long to wait for the first message. Default: 5 s. */
   readonly waitMs?: number;
@@ -46,7 +46,7 @@ export interface ReceiveOptions extends Subscription {
 }
 
 export interface ReceivedMessage extends MessageContent {
-  /** 1 for the first delivery. */
+  /** The delivery attempt; 1 for the first delivery. */
   readonly attempt: number;
   /** Marks the message as consumed for this consumer group. */
   ack(): Promise<void>;

@@ -137,7 +137,7 @@ export class MessagingClient {
     let isDone = false;
     try {
       const outcome: unknown = await work();
-      // The word that `decide` returns would otherwise count as true.
+      // The string 'rollback', which `decide` uses, would otherwise count as true.
       isDone = outcome === 'rollback' ? false : (outcome as boolean);
       if (outcome === undefined) this.#options.warn(NO_OUTCOME);
     } finally {

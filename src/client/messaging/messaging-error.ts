@@ -3,7 +3,7 @@ import type { Status } from '../../protocol/grpc-v2/types.ts';
 
 export class MessagingError extends Error {
   override readonly name = 'MessagingError';
-  /** As RocketMQ numbers them: 40402 is a topic that does not exist. null: no node has answered. */
+  /** RocketMQ's status code, such as 40402 for a topic that does not exist; null if no node answered. */
   readonly code: number | null;
   constructor(code: number | null, message: string, options?: ErrorOptions) {
     super(message, options);

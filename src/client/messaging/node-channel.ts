@@ -18,7 +18,7 @@ import { APPLICATION_KEEPALIVE, RESOLVE_AGAIN_MS_MIN } from '../limits.ts';
 const SERVICE = 'apache.rocketmq.v2.MessagingService';
 const DEFINITION = serviceDefinition(SERVICE);
 const ServiceClient = makeGenericClientConstructor(DEFINITION, 'MessagingService');
-/** Above the largest body that a broker can be set to; the default of gRPC is 4 MiB. */
+/** Exceeds the largest body size that a broker can be set to. The default of gRPC is 4 MiB. */
 const ANSWER_SIZE_BYTES_MAX = 16 * MIB;
 
 export interface Answer {

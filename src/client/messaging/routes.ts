@@ -8,11 +8,11 @@ import type { MessageQueue } from '../../protocol/grpc-v2/types.ts';
 import { failureOf, isTransient, MessagingError, messagingErrorOf } from './messaging-error.ts';
 import { type Answer, type CallLimits, type ChannelOptions, NodeChannel } from './node-channel.ts';
 
-/** As official clients do. */
+/** Official clients refresh their routes at the same age. */
 const ROUTE_AGE_MS_MAX = 30_000;
 /** After this time without an answer, the next node is tried. */
 const ATTEMPT_MS_MAX = 3_000;
-/** After all nodes have failed once. */
+/** The pause after all nodes have failed once. */
 const ROUND_PAUSE_MS = 200;
 
 export interface Place {
@@ -99,7 +99,7 @@ export class Routes {
     this.#channels.clear();
   }
 
-  /** After a failover, other nodes serve the topic. Calls that fail together share one question. */
+  /** Fetches the route again: after a failover, other nodes serve the topic. Calls that fail together share one query. */
   #renewed(topic: string, old: readonly Place[], deadline: CallLimits): Promise<readonly Place[]> {
     const renewal =
       this.#renewals.get(topic) ??

@@ -43,7 +43,7 @@ export interface TransactionAnswersOptions {
 
 export class TransactionAnswers {
   readonly #options: TransactionAnswersOptions;
-  /** By address of the node. */
+  /** The conversation with each node, by address. */
   readonly #conversations = new Map<string, Conversation>();
   #timer: Timer | null = null;
   #isClosed = false;
@@ -88,7 +88,7 @@ export class TransactionAnswers {
     }
   }
 
-  /** Empty while no node answers; the next round tries again. */
+  /** Returns an empty set while no node answers; the next round tries again. */
   async #nodesOf(topic: string): Promise<ReadonlySet<string>> {
     try {
       return new Set((await this.#options.routes.placesOf(topic)).map(({ address }) => address));

@@ -15,7 +15,7 @@ export class SourceError extends Error {
   override readonly name = 'SourceTrouble';
   /** Response code of RocketMQ; null: there was no answer. */
   readonly code: number | null;
-  /** What an operator must do; null: the trouble may pass by itself. */
+  /** What an operator must do; null if the problem may pass by itself. */
   readonly remedy: string | null;
 
   constructor(message: string, code: number | null = null, remedy: string | null = null) {
@@ -25,7 +25,7 @@ export class SourceError extends Error {
   }
 }
 
-/** For a RocketMQ with access control. */
+/** Credentials for a RocketMQ cluster with access control. */
 export interface AccessKeys {
   readonly accessKey: string;
   readonly secretKey: string;
@@ -40,9 +40,9 @@ export interface SourceWorld {
 
 export interface AskOptions {
   readonly body?: Uint8Array;
-  /** Counts from when the request is sent. */
+  /** The timeout starts when the request is sent. */
   readonly timeoutMs?: number;
-  /** The server holds the request. It takes no turn, so the caller must bound the number of these. */
+  /** The server holds the request. Long polls bypass the in-flight limit, so the caller must bound their number. */
   readonly isLongPoll?: boolean;
 }
 
@@ -74,7 +74,7 @@ export class ClassicConnection {
     this.#world = world;
   }
 
-  /** @returns the answer, whatever its code. @throws SourceTrouble when there is none */
+  /** @returns the answer, whatever its code. @throws SourceError if no answer comes */
   ask(code: number, fields: Fields, options: AskOptions = {}): Promise<Frame> {
     const breakBefore = this.#lastBreak;
     const send = async (): Promise<Frame> => {
@@ -86,7 +86,7 @@ export class ClassicConnection {
     return options.isLongPoll === true ? send() : this.#turns.run(send);
   }
 
-  /** Differs after each break of the connection, during which the server may have restarted. */
+  /** Changes after each break of the connection, during which the server may have restarted. */
   get session(): object {
     return this.#lastBreak ?? this;
   }
@@ -108,7 +108,7 @@ export class ClassicConnection {
       const timer = this.#world.clock.setTimer(timeoutMs, () => {
         this.#waiting.delete(opaque);
         reject(new SourceError(`${this.address} has not answered within ${timeoutMs} ms`));
-        // The other end may be gone without a word. The next request connects anew.
+        // The other end may have gone without closing the connection. The next request reconnects.
         if (this.#heardCount === heardBefore) stream.destroy();
       });
       const settled =
@@ -175,7 +175,7 @@ export class ClassicConnection {
   }
 }
 
-/** RocketMQ AclUtils: the values of all fields in the order of their names, then the body. */
+/** Signs as RocketMQ's AclUtils does: the values of all fields in the order of their names, then the body. */
 function signed(
   fields: ReadonlyMap<string, string>,
   body: Uint8Array,

@@ -16,15 +16,15 @@ import {
   TOOLS_PULL,
 } from './source-cluster.ts';
 
-/** A proxy forgets a client that has been silent for so long. */
+/** A proxy forgets a client that has been silent for this long. */
 const SILENCE_MS_MAX = 120_000;
 const POLLING_INFO = 200_055;
-/** The default name of the topic ends so. */
+/** Matches the end of the heartbeat topic's default name. */
 export const HEARTBEAT_TOPIC = /HeartBeatSyncerTopic$/;
 
 export interface SourceClient {
   readonly clientId: string;
-  /** As RocketMQ names it, such as JAVA. */
+  /** The client's language as RocketMQ names it, such as JAVA. */
   readonly language: string;
   /** The ordinal of a classic client's version. */
   readonly version: number;
@@ -39,13 +39,13 @@ interface BrokerTopics {
 
 interface GroupTopics {
   readonly group: string;
-  /** The topics in which it has offsets. */
+  /** The topics in which the group has offsets. */
   readonly topics: readonly string[];
 }
 
 interface Heard {
   readonly group: string;
-  /** null: it has said goodbye. */
+  /** null: the client has unregistered. */
   readonly client: SourceClient | null;
   readonly storedAtMs: number;
   readonly expiresAtMs: number;
@@ -56,7 +56,7 @@ export class ConsumerCensus {
   readonly #clock: Clock;
   /** The next offset in each queue of heartbeats. */
   readonly #positions = new Map<string, number>();
-  /** By group and client. */
+  /** The latest heartbeat, by group and client. */
   readonly #heard = new Map<string, Heard>();
 
   constructor(source: SourceCluster, clock: Clock) {
@@ -64,7 +64,7 @@ export class ConsumerCensus {
     this.#clock = clock;
   }
 
-  /** @returns the consumers of each group. @throws SourceTrouble if some could be hidden */
+  /** @returns the consumers of each group. @throws SourceError if some consumers could be hidden */
   async take(
     brokers: readonly BrokerTopics[],
     groups: readonly GroupTopics[],
@@ -120,7 +120,7 @@ export class ConsumerCensus {
     while (offset < end) {
       const { records, next } = await this.#source.pull(queue, offset, 0, TOOLS_PULL);
       for (const { body, storeTimestampMs } of decodeMessageRecords(records)) {
-        // Only the first reading depends on the broker's clock.
+        // Only the first read depends on the broker's clock.
         const ageMs = known === undefined ? this.#clock.wallMs() - storeTimestampMs : 0;
         this.#hear(parseJavaJson(body, queue.topic), storeTimestampMs, Math.max(0, ageMs));
       }

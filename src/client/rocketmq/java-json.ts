@@ -3,14 +3,14 @@ import { SourceError } from './classic-connection.ts';
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** @throws SourceTrouble */
+/** @throws SourceError */
 export function parseJavaJson(body: Uint8Array, from: string): Json {
   const json = decoded(body);
   if (isMap(json)) return json;
   throw new SourceError(`${from} did not answer with a JSON object`);
 }
 
-/** For an empty list RocketMQ sends no body. @throws SourceTrouble */
+/** For an empty list RocketMQ sends no body. @throws SourceError */
 export function parseJavaList(body: Uint8Array, from: string): readonly Json[] {
   const json = body.length === 0 ? [] : decoded(body);
   if (Array.isArray(json) && json.every(isMap)) return json;

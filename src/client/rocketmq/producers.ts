@@ -5,12 +5,12 @@ import { listIn, mapIn, parseJavaJson } from './java-json.ts';
 import { refusalOf } from './refusals.ts';
 import type { SourceCluster } from './source-cluster.ts';
 
-/** Clients start these by themselves. */
+/** Producer groups that clients start by themselves. */
 const INNER_GROUPS = /^(CLIENT_INNER_PRODUCER$|_INNER_TRACE_PRODUCER)/;
-/** A proxy takes the checks of its clients' transactions under this id, for some time after they have gone too. */
+/** A proxy receives the checks of its clients' transactions under this id, even for some time after the clients have gone. */
 export const PROXY_CLIENT_ID = 'rmq-proxy-producer-client';
 
-/** @returns them by producer group; null if the broker is too old to list them. @throws SourceTrouble */
+/** @returns the producers by producer group; null if the broker is too old to list them. @throws SourceError */
 export async function producersAt(
   source: SourceCluster,
   broker: string,

@@ -7,7 +7,7 @@ export function nameOf({ broker, topic, queueId }: SourceQueue): string {
   return `${topic}/${queueId} of ${broker}`;
 }
 
-/** The messages in [from, to), as far as RocketMQ has them. @throws SourceTrouble */
+/** The messages in [from, to), as far as RocketMQ has them. @throws SourceError */
 export async function* messagesThere(
   there: SourceCluster,
   queue: SourceQueue,

@@ -1,9 +1,11 @@
-/** Tells the refusals of RocketMQ that pass from those that need an operator, and words the remedies. */
+/** Tells RocketMQ's temporary refusals from those that need an operator, and describes the remedies. */
 import { RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
 import { SourceError } from './classic-connection.ts';
 
-/** RocketMQ requires a consumer group for pulls. It saves no offsets: the import stores its progress with the messages. */
+/**
+ * RocketMQ requires a consumer group for pulls. This group saves no offsets: the import stores its progress with the messages.
+ */
 export const IMPORT_GROUP = 'mq-raft-import';
 
 export const REMEDY = {

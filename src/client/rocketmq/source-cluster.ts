@@ -1,6 +1,6 @@
 /**
  * A running RocketMQ cluster, 4.9 or 5, as `mq-raft import` reads it: through its name servers, as a consumer and a tool
- * would. Nothing is changed there, except that it may note the consumer group of the import.
+ * would. Nothing is changed there, except that RocketMQ may record the consumer group of the import.
  */
 import { REQUEST_CODE, RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
@@ -30,7 +30,7 @@ const PULL_SLACK_MS = 10_000;
 /** Bounds the pages of topics or consumer groups, against a faulty broker. */
 const PAGES_MAX = 1_000;
 
-/** For system topics: every broker has this group, so a pull creates none. */
+/** Pull options for system topics. Every broker has this group, so a pull creates none. */
 export const TOOLS_PULL = { group: 'TOOLS_CONSUMER' } as const;
 
 const GET_ALL_OFFSETS = 43;
@@ -40,15 +40,15 @@ const SETTING_LINE = /^([^=\n]+)=(.*)$/gm;
 
 export interface SourceTopic {
   readonly topic: string;
-  /** Consumers see the first so many queues, and producers the first `writeQueueCount`. */
+  /** Consumers see the first `readQueueCount` queues, and producers the first `writeQueueCount`. */
   readonly readQueueCount: number;
   readonly writeQueueCount: number;
   /** RocketMQ's bits: 4 read, 2 write. */
   readonly permission: number;
   readonly isCompacted: boolean;
-  /** Its queues have logical numbers, and their parts can lie on several brokers. */
+  /** The topic's queues have logical numbers, and their parts can lie on several brokers. */
   readonly isStatic: boolean;
-  /** By the protocol of RocketMQ 5; null: every type. */
+  /** The message type, as the RocketMQ 5 protocol names it; null: every type. */
   readonly messageType: string | null;
 }
 
@@ -56,9 +56,9 @@ export interface SourceGroup {
   readonly group: string;
   readonly retriesMax: number;
   readonly isPaused: boolean;
-  /** It has a policy of its own for the delays of retries. */
+  /** The group has its own policy for retry delays. */
   readonly hasOwnDelays?: true;
-  /** It may not read some topics. */
+  /** The group is forbidden to read some topics. */
   readonly hasForbiddenTopics?: true;
 }
 
@@ -71,7 +71,7 @@ export interface SourceQueue {
 /** What one broker of RocketMQ 5 stores for ACL 2.0, as it sends it. */
 export interface SourceAccess {
   readonly broker: string;
-  /** With their secrets. */
+  /** The users, with their secrets. */
   readonly users: readonly Json[];
   readonly acls: readonly Json[];
 }
@@ -82,7 +82,7 @@ export interface PullOptions {
 }
 
 export interface Pulled {
-  /** As they are stored, one after the other; empty: none. */
+  /** Message records as stored, one after the other; empty if there are none. */
   readonly records: Uint8Array;
   readonly next: number;
   /** The queue's lowest offset. */
@@ -106,7 +106,7 @@ export class SourceCluster {
     this.#nameServers = nameServers.map((address) => new ClassicConnection(address, world));
   }
 
-  /** Asks the name servers which brokers there are. @returns their names, in order. @throws SourceTrouble */
+  /** Asks the name servers which brokers there are. @returns their names, in order. @throws SourceError */
   async findBrokers(): Promise<readonly string[]> {
     const errors: string[] = [];
     for (const server of this.#nameServers) {
@@ -218,7 +218,7 @@ export class SourceCluster {
     return this.#offset(REQUEST_CODE.searchOffsetByTimestamp, queue, { timestamp: atMs });
   }
 
-  /** @param waitMs how long to wait for a new message. @throws SourceTrouble */
+  /** @param waitMs how long to wait for a new message. @throws SourceError */
   async pull(
     { broker, topic, queueId }: SourceQueue,
     offset: number,
@@ -250,7 +250,7 @@ export class SourceCluster {
     };
   }
 
-  /** To the broker's master, as `findBrokers` last saw it. @throws SourceTrouble */
+  /** The connection to the broker's master, as `findBrokers` last saw it. @throws SourceError */
   connection(name: string): ClassicConnection {
     const address = this.#brokers.get(name);
     if (address === undefined) throw new SourceError(`no broker ${name} can be written to`);
@@ -261,7 +261,7 @@ export class SourceCluster {
     return made;
   }
 
-  /** Differs whenever the broker may have restarted or failed over; null while it has no master. */
+  /** Changes whenever the broker may have restarted or failed over; null while the broker has no master. */
   sessionOf(broker: string): object | null {
     return this.#brokers.has(broker) ? this.connection(broker).session : null;
   }
@@ -312,7 +312,7 @@ const PULL_CODES: readonly number[] = [
   RESPONSE_CODE.pullOffsetMoved,
 ];
 
-/** @throws SourceTrouble */
+/** @throws SourceError */
 export async function jsonOf(
   connection: ClassicConnection,
   code: number,

@@ -25,11 +25,11 @@ const TOPIC = {
   revivePrefix: 'rmq_sys_REVIVE_LOG_',
 } as const;
 const GROUP = { checks: 'CID_RMQ_SYS_TRANS', revive: 'CID_RMQ_SYS_REVIVE_GROUP' } as const;
-/** RocketMQ's, unless it is configured otherwise. */
+/** RocketMQ's default number of delay levels. */
 const DELAY_LEVELS = 18;
-/** Pulls from each system queue at one look. What lies beyond counts as waiting. */
+/** Most pulls from each system queue for one count. Messages beyond them count as waiting. */
 const PULLS_MAX = 8;
-/** With these settings a broker keeps such messages in a database that no request reads. */
+/** With each of these settings, a broker keeps the named messages in a database that no request reads. */
 const HIDING_SETTINGS = {
   transRocksDBEnable: 'open transactions',
   timerRocksDBEnable: 'timer messages',
@@ -37,7 +37,7 @@ const HIDING_SETTINGS = {
 } as const;
 
 export interface Waiting {
-  /** For their delay level; retries of classic consumers are among them. */
+  /** Messages that wait for their delay level, including retries of classic consumers. */
   readonly delayedCount: number;
   readonly timerCount: number;
   /** An upper bound: RocketMQ 4 shows that a transaction has ended only at its next round of checks. */
@@ -62,8 +62,8 @@ interface Surveyed {
 }
 
 /**
- * Reads in the order in which a message can pass these places, so that it is seen in one of them or in its queue.
- * @throws SourceTrouble
+ * Reads in the order in which a message can pass these places, so that each message is seen in one of them or in its queue.
+ * @throws SourceError
  */
 export async function waitingAt(source: SourceCluster, surveyed: Surveyed): Promise<Waiting> {
   const { broker } = surveyed;
@@ -161,7 +161,7 @@ async function dueDeliveriesAt(source: SourceCluster, surveyed: Surveyed): Promi
 function unread(source: SourceCluster, surveyed: Surveyed, topic: string, group: string) {
   const offset = surveyed.offsets.get(`${topic}@${group}`)?.get(0) ?? 0;
   const queue = { broker: surveyed.broker, topic, queueId: 0 };
-  // RocketMQ 4 lets a system queue be pulled only if it has happened to create its topic.
+  // RocketMQ 4 allows a pull from a system queue only if the queue's topic happens to exist.
   return readFrom(source, queue, Math.max(0, offset), has(surveyed, topic) ? PULLS_MAX : 0);
 }
 

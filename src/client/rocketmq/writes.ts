@@ -14,7 +14,7 @@ const DEFAULT_TOPIC = 'TBW102';
 const TIMEOUT_MS = 30_000;
 /** The message is stored, but not yet on disk or on a replica: FLUSH_DISK_TIMEOUT, SLAVE_NOT_AVAILABLE, FLUSH_SLAVE_TIMEOUT. */
 const STORED_CODES: readonly number[] = [RESPONSE_CODE.success, 10, 11, 12];
-/** Above its limit RocketMQ would store a retry as a dead letter. */
+/** RocketMQ would store a message that exceeds its retry limit as a dead letter. */
 const RETRIES_UNLIMITED = 2 ** 31 - 1;
 const READ_WRITE = 6;
 const SIZE_REMEDY =
@@ -22,7 +22,7 @@ const SIZE_REMEDY =
 
 export type SentMessage = Pick<StoredMessage, 'flag' | 'body' | 'properties'>;
 
-/** RocketMQ gives all messages of one request the same values of these. */
+/** The messages of one request. RocketMQ gives them all the same values of the picked fields. */
 export interface SentBatch
   extends Pick<StoredMessage, 'sysFlag' | 'bornTimestampMs' | 'reconsumeTimes'> {
   readonly messages: readonly [SentMessage, ...SentMessage[]];
@@ -31,7 +31,7 @@ export interface SentBatch
 export interface NewTopic {
   readonly topic: string;
   readonly queueCount: number;
-  /** As the attribute `message.type` of RocketMQ 5 has it; null: none. */
+  /** The value of RocketMQ 5's attribute `message.type`; null: none. */
   readonly messageType: string | null;
 }
 
@@ -42,7 +42,7 @@ export interface NewGroup {
   readonly isPaused: boolean;
 }
 
-/** Stores all messages or none. @returns the offset of the first @throws SourceTrouble */
+/** Stores all messages or none. @returns the offset of the first @throws SourceError */
 export async function sendBatch(
   connection: ClassicConnection,
   { topic, queueId }: SourceQueue,
@@ -87,7 +87,7 @@ function batchItemOf({ flag, body, properties }: SentMessage): readonly Uint8Arr
   return [head, body, length, text];
 }
 
-/** Only for a topic that the broker lacks: it would replace the settings of one that it has. @throws SourceTrouble */
+/** Call this only if the broker lacks the topic: it would replace an existing topic's settings. @throws SourceError */
 export async function createTopic(
   connection: ClassicConnection,
   { topic, queueCount, messageType }: NewTopic,
@@ -104,13 +104,13 @@ export async function createTopic(
     ...(messageType !== null && { attributes: `+message.type=${messageType}` }),
   };
   const answer = await connection.ask(REQUEST_CODE.putTopic, fields, { timeoutMs: TIMEOUT_MS });
-  // Not every version 5 knows every type, or allows it.
+  // Some releases of version 5 do not know or allow every type.
   if (answer.code !== RESPONSE_CODE.success && messageType !== null)
     return createTopic(connection, { topic, queueCount, messageType: null });
   requireSuccess(connection, answer, `mqadmin updateTopic -c CLUSTER -t ${topic}`);
 }
 
-/** Only for a group that the broker lacks. @throws SourceTrouble */
+/** Call this only if the broker lacks the group. @throws SourceError */
 export async function createGroup(
   connection: ClassicConnection,
   { group, retriesMax, isOrdered, isPaused }: NewGroup,
@@ -126,7 +126,7 @@ export async function createGroup(
   requireSuccess(connection, answer, `mqadmin updateSubGroup -c CLUSTER -g ${group}`);
 }
 
-/** @throws SourceTrouble */
+/** @throws SourceError */
 export async function saveOffset(
   connection: ClassicConnection,
   { topic, queueId }: SourceQueue,
@@ -136,14 +136,14 @@ export async function saveOffset(
   const fields = { consumerGroup: group, topic, queueId, commitOffset: offset };
   const answer = await connection.ask(REQUEST_CODE.updateConsumerOffset, fields);
   if (answer.code !== RESPONSE_CODE.success) throw refusalOf(connection.address, answer, topic);
-  // With success and a remark, RocketMQ 5 keeps the offset of a reset that no consumer has taken up.
+  // RocketMQ 5 keeps the offset of a reset that no consumer has taken up, and answers with success and a remark.
   if (/previously reset/.test(answer.remark ?? '')) {
     const what = `RocketMQ keeps the offset of ${group} in ${topic} to which it was reset there`;
     throw new SourceError(what, answer.code);
   }
 }
 
-/** A broker that is not busy gives the same answer again, as to a name that is too long for it. */
+/** Unless the broker is busy, a retry would get the same refusal, for example for a name that is too long. */
 function requireSuccess({ address }: ClassicConnection, answer: Frame, command: string): void {
   if (answer.code === RESPONSE_CODE.success) return;
   const refusal = refusalOf(address, answer);

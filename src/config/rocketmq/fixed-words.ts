@@ -14,7 +14,7 @@ function warnedIf(isWarning: boolean, says: string): Assessment {
   return { says, isWarning };
 }
 
-/** In a broker's file, true becomes `access-mode` instead. */
+/** In a broker's file, a true value is converted to `access-mode` instead. */
 const accessOf = (value: string): Assessment =>
   warnedIf(isTrue(value), 'callers need no credentials; see docs/access.md');
 

@@ -17,7 +17,7 @@ export interface ImportedWord {
   readonly line: number;
   /** invalid: the value cannot be parsed; RocketMQ silently ignores such a line. */
   readonly verdict: 'taken' | WordVerdict | 'unknown' | 'invalid';
-  /** The setting that it was converted to. */
+  /** The setting that the key was converted to. */
   readonly setting: string | null;
   readonly says: string;
   /** Behaviour will differ from RocketMQ's. */
@@ -26,9 +26,9 @@ export interface ImportedWord {
 
 export interface ImportedSetting {
   readonly key: string;
-  /** As it is written to YAML. */
+  /** The value as it is written to YAML. */
   readonly value: unknown;
-  /** The RocketMQ keys that it comes from, or the reason for it. */
+  /** The RocketMQ keys that the value comes from, or the reason for the value. */
   readonly from: string;
 }
 
@@ -266,7 +266,7 @@ class GivenFile {
     return parts.filter((part) => part !== '');
   }
 
-  /** @param words the RocketMQ keys that it may come from */
+  /** @param words the RocketMQ keys that the value may come from */
   set(key: string, value: unknown, words: readonly string[]): void {
     const given = words.filter((word) => !this.#invalid.has(word) && this.text(word) !== null);
     const from = given.length > 0 ? given.join(', ') : 'not in the file';

@@ -30,7 +30,7 @@ export type ImportedAcl =
     }
   | { readonly kind: 'refused'; readonly problems: readonly string[] };
 
-/** The broker's minimum; RocketMQ also takes seven. */
+/** The broker's minimum. RocketMQ also accepts seven characters. */
 const SECRET_LENGTH_MIN = 8;
 const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 const MESSAGING: readonly Action[] = ['pub', 'sub'];
@@ -100,7 +100,7 @@ type Account = z.output<typeof account>;
 const file = mapOf({
   globalWhiteRemoteAddresses: optional(z.array(text, 'must be a list')),
   accounts: optional(z.array(account, 'must be a list')),
-  // RocketMQ writes it when `mqadmin` changes the file.
+  // RocketMQ writes this key when `mqadmin` changes the file.
   dataVersion: z.unknown().optional(),
 });
 
@@ -133,7 +133,7 @@ export function importPlainAcl(source: string): ImportedAcl {
   return { kind: 'users', users, notes };
 }
 
-/** `accounts > item 2 > topicPerms > item 1`. */
+/** Formats a path such as `accounts > item 2 > topicPerms > item 1`. */
 function placeOf(path: readonly PropertyKey[]): string {
   const parts = path.slice(0, 4).map((key) => (typeof key === 'number' ? `item ${key + 1}` : key));
   return parts.map(String).join(' > ') || 'the file';

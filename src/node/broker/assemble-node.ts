@@ -104,7 +104,7 @@ function groupSettings({ options, replica }: NodePorts) {
   const isListed = options.members.some(({ nodeId }) => nodeId === options.nodeId);
   return {
     ownSettings: options.ownSettings,
-    // A directory that has seen a term may be one of an earlier version, or a restored one.
+    // A directory that has seen a term may come from an earlier version, or from a restore.
     isFounder: isListed && replica.log.recovered.hardState.term === 0,
     joinsCatalogue: true,
     raisesLevel: (options.featureLevelMax ?? LEVEL_OF.catalogue) >= LEVEL_OF.catalogue,
@@ -141,7 +141,7 @@ function groupPorts({ access, clock, logger, machine, network, replica }: NodePo
   } satisfies Partial<GroupOptions>;
 }
 
-/** The options of the two endpoints for RocketMQ clients, but for their gateway and their listeners. */
+/** The options of the two endpoints for RocketMQ clients, except for their gateway and their listeners. */
 function endpointOptions(ports: NodePorts, { bodies, counters }: Broker, front: Front) {
   const { options, access, clock, logger, network, replica } = ports;
   const { groupId, nodeId } = options;

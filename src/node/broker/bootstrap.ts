@@ -167,7 +167,7 @@ async function join(
     };
     const grant = await askToJoin(asked, request, tools);
     const { clusterId, groupId, segmentSizeBytes, founders, required } = grant;
-    // Written first, because the node does not ask again once the group is recorded.
+    // The requirement is written first, because the node does not ask again once the group is recorded.
     if (required !== undefined) await withDisk(() => noteRequirement(disk, directory, required));
     const group: BootstrapGroup = { clusterId, groupId, segmentSizeBytes, founders };
     await withDisk(() => writeBootstrapRecord(disk, directory, { ...begun, group }));

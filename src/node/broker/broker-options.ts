@@ -37,7 +37,7 @@ export interface BrokerOptions extends Omit<AskedOptions, 'clusterId' | 'groupId
   readonly groupId: string;
   /** The initial members. A node that joined later is not among them. */
   readonly members: readonly Member[];
-  /** For a directory without a superblock; null: a new uuid is generated. */
+  /** The uuid for a directory without a superblock; null: a new uuid is generated. */
   readonly storeUuid: string | null;
 }
 

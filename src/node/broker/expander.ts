@@ -24,7 +24,7 @@ export function threadExpander(logger: Pick<Logger, 'error'>): Expander {
 
 class ExpanderThread {
   readonly #onFailure: (error: Error) => void;
-  /** In the order in which the thread answers. */
+  /** Open requests, in the order in which the thread answers them. */
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #worker: Worker | null = null;

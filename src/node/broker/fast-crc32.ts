@@ -9,7 +9,7 @@ const PACKAGE = '@node-rs/crc32';
 export const LOAD_AFTER_SIZE_BYTES = 32 * MIB;
 const CHECK_SIZE_BYTES = 1_100;
 
-/** @param onUnavailable zlib stays in use */
+/** @param onUnavailable called if the fast version cannot be used; zlib then stays in use */
 export function useFastCrc32WhenBusy(
   onUnavailable: (why: string) => void,
   load = loadFastCrc32,

@@ -7,7 +7,7 @@ import type { NodePorts } from './node-ports.ts';
 export interface NodeNameServers {
   places(): readonly NameServerPlace[];
   addresses(): readonly string[];
-  /** The listener may also be called when they are the same. */
+  /** The listener may also be called when the addresses have not changed. */
   onChange(listener: (addresses: readonly string[]) => void): void;
 }
 

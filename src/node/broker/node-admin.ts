@@ -70,7 +70,7 @@ export function startAdmin(
   return admin;
 }
 
-/** A copy beside the live group must not shut that out, and without name servers no other group is known. */
+/** A copy that runs beside the live group must not shut the live group out. Without name servers, no other group is known. */
 async function rejoin(
   broker: NodeAdminOptions['broker'],
   { isServed, nameConflict }: Pick<NodeAdminOptions, 'isServed' | 'nameConflict'>,

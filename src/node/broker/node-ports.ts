@@ -1,4 +1,6 @@
-/** All that a node's services need from the world. The process supplies sockets and files, the simulation their models. */
+/**
+ * Everything that a node's services need from outside. The process supplies sockets and files; the simulation supplies models.
+ */
 
 import type { ForwardTransport } from '../../broker/common/forward-transport.ts';
 import type { AskFront } from '../../broker/common/front-requests.ts';
@@ -28,7 +30,7 @@ export interface NodePorts {
   readonly replica: NodeReplica;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** These three exist before the replica, because a starting node already answers callers. */
+  /** `security`, `access` and `copy` exist before the replica, because a starting node already answers callers. */
   readonly security: NodeSecurity;
   readonly access: AccessGate;
   readonly copy: StateCopy;
@@ -38,19 +40,19 @@ export interface NodePorts {
   readonly fronts?: FrontProcesses;
   /** Simulations pass one that shortens periods or plants a bug. */
   readonly createBroker: typeof createBroker;
-  /** The group has failed over without this node. It must end the node. */
+  /** Called when the group has failed over without this node. The callback must end the node. */
   readonly onSuperseded: (why: string) => void;
-  /** A restored group has taken the place of this one. It must end the node. */
+  /** Called when a restored group has replaced this one. The callback must end the node. */
   readonly onReplaced: (why: string) => void;
 }
 
 export interface NetworkPorts {
   /** The `ip:port` written into stored messages. */
   readonly storeHost: string;
-  /** To the other nodes of this broker group. The node closes both. */
+  /** Transports to the other nodes of this broker group. The node closes both. */
   readonly forwards: ForwardTransport;
   readonly admin: AdminTransport;
-  /** To a node of another broker group. */
+  /** Connects to a node of another broker group. */
   connectBroker(address: string): BrokerCallClient;
   /** @param key signs registrations */
   connectNameServer(address: string, key: Uint8Array | null): NameServer;
@@ -77,6 +79,6 @@ export interface MachinePorts {
 
 export interface FrontProcesses {
   update(update: StateUpdate): void;
-  /** @returns asks this process's front and all others */
+  /** @returns a function that asks this process's front and all others */
   together(own: AskFront): AskFront;
 }

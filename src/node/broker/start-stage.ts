@@ -29,7 +29,7 @@ import type { Logger } from '../process/logger.ts';
 import type { BrokerOptions } from './broker-options.ts';
 
 /**
- * Until then the Raft port stays closed. Peers that still take this node for their leader must get a connection error,
+ * The Raft port stays closed this long. Peers that still take this node for their leader must get a connection error,
  * after which they hold a request until the election ends. A refusal would go back to the client.
  */
 const SLOW_START_MS = 2_000;
@@ -62,7 +62,7 @@ export class StartStage {
     const http = await this.#listenForHttp().catch(async (error: unknown) => {
       if (!(error instanceof FatalError) || error.reason !== 'addressInUse') throw error;
       await requireUnlocked(this.#options.directory);
-      // Taking the lock may have outwaited the previous process.
+      // The previous process may have ended while this one waited for the lock.
       return this.#listenForHttp();
     });
     const open = (): void => void this.openPeerPort().catch(exitWith);

@@ -22,7 +22,7 @@ export function openDevAdmin(endpoints: readonly KnownNode[], clock: Clock): Adm
   return new AdminClient({ directory, connect, clock, timeoutMs: TIMEOUT_MS, group: null });
 }
 
-/** The option holds for each start, but the cluster has recorded the value of its first one. */
+/** Applies the option at each start, because the cluster has recorded the value from its first start. */
 export async function applyAutoCreation(client: MqClient, isOn: boolean): Promise<void> {
   const [key, value] = ['auto-create-topics', String(isOn)];
   const { settings } = await client.askCatalogue({ kind: 'settingList' }, {});

@@ -6,7 +6,7 @@ import { plural } from '../../cli/output/text.ts';
 import type { DevDirectory } from './dev-directory.ts';
 import { NODE_COUNT_DEFAULT } from './plan.ts';
 
-/** @param shown the directory as the user knows it @throws CliError if it holds a cluster of another size */
+/** @param shown the directory as the user knows it @throws CliError if the directory holds a cluster of another size */
 export function sizeOf(directory: DevDirectory, options: DevOptions, shown: string) {
   const record = directory.record();
   const ids = record?.nodes.map(({ id }) => id) ?? directory.nodeFolders();

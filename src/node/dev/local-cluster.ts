@@ -33,7 +33,7 @@ export interface LocalClusterOptions {
 export class ChildFailed extends Error {
   override readonly name = 'ChildFailed';
   readonly exit: ChildExit;
-  /** The end of its log, for the error message. */
+  /** The end of the child's log, for the error message. */
   readonly failureLines: readonly string[];
   readonly logPath: string;
   constructor(child: Child, exit: ChildExit) {
@@ -47,9 +47,9 @@ export class ChildFailed extends Error {
 export class LocalCluster {
   readonly #options: LocalClusterOptions;
   readonly #children = new Map<string, Child>();
-  /** By node, from its ready line. */
+  /** The sync latency of each node, from its ready line. */
   readonly #syncMsP99 = new Map<string, number>();
-  /** By {@link kill}. */
+  /** The children that {@link kill} has ended. */
   readonly #killed = new Set<Child>();
   #isStopping = false;
 
@@ -57,7 +57,7 @@ export class LocalCluster {
     this.#options = options;
   }
 
-  /** Resolves when all listen. @param except nodes that are started later @throws ChildFailed */
+  /** Resolves when all processes listen. @param except nodes that are started later @throws ChildFailed */
   async start(except: readonly string[] = []): Promise<void> {
     const { plan } = this.#options;
     const names = plan.nameServers.map((address, i) => this.#startNameServer(address, i));
@@ -145,7 +145,7 @@ export class LocalCluster {
     const line = await child.readyLine;
     if (line === null) {
       const exit = await child.exited;
-      // Its group has failed over, and runs without it.
+      // A superseded node's group has failed over, and runs without that node.
       const isSuperseded = exit.kind === 'code' && exit.code === EXIT_CODE.superseded;
       if (!isSuperseded) throw new ChildFailed(child, exit);
     }

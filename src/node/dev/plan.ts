@@ -7,7 +7,7 @@ import type { DevNodeRecord, DevRecord } from '../../cli/invocation/dev-record.t
 
 export const HOST = '127.0.0.1';
 export const CLUSTER_ID = 'dev';
-/** One for each group, in their order. */
+/** The ids of the broker groups, in order. */
 const GROUP_IDS = ['broker-a', 'broker-b', 'broker-c'] as const;
 export const NODE_COUNT_DEFAULT = 3;
 const NAME_SERVER_COUNT = 2;
@@ -31,10 +31,10 @@ export interface DevPlan {
 
 export interface PlanOptions {
   readonly directory: string;
-  /** In each group. */
+  /** Nodes in each group. */
   readonly nodeCount: number;
   readonly groupCount: number;
-  /** In each group. Default: none. */
+  /** Standbys in each group. Default: none. */
   readonly standbyCount?: number;
   readonly basePort: number | null;
   readonly record: DevRecord | null;
@@ -149,7 +149,7 @@ function preferredPorts(options: PlanOptions): readonly PreferredPort[] {
       },
     ];
   });
-  // Listed last, so that they do not shift the ports that follow from a base port.
+  // The classic ports come last, so that they do not shift the ports that follow from a base port.
   const remoting = ids.map((id, i) => {
     const old = kept?.nodes.find((node) => node.id === id);
     const base = basePort === null ? null : basePort + NAME_SERVER_COUNT + 3 * ids.length + i;

@@ -31,7 +31,7 @@ import { addStandby, signAsOperator, standbysToJoin } from './dev-standbys.ts';
 import { ChildFailed, LocalCluster } from './local-cluster.ts';
 import { CLUSTER_ID, type DevPlan, HOST, isFounder, planDev, shownDirectory } from './plan.ts';
 
-/** Begins anew whenever a long task of a node advances. */
+/** This timeout restarts whenever a long task of a node advances. */
 const READY_TIMEOUT_MS = 60_000;
 const READY_POLL_MS = 50;
 const WATCH_POLL_MS = 500;
@@ -142,7 +142,7 @@ class Dev {
   readonly #options: DevOptions;
   readonly #world: DevWorld;
   readonly #cluster: LocalCluster;
-  /** One for each broker group. */
+  /** One client for each broker group. */
   readonly #clients: readonly MqClient[];
   readonly #restarts = new Map<string, number>();
   #stopListening: (() => void) | null = null;

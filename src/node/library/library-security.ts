@@ -16,7 +16,7 @@ import type { Signer } from '../../io/node-channel.ts';
 import { parseToken } from '../../protocol/security/access-token.ts';
 import { AUTHORIZATION_HEADER, signedHeaders } from '../../protocol/security/signature.ts';
 
-/** From `mq-raft user add`, or from `mq-raft user token`. */
+/** Keys from `mq-raft user add`, or a token from `mq-raft user token`. */
 export type ClientCredentials =
   | { readonly accessKey: string; readonly secretKey: string }
   | { readonly token: string };
@@ -79,7 +79,7 @@ export function channelCredentialsOf(options: SecurityOptions, clock: Clock): Ch
   }
 }
 
-/** As `node:tls` does, this also takes a list. */
+/** Also accepts a list, as `node:tls` does. */
 function pemOf(name: string, contents: Buffer | string | undefined): PemFile {
   const parts = [contents ?? []].flat().flatMap((part) => [Buffer.from(part), Buffer.from('\n')]);
   if (typeof contents === 'string' && !contents.includes('-----BEGIN '))

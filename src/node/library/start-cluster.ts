@@ -34,7 +34,7 @@ function isReady(address: string): Promise<boolean> {
 }
 
 export interface ClusterOptions {
-  /** 3 (or 5) to see what happens when one dies. Default: 1. */
+  /** The number of nodes. Use 3 or 5 to test what happens when one dies. Default: 1. */
   readonly nodes?: 1 | 3 | 5;
   /** Whether a topic is created when a client first uses it. Default: true. */
   readonly autoCreateTopics?: boolean;
@@ -52,12 +52,12 @@ export interface ClusterNode {
 export interface Cluster extends AsyncDisposable {
   /** host:port of the first node, for clients of RocketMQ 5. They learn of the others by themselves. */
   readonly endpoint: string;
-  /** For clients of RocketMQ 4, as their `namesrvAddr` takes it. */
+  /** The name servers for RocketMQ 4 clients, in the form of their `namesrvAddr`. */
   readonly nameServers: string;
   readonly nodes: readonly ClusterNode[];
   /** The name of the node that leads; null while none does. */
   leader(): Promise<string | null>;
-  /** As `kill -9` does it. Resolves when the process is gone. */
+  /** Kills a node as `kill -9` does. Resolves when the process is gone. */
   kill(name: string): Promise<void>;
   /** Starts a killed node again, with the data that it had. Resolves when all nodes work together. */
   restart(name: string): Promise<void>;
@@ -69,7 +69,7 @@ export interface Cluster extends AsyncDisposable {
 const START_TRIES_MAX = 3;
 const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 10;
-/** Just holds the largest log entry. Each node fills two segments with zeros as it starts. */
+/** Just large enough for the largest log entry. Each node fills two segments with zeros as it starts. */
 const SEGMENT_SIZE_BYTES = 9 * MIB;
 const NODE_COUNTS: readonly number[] = [1, 3, 5];
 const clock = new NodeClock();
@@ -138,7 +138,7 @@ class TestCluster implements Cluster {
       clock,
       logFolder: join(directory, 'logs'),
       segmentSizeBytes: SEGMENT_SIZE_BYTES,
-      // The test notices it through its clients, and the process log says why.
+      // The test notices the exit through its clients, and the process log says why.
       onUnexpectedExit: () => {},
     });
     this.#plan = plan;
@@ -148,7 +148,7 @@ class TestCluster implements Cluster {
   async start(): Promise<void> {
     await this.#processes.start();
     for (const { http } of this.#plan.nodes) await until(() => isReady(http));
-    // A test that forgets to stop the cluster ends all the same.
+    // A test that forgets to stop the cluster still ends.
     this.#processes.hold(false);
   }
 

@@ -21,7 +21,7 @@ export interface Check {
 
 /** The entries that a log under repair is missing. */
 export interface RepairState {
-  /** In words: `entries 4 to 9`. */
+  /** The missing entries in words, such as `entries 4 to 9`. */
   readonly missing: string;
   readonly missingCount: number;
   /** null: unknown. */
@@ -48,7 +48,7 @@ export interface Readiness {
   readonly replica: NodeView;
   /** True while the node is stopping. */
   readonly isDraining: () => boolean;
-  /** Whether it has lately applied what its leader had. Its own commit index only covers what it has received. */
+  /** Whether the node has recently applied what its leader had. Its own commit index only covers what it has received. */
   readonly isCaughtUp: () => boolean;
   /** Why this node refuses all clients; null or absent if it serves. Read for each request. */
   readonly refusal?: string | null;
@@ -63,7 +63,7 @@ export function readyChecks(node: Readiness, staleness: string | null): readonly
   const isTakingOver = leader === nodeId && replica.leadership() === null;
   const applyLag = Math.max(0, commitIndex - appliedIndex);
   const hasLeader = leader !== null && !isTakingOver;
-  // Without a leader nobody can tell, and that check fails already.
+  // Without a leader the lag is unknown, and the leader check already fails.
   const isBehind = hasLeader && !node.isCaughtUp();
   const unserved = refusal ?? (hasLeader && !isBehind ? staleness : null);
   return [

@@ -9,9 +9,9 @@ export const IDLE_CONNECTION_MS_MAX = 30_000;
 export const CONNECTION_COUNT_MAX = 256;
 export const REQUESTS_PER_CONNECTION_MAX = 1_000;
 
-/** A write older than this: the disk does not answer, and restarting the process may help. */
+/** A write older than this means that the disk does not answer, and restarting the process may help. */
 export const LIVE_DISK_STALL_MS_MAX = 30_000;
-/** A write older than this: send clients to another node. */
+/** A write older than this makes the node unready, so that clients go to another node. */
 export const READY_DISK_STALL_MS_MAX = 5_000;
 /** Committed entries not applied yet; a healthy node is a few entries behind at any moment. */
 export const READY_APPLY_LAG_MAX = 1_024;
@@ -21,7 +21,7 @@ export const EVENT_LOOP_RESOLUTION_MS = 10;
 
 /** Most series in a metric family that has one for each topic or consumer group. */
 export const METRICS_SERIES_MAX = 500;
-/** The same at /metrics/detailed. */
+/** The same limit for /metrics/detailed. */
 export const DETAILED_SERIES_MAX = 20_000;
 
 export const TASK_SAMPLE_MS = 1_000;

@@ -15,13 +15,13 @@ export interface Sample {
 export type Bucket = readonly [upperBound: number, countAtOrBelow: number];
 
 export interface HistogramReading {
-  /** Cumulative, ascending by upper bound; infinity is added. */
+  /** Cumulative buckets in ascending order of upper bound. The bucket for infinity is added. */
   readonly buckets: readonly Bucket[];
   readonly count: number;
   readonly sum: number;
 }
 
-/** Formatting them takes about 5 ms. */
+/** Formatting this many lines takes about 5 ms. */
 const LINES_PER_TURN = 1_000;
 
 /** Samples may be made on demand, when the page is written. */
@@ -85,7 +85,7 @@ export class MetricsText {
   }
 }
 
-/** As `map`, but each result is made when it is read. */
+/** Like `map`, but each result is made when it is read. */
 export function lazily<T, Made>(items: Iterable<T>, make: (item: T) => Made): Iterable<Made> {
   return {
     *[Symbol.iterator]() {

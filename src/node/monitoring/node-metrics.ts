@@ -58,7 +58,7 @@ export interface MetricsSources {
   integrity(): IntegrityReport;
   readonly lags: Pick<LagWatch, 'topics'>;
   readonly outlook?: Pick<RetentionOutlook, 'latest'>;
-  /** Since 1970. */
+  /** Wall clock in ms since 1970. */
   wallMs(): number;
   /** Memory of this process, in bytes. */
   memory(): { readonly rss: number; readonly heapUsed: number; readonly external: number };

@@ -17,7 +17,7 @@ export function startingMetrics(tasks: readonly TaskReport[], repair: RepairStat
   return text.toString();
 }
 
-/** In bytes per second. */
+/** The rate of the running repair in bytes per second; 0 if none runs. */
 export function repairRateOf(tasks: readonly TaskReport[]): number {
   return tasks.find(({ kind }) => kind === 'repair')?.perSecond ?? 0;
 }

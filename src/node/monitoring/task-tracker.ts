@@ -24,7 +24,7 @@ interface Sample {
 
 interface Task {
   readonly startedAtMs: number;
-  /** The most recent ones, oldest first; never empty. */
+  /** The most recent samples, oldest first; never empty. */
   readonly samples: Sample[];
   latest: TaskProgress;
   /** null: not logged yet. */
@@ -50,7 +50,7 @@ export class TaskTracker {
     this.#refresh();
   }
 
-  /** For the steps of a start, which run one after another: this one replaces any other. null: none runs. */
+  /** Reports the current step of a start. Steps run one after another, so each replaces the last. null: none runs. */
   readonly note = (progress: TaskProgress | null): void => {
     this.follow(() => (progress === null ? [] : [progress]));
   };

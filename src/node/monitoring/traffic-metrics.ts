@@ -25,7 +25,7 @@ type Labels = Readonly<Record<string, string>>;
 interface VolumeFamily {
   readonly what: string;
   readonly series: Iterable<{ readonly labels: Labels; readonly volume: Volume }>;
-  /** The names of its two metrics. */
+  /** The names of the family's two metrics. */
   readonly count: string;
   readonly size: string;
 }

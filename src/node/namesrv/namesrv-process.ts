@@ -93,7 +93,7 @@ export async function runNameServer(): Promise<void> {
   const { listen, supervised } = values;
   const logger = createLogger(values['log-level'], { process: 'namesrv' });
   for (const note of notes) logger.warn({ event: 'config.note', note }, 'The configuration');
-  // Before anything slow: process 1 of a container loses a signal that has no handler.
+  // The handler is installed before anything slow: process 1 of a container loses a signal that has no handler.
   let stop = async (): Promise<void> => {};
   onStopSignal(supervised, (why) => {
     logger.info({ event: 'process.stopping', why }, 'Stopping');

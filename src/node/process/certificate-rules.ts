@@ -13,14 +13,16 @@ export interface CertificateRulesOptions {
   /** The advertised hosts; peers connect to the first. */
   readonly hosts: readonly string[];
   readonly isBroker: boolean;
-  /** Other brokers connect to this one. */
+  /** Whether other brokers connect to this one. */
   readonly hasPeers: boolean;
   readonly clock: Clock;
 }
 
 export interface CertificateVerdict {
   readonly why: string;
-  /** The node cannot take part with it. Otherwise peers fall back to plain text, or there may be none. */
+  /**
+   * Whether the node cannot take part with this certificate. If false, peers fall back to plain text, or there may be no peers.
+   */
   readonly isFatal: boolean;
 }
 
@@ -31,7 +33,7 @@ export class CertificateRules {
     this.#options = options;
   }
 
-  /** null: peers accept it, or without `tls-ca` it is unknown whom they trust. */
+  /** Returns null if peers accept the certificate, or if their trust is unknown because there is no `tls-ca`. */
   async verdictOn(pair: CertificatePair): Promise<CertificateVerdict | null> {
     const { authorities, modes, hosts, isBroker } = this.#options;
     if (authorities() === null) return null;
@@ -85,7 +87,7 @@ function droppedIssuer(next: CertificatePair, current: CertificatePair): string 
   return `The certificate ${labelOf(path[0])} comes without the intermediate "${nameOf(dropped.subject)}": append it to tls-cert`;
 }
 
-/** The authorities in `tls-ca` that have issued another one in it, and so make that one pointless. */
+/** The authorities in `tls-ca` that issued another authority in that file, which makes the issued one redundant. */
 export function widerAuthorities(authorities: readonly string[]): readonly string[] {
   const all = authorities.map((pem) => new X509Certificate(pem));
   return all

@@ -9,7 +9,7 @@ import { dirname } from 'node:path';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 
-/** Set to 1, it lets a program write its cache if it found no usable one. */
+/** If this variable is 1, a program that found no usable cache writes one. */
 export const WRITE_CACHE_VARIABLE = 'MQ_RAFT_WRITE_CODE_CACHE';
 /** An event of the process, because the launcher and the bundle each have a copy of this module. */
 const STARTED = Symbol.for('mq-raft.started');
@@ -35,7 +35,7 @@ export function saveCodeCache(): void {
   events.emit(STARTED);
 }
 
-/** For servers, so that the cache also covers their first connections and election. */
+/** Servers use this, so that the cache also covers their first connections and election. */
 export function saveCodeCacheSoon(): void {
   process.once('exit', (code) => {
     if (code === 0) saveCodeCache();

@@ -55,7 +55,7 @@ export function endWith(error: Error, logger: Logger, stop: () => Promise<void>)
   }, exitWith);
 }
 
-/** Threads hang on the disk, so a normal exit would block. */
+/** Whether threads hang on the disk, in which case a normal exit would block. */
 function isStall(error: unknown): boolean {
   return error instanceof Error && error.cause instanceof DiskError && error.cause.code === STALLED;
 }
@@ -67,7 +67,7 @@ export function exitOnUncaught(): void {
 }
 
 /**
- * When a server process should stop: SIGTERM, SIGINT, or its supervisor went away.
+ * Detects that a server process should stop: on SIGTERM, on SIGINT, or when its supervisor is gone.
  * Calls back once. A second signal ends the process at once.
  *
  * @param supervised standard input is a pipe from the supervisor, and its end means that the supervisor died

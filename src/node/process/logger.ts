@@ -28,7 +28,7 @@ export function writeLogLine(line: string): void {
   }
 }
 
-/** For the one logger of a server process. Takes over what Node and gRPC would print themselves. */
+/** Creates the one logger of a server process. It takes over what Node and gRPC would print themselves. */
 export function createLogger(level: string, fields: Readonly<Record<string, string>>): Logger {
   const options = {
     level,

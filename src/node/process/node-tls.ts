@@ -35,14 +35,14 @@ import type { Logger } from './logger.ts';
 
 const FOLDER = 'tls';
 const REFUSED = 'The changed tls-cert is not in use';
-/** Anybody can present a certificate, so the log names only so many. */
+/** Any client can present a certificate, so the log names only this many. */
 const UNTRUSTED_LOGGED_MAX = 100;
 
 export interface TlsOptions {
   readonly mode: TlsValues['tls-mode'];
   /** null: the process creates a self-signed certificate. */
   readonly files: { readonly certPath: string; readonly keyPath: string } | null;
-  /** null: the own certificate and public authorities are trusted. */
+  /** null: the process trusts its own certificate and the public authorities. */
   readonly caPath: string | null;
   readonly clientAuth: TlsValues['tls-client-auth'];
 }
@@ -59,21 +59,21 @@ export interface NodeTlsOptions {
   readonly directory: string | null;
   /** `host:port` under which others reach this process; peers use the first. */
   readonly addresses: readonly string[];
-  /** Other brokers connect to it. */
+  /** Whether other brokers connect to this process. */
   readonly hasPeers?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export interface NodeTls {
-  /** For the ports; null if TLS is off. */
+  /** The acceptor for the ports; null if TLS is off. */
   readonly acceptor: ConnectionAcceptor | null;
-  /** null: there is none. */
+  /** Returns null if the process has no certificate. */
   certificate(): CertificateReport | null;
   /** Call it once the data directory exists, to save a self-signed certificate there. */
   keep(): void;
   means(): Pick<SecurityReport, 'hasCertificate' | 'isNodeCertificate' | 'plainTo' | 'certificate'>;
-  /** For the front processes; null if TLS is off. */
+  /** The TLS material for the front processes; null if TLS is off. */
   material(): TlsMaterial | null;
   onMaterial(listener: () => void): void;
   /** Overrides the settings for new connections. */
@@ -96,7 +96,7 @@ type TlsModes = Pick<Security, 'tlsMode' | 'tlsClientAuth'>;
 /** What changes while the process runs. */
 interface Live {
   modes: TlsModes;
-  /** By address: why the last handshake failed. */
+  /** Why the last handshake failed, by address. */
   readonly plainTo: Map<string, string>;
   /** Why peers refuse the certificate in use. */
   problem: string | undefined;
@@ -224,12 +224,12 @@ async function openCertificate(
     certificate.close();
     throw error;
   }
-  // After the start it rejects only on a bug, which ends the process.
+  // After the start, `verify` rejects only on a bug, which ends the process.
   for (const source of [certificate, authorities]) source?.onChange(() => void verify(false));
   return certificate;
 }
 
-/** @param modes those in force, read for each connection */
+/** @param modes the modes in force, read for each connection */
 export function openClientAcceptor(
   certificate: CertificateSource,
   clientAuthorities: AuthoritySource | null,
@@ -314,7 +314,7 @@ function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityWatch
   return watcher;
 }
 
-/** Outgoing connections. During a migration they fall back to plain text for nodes that have no TLS yet. */
+/** Sets up TLS for outgoing connections. During a migration they fall back to plain text for nodes that have no TLS yet. */
 function speakTls(
   { logger }: NodeTlsOptions,
   certificate: CertificateWatcher,

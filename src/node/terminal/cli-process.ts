@@ -79,7 +79,7 @@ const DEFAULT_COLUMNS = 80;
 /** npm forwards the Ctrl-C that the terminal has already sent. Signals this close together count as one. */
 const SAME_SIGNAL_MS = 500;
 const ORPHAN_POLL_MS = 500;
-/** In a narrower terminal, its own wrapping reads better than ours. */
+/** A narrower terminal's own wrapping reads better than ours. */
 const COLUMNS_MIN = 60;
 const clock = new NodeClock();
 
@@ -100,7 +100,7 @@ function outputOf(stream: NodeJS.WriteStream): Output {
   };
 }
 
-/** For `dev`, which supervises servers and must not block on an unread pipe or Ctrl-S. */
+/** Output for `dev`, which supervises servers and must not block on an unread pipe or Ctrl-S. */
 function outputWithoutWaiting(fd: number, { isTty, columns }: Output): Output {
   const lines = new LineOutput(fd);
   process.on('exit', () => lines.end());

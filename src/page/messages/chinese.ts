@@ -14,7 +14,7 @@ const HAN = /\p{Script=Han}/u;
 const PROSE = /(?<!,) [a-z]{2,}(?![\w-])|; /;
 const SEPARATORS = { '; ': '；', '. ': '。', ', ': '，' };
 
-/** The most specific first. */
+/** The templates, most specific first. */
 const TEMPLATES = Object.entries(CHINESE)
   .map(([english, chinese]) => ({ pieces: english.split('{}'), chinese }))
   .sort((a, b) => b.pieces.join('').length - a.pieces.join('').length);

@@ -1,4 +1,4 @@
-/** Chinese for single words and joints. */
+/** Chinese for single words and list separators. */
 import type { WORDS } from '../../protocol/phrases/words.ts';
 
 export const wordsZh: Readonly<Record<keyof typeof WORDS, string>> = {

@@ -19,7 +19,7 @@ type Term = keyof Words['accounting']['terms'];
 
 const PERIOD_MS = 5_000;
 const ENDS = ['dead', 'filteredOut', 'skipped', 'purged', 'expired'] as const;
-/** The group never consumed these. */
+/** The outcomes of messages that the group never consumed. */
 const UNCONSUMED: readonly Term[] = ['dead', 'skipped', 'purged', 'expired'];
 /** The other counts of a topic are totals, whose movement in a day is a difference. */
 const TOPIC_BALANCES: readonly string[] = ['retained', 'delayed', 'undecided'];

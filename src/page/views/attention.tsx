@@ -17,7 +17,7 @@ interface Item {
 }
 
 const PERIOD_MS = 10_000;
-/** For each kind of warning. */
+/** Most items shown for each kind of warning. */
 const ITEMS_MAX = 5;
 
 /** @param messaging adds the transactions and dead letters of the whole cluster */

@@ -12,9 +12,9 @@ import { TopicNames } from './group-table.tsx';
 
 /** Every node lists its sessions for each request. */
 const PERIOD_MS = 5_000;
-/** In the view of a topic or a consumer group. */
+/** Most clients shown in the view of a topic or a consumer group. */
 const ROWS_MAX = 10;
-/** Named for one client. */
+/** Most nodes named for one client. */
 const NODES_MAX = 4;
 
 export function Clients({ place }: { readonly place: Place }): VNode {
@@ -59,7 +59,7 @@ export function Clients({ place }: { readonly place: Place }): VNode {
   );
 }
 
-/** @param isNeeded messages wait for a consumer */
+/** @param isNeeded whether messages are waiting for a consumer */
 export function ClientsOf({
   isNeeded = false,
   subject,

@@ -95,7 +95,7 @@ function PauseGroup({
 }): VNode {
   const { groups: groupWords } = useWords();
   const act = useAct();
-  // What the dialog offered stays, whatever a later answer says.
+  // The dialog keeps the action that it first offered, whatever a later answer says.
   const [isPaused] = useState(!wasPaused);
   const run = async (): Promise<void> => {
     if ((await act.make('groupPause', { group, isPaused })) !== null) onClose();

@@ -13,7 +13,7 @@ export function useHistory(subject: Subject): Live<History> {
   return useAnswer('history', subject, PERIOD_MS);
 }
 
-/** @param rates a consumer group stores nothing */
+/** @param rates the series to draw; a consumer group has no `stored` rate */
 export function LastHour({
   live,
   rates = ['stored', 'delivered'],

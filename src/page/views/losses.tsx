@@ -1,4 +1,4 @@
-/** The ranges of a topic that left before a consumer group had them, newest first. */
+/** The ranges of a topic that left before a consumer group had consumed them, newest first. */
 import type { VNode } from 'preact';
 import type { ClusterLoss } from '../../client/cluster-account.ts';
 import type { AccountAsked } from '../api.ts';

@@ -10,7 +10,7 @@ import { Facts, Foreign, Time } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Trace } from './message-trace.tsx';
 
-/** Beyond this a body is indented without colours, which cost an element each. */
+/** A body with more pieces is indented without colours, because each coloured piece costs an element. */
 const COLOURED_PIECES_MAX = 2_000;
 
 /** @param isCompact begins with the text as it is stored, as lists do */

@@ -80,7 +80,7 @@ function History({
   onRead,
 }: {
   readonly found: FoundView;
-  /** Gets the events if they are all. */
+  /** Receives the events if the trace is complete, and an empty list otherwise. */
   readonly onRead: (events: readonly TraceEvent[]) => void;
 }): VNode {
   const { trace } = useWords();
@@ -168,11 +168,11 @@ type Fate = keyof Words['messages']['fates'];
 /** Only an acknowledgement is a success. */
 const FATE_LOOKS = { acknowledged: 'done', dead: 'dead', filtered: 'unknown', passed: 'unknown' };
 
-/** The state `passed` covers several ends, which only the history tells apart. */
+/** The state `passed` covers several outcomes, which only the history tells apart. */
 function fateOf(events: readonly TraceEvent[], consumerGroup: string): Fate | null {
   const own = events.filter(({ group }) => group === consumerGroup).map(({ event }) => event);
   const isFate = (event: string | undefined): event is Fate => (event ?? '') in FATE_LOOKS;
-  // An offset also moves past a message that has met another end.
+  // An offset also moves past a message that has had another outcome.
   const last = own.findLast((event) => event !== 'passed');
   if (isFate(last)) return last;
   return own.at(-1) === 'passed' ? 'passed' : null;

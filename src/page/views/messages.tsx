@@ -12,7 +12,7 @@ import { Search } from './search.tsx';
 
 /** The messages rarely change, but their delivery state does. */
 const PERIOD_MS = 5_000;
-/** Histories that are read without being asked for: a dead letter is found with its original. */
+/** How many results load their history automatically. Two, because a dead letter is found with its original. */
 const TRACED_MAX = 2;
 
 export function Messages({ place }: { readonly place: Place }): VNode {

@@ -11,7 +11,7 @@ import { Finder } from './finder.tsx';
 
 /** Every broker group lists all its topics for an answer. */
 const PERIOD_MS = 5_000;
-/** Shown for one topic. The filter by broker group shows the others. */
+/** Most broker groups shown for one topic. The filter by broker group shows the others. */
 const PARTS_MAX = 8;
 
 export function Placement({ place }: { readonly place: Place }): VNode {

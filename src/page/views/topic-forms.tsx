@@ -66,7 +66,7 @@ export function KeepUnconsumed({
 }): VNode {
   const { accounting } = useWords();
   const act = useAct();
-  // What the dialog offered stays, whatever a later answer says.
+  // The dialog keeps the action that it first offered, whatever a later answer says.
   const [keepsUnconsumed] = useState(!isKept);
   const run = async (): Promise<void> => {
     if ((await act.make('topicKeep', { topic, keepsUnconsumed })) !== null) onClose();

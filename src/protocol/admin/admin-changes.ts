@@ -43,18 +43,18 @@ const dryRun = answer('planned', 20, planned);
 const refused = answer('refused', 21, planned);
 export const changed = answer('changed', 22, {
   state: field(1, word(CHANGE_STATES)),
-  /** What holds now, or what is waited for. */
+  /** The state that holds now, or what the change is waiting for. */
   sentence: field(2, text),
-  /** For `pending`: the kind of the step in progress. Empty otherwise. */
+  /** The kind of the step in progress if the outcome is `pending`; empty otherwise. */
   phase: field(3, text),
-  /** In force and committed when it was answered. */
+  /** The config entry that was in force and committed at the time of the answer. */
   configIndex: field(4, logIndex),
   plan: field(5, message(plan)),
-  /** With the warnings among them. */
+  /** The checks, including the warnings. */
   checks: field(6, list(checkFields)),
-  /** While a node catches up. */
+  /** Set while a node catches up. */
   progress: field(7, orNull(message(catchupReport))),
-  /** For `add` and `replace`, until the new process has joined. */
+  /** Set for `add` and `replace`, until the new process has joined. */
   ticket: field(8, orNull(message(ticket))),
   /** The reason code of `sentence`; absent from older versions. */
   reason: field(9, failureReason),
@@ -78,7 +78,7 @@ const add = defineRequest('add', 20, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** All of them in one joint change: three voters become five, and never four. */
+/** Promotes all named nodes in one joint change: three voters become five, and never four. */
 const promote = defineRequest('promote', 21, {
   needs: changes,
   fields: aboutNodes,
@@ -139,7 +139,7 @@ const snapshot = defineRequest('snapshot', 27, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** Done when it is begun. */
+/** The change is done as soon as the scrub has begun. */
 const scrub = defineRequest('scrub', 28, {
   needs: changes,
   fields: aboutNode,
@@ -159,7 +159,7 @@ const unlock = defineRequest('unlock', 30, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** For its plan only: asked without `dryRun` it is refused. */
+/** This request only returns its plan. Without `dryRun` it is refused. */
 const rollingRestart = defineRequest('rollingRestart', 31, {
   needs: changes,
   fields: {},
@@ -179,7 +179,7 @@ const resume = defineRequest('resume', 39, {
   routeBy: 'namedGroup',
 });
 
-/** What every node must have, at least. What is left out stays as it is. */
+/** Sets the minimum security that every node must have. Omitted fields keep their values. */
 const requireSecurity = defineRequest('require', 32, {
   since: 3,
   needs: 'operator',
@@ -208,7 +208,7 @@ const locate = defineRequest('locate', 1082, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** Suspends the rule of two sites. Any leader takes it, even one that can commit nothing else. */
+/** Suspends the rule of two sites. Any leader accepts this request, even one that can commit nothing else. */
 const lift = defineRequest('lift', 1083, {
   since: LEVEL_OF.sites,
   needs: changes,

@@ -22,13 +22,13 @@ export const ticket = {
   groupId: field(2, text),
   nodeId: field(3, nodeId),
   raftAddress: field(4, text),
-  /** Raft addresses of the members through which it can join. */
+  /** Raft addresses of the members through which the new process can join. */
   joinAddresses: field(5, listOf(text)),
   token: field(6, text),
   expiresAtMs: field(7, u64),
   /** The leader's `admin-from` setting, which the new node should share. */
   adminFrom: field(8, optional(text)),
-  /** The leader's, if it has a cluster key or a certificate: the new node should be as strict. */
+  /** The leader's security, if it has a cluster key or a certificate. The new node should be as strict. */
   security: field(9, optional(message(securityReport))),
   region: field(10, optional(text)),
   zone: field(11, optional(text)),
@@ -65,7 +65,7 @@ export const grant = {
   founders: field(4, list({ nodeId: field(1, nodeId), raftAddress: field(2, text) })),
   configIndex: field(5, logIndex),
   logSizeBytes: field(6, u64),
-  /** In force for the new node before it has any of the log; absent: nothing is required. */
+  /** The security required of the new node before it has any of the log; absent if nothing is required. */
   required: field(7, optional(message(requirement))),
 };
 
@@ -75,9 +75,9 @@ export const join = defineRequest('join', 40, {
   fields: {
     token: field(1, text),
     nodeId: field(2, nodeId),
-    /** Minted, and durable, before the token is used. */
+    /** The uuid is created and made durable before the token is used. */
     storeUuid: field(3, text),
-    /** Where it will be reached. */
+    /** The address at which the new node will be reached. */
     raftAddress: field(4, text),
     /** The cluster that the operator expects; empty: any. */
     clusterId: field(5, text),
@@ -86,7 +86,7 @@ export const join = defineRequest('join', 40, {
     diskFreeBytes: field(7, diskFree),
     /** Absent from older versions. */
     security: field(9, optional(message(securityReport))),
-    /** Its settings, if it has them. */
+    /** The new node's region and zone settings, if it has them. */
     region: field(10, optional(text)),
     zone: field(11, optional(text)),
   },

@@ -60,34 +60,34 @@ const quorum = {
 
 const step = {
   kind: field(1, word(STEP_KINDS)),
-  /** For people: `add n4 as learner`. */
+  /** The step in words, such as `add n4 as learner`. */
   sentence: field(2, text),
-  /** `now`: the first one that is not done. */
+  /** `now` marks the first step that is not done. */
   status: field(3, word(STEP_STATUSES)),
-  /** The sets that decide while and after the step; two in a joint phase, and each must have a majority. */
+  /** The sets that decide during and after the step. A joint phase has two, and each must have a majority. */
   quorums: field(4, list(quorum)),
-  /** For `catchUp`: the bytes to copy, if known. */
+  /** The bytes that a `catchUp` step must copy, if known. */
   bytes: field(5, orNull(u64)),
   /** The reason code of `sentence`; absent from older versions. */
   reason: field(6, failureReason),
 };
 
 export const CHECK_IDS = [
-  // The leader's own state, for every membership change.
+  // Checks of the leader's own state, for every membership change.
   'ownTermCommitted',
   'noChangeInFlight',
-  /** `ifConfig` and `ifPlan`. */
+  /** Checks of `ifConfig` and `ifPlan`. */
   'configUnmoved',
   'planUnmoved',
   'operatorLock',
   'noTransferInProgress',
-  // Identity.
+  // Checks of identity.
   'nodeKnown',
   'nodeIdUnused',
   'addressUnused',
   'addressValid',
   'memberCountMax',
-  // Arithmetic.
+  // Checks of quorum arithmetic.
   'quorumBefore',
   'quorumDuring',
   'quorumAfter',
@@ -96,22 +96,22 @@ export const CHECK_IDS = [
   'threeVoters',
   /** For `replace`: fails if the old node still works. Waived by `planned`. */
   'oldNodeDown',
-  // The node that gets a new role.
+  // Checks of the node that gets a new role.
   'targetJoined',
   'targetLive',
   'targetCaughtUp',
   'targetDiskRoom',
   'targetDiskSpeed',
-  // The other members.
+  // Checks of the other members.
   'nobodyUnderRepair',
   /** The departing nodes do not have the only good copy of any entry. */
   'soleCopy',
-  /** No zone holds a majority. Never a reason to refuse; only where a zone is set. */
+  /** No zone holds a majority. This check never refuses a change, and runs only where a zone is set. */
   'zoneSpread',
   'featureLevel',
   'eligibleLeader',
   'transferTarget',
-  // Only for `check`.
+  // Checks that only `check` runs.
   'quorumMargin',
   'twoCopies',
   'syncTime',
@@ -122,12 +122,12 @@ export const CHECK_IDS = [
   'swap',
   'scrubAge',
   'membersAnswer',
-  // Only for `check`, about consumers.
+  // Checks of consumers, which only `check` runs.
   'sameSubscriptions',
-  // About producers.
+  // Checks of producers.
   'decidedTransactions',
   'knownCallers',
-  // About what the group requires of its nodes.
+  // Checks of what the group requires of its nodes.
   'canComply',
   'notLowered',
   'superUser',
@@ -136,28 +136,28 @@ export const CHECK_IDS = [
   'classicRepeats',
   'certificates',
   'oneCatalogue',
-  // About sites; only in groups that have a location or a policy.
+  // Checks of sites, only in groups that have a location or a policy.
   'survives',
   'twoSites',
   'leaderZones',
   'sameLocation',
-  // After a restore.
+  // Checks after a restore.
   'oneHistory',
   'resumed',
-  // About the settings `topics-max` and `consumer-groups-max`.
+  // Checks of the settings `topics-max` and `consumer-groups-max`.
   'topicCount',
   'consumerGroupCount',
-  // About unconsumed messages.
+  // Checks of unconsumed messages.
   'expiringMessages',
   'heldLog',
-  // About standbys.
+  // Checks of standbys.
   'locationValid',
   'standbyRegion',
   'wayBack',
   'lastStandby',
   'standbyLag',
   'standbyNameServer',
-  /** Made by the command line. */
+  /** The command line makes this check. */
   'contextNameServer',
   'archive',
 ] as const;
@@ -170,11 +170,11 @@ export type CheckVerdict = (typeof CHECK_VERDICTS)[number];
 export const checkFields = {
   id: field(1, word(CHECK_IDS)),
   verdict: field(2, word(CHECK_VERDICTS)),
-  /** The member it is about; null: the group. */
+  /** The member that the check is about; null: the whole group. */
   subject: field(3, orNull(nodeId)),
   /** The observation, with numbers. */
   observed: field(4, text),
-  /** What it must be. */
+  /** The limit that the observed value must meet. */
   limit: field(5, text),
   /** What the operator can do; empty if nothing is needed. */
   remedy: field(6, text),
@@ -192,20 +192,20 @@ export const plan = {
   hash: field(1, text),
   /** The config entry that the plan is valid for. 0: the bootstrap membership. */
   configIndex: field(2, logIndex),
-  /** As it is typed: `replace n3 n4`. */
+  /** The action as the operator types it: `replace n3 n4`. */
   action: field(3, text),
-  /** In order; those already done come first. */
+  /** The steps in order; those already done come first. */
   steps: field(4, list(step)),
-  /** Apart from the other checks, because older programs refuse one that they do not know. See `withAllChecks`. */
+  /** This check travels separately, because older programs refuse a check that they do not know. See `withAllChecks`. */
   settingsCheck: field(5, optional(message(checkFields))),
 };
 
-/** The fields of a step or an outcome that say what it is. */
+/** The fields that describe a step or an outcome in words. */
 export function sentenceFields(said: Worded) {
   return { sentence: said.message, ...withReason(said, 'reason') };
 }
 
-/** The answer to a change, with the check that travels in its plan among the others. */
+/** Returns the answer to a change, with the plan's `settingsCheck` added to its other checks. */
 export function withAllChecks<Answer extends object>(
   answer: Answer & { readonly plan?: Plan; readonly checks?: readonly Check[] },
 ): Answer {

@@ -32,7 +32,7 @@ import { type Check, checkFields } from './admin-plan.ts';
 /** `incoming`, `outgoing`: in a joint phase, voters of the new or the old set only. */
 export const MEMBER_ROLES = ['voter', 'learner', 'incoming', 'outgoing'] as const;
 
-/** `starting`: it waits for an election or has just won one. `repairing`: it takes no part until its log is whole. */
+/** `starting`: the node waits for an election or has just won one. `repairing`: it takes no part until its log is whole. */
 export const NODE_STATES = ['leading', 'following', 'leaderless', 'starting', 'repairing'] as const;
 
 /**
@@ -42,15 +42,15 @@ export const NODE_STATES = ['leading', 'following', 'leaderless', 'starting', 'r
 export const DEPARTURE_STATES = ['serving', 'leaving', 'left'] as const;
 
 /**
- * `joining`: its process has not connected yet. `copying`: it is fetching the log. `caughtUp`: it may be promoted.
+ * `joining`: the node has not connected yet. `copying`: it is fetching the log. `caughtUp`: it may be promoted.
  * `silent`: it has stopped answering. `voting`: it is a voter already.
  */
 export const CATCHUP_STATES = ['joining', 'copying', 'caughtUp', 'silent', 'voting'] as const;
 
-/** One operator at a time: a row of replicated state. */
+/** The operator lock, which admits one operator at a time. It is a row of replicated state. */
 const lock = {
   operationId: field(1, text),
-  /** Who began it: `alice@bastion`. */
+  /** Who began the operation: `alice@bastion`. */
   owner: field(2, text),
   /** The operation, such as `replace n3 n4`. Finishing it, `unlock` or `--steal` releases the lock. */
   action: field(3, text),
@@ -60,24 +60,24 @@ const lock = {
 const member = {
   nodeId: field(1, nodeId),
   role: field(2, word(MEMBER_ROLES)),
-  /** Pinned by the group; null: not yet. */
+  /** The store uuid that the group has pinned; null if none is pinned yet. */
   storeUuid: field(3, orNull(text)),
   raftAddress: field(4, text),
   priority: field(5, integer),
   isDrained: field(6, flag),
   /** A stream to or from the answering node is up. */
   isConnected: field(7, flag),
-  /** Leader only: heard within an election timeout. */
+  /** Whether the member was heard within an election timeout. Only the leader reports this. */
   isLive: field(8, orNull(flag)),
   matchIndex: field(9, orNull(logIndex)),
   lagBytes: field(10, orNull(u64)),
   /** A learner whose process has not used its token yet. */
   isJoining: field(11, flag),
-  /** As recorded, or else as last reported to the answering node. Empty if none is set; null if unknown. */
+  /** The zone as recorded, or else as last reported to the answering node. Empty if none is set; null if unknown. */
   zone: field(12, orNull(text)),
-  /** Likewise; absent if none is set or known. */
+  /** The region, from the same source as `zone`; absent if none is set or known. */
   region: field(13, optional(text)),
-  /** Absent unless it is one. Its role is `learner`. */
+  /** Absent unless the member is a standby. A standby's role is `learner`. */
   isStandby: field(14, optional(flag)),
 };
 
@@ -117,7 +117,7 @@ const departure = {
 
 const knownNameServer = {
   ...nameServerPlace,
-  /** It has taken the node's last registration. */
+  /** Whether the name server accepted the node's last registration. */
   isReached: field(3, flag),
 };
 
@@ -126,7 +126,7 @@ export const nodeHealth = {
   nodeId: field(1, nodeId),
   storeUuid: field(2, text),
   version: field(3, text),
-  /** The highest feature level that its program supports. */
+  /** The highest feature level that the node's program supports. */
   featureLevelMax: field(4, u32),
   state: field(5, word(NODE_STATES)),
   uptimeMs: field(6, u64),
@@ -148,26 +148,26 @@ export const nodeHealth = {
   repair: field(21, text),
   /** null: never, or not known. */
   scrubFinishedAtMs: field(22, orNull(u64)),
-  /** Which peers refuse it, and why; empty if none does. */
+  /** Which peers refuse this node, and why; empty if none does. */
   refused: field(23, text),
-  /** Its configured failure domain; empty if none is set. */
+  /** The node's configured failure domain; empty if none is set. */
   zone: field(24, text),
   /** How often this directory has been opened; 0 from older versions. */
   bootCount: field(25, u64),
   /** null from older versions. */
   departure: field(26, orNull(message(departure))),
-  /** As in the status of a node. */
+  /** What other machines can do without credentials; the same field as in a node's status. */
   exposure: field(27, optional(text)),
   exposureReason: field(29, failureReason),
-  /** Its wall clock, without a jump that it has not accepted yet; absent from older versions. */
+  /** The node's wall clock, without any jump that it has not accepted yet; absent from older versions. */
   steadyMs: field(28, optional(u64)),
   /** Absent from older versions. */
   security: field(35, optional(message(securityReport))),
-  /** As in the status of a node. */
+  /** The same field as `nameConflict` in a node's status. */
   nameConflict: field(40, optional(message(nameConflict))),
-  /** Its configured region; absent if none is set. */
+  /** The node's configured region; absent if none is set. */
   region: field(50, optional(text)),
-  /** Its values of the settings that the cluster has not recorded; absent from older versions. */
+  /** The node's values of the settings that the cluster has not recorded; absent from older versions. */
   unrecorded: field(80, optional(message({ settings: field(1, list(settingRow)) }))),
   /** Absent from older versions. */
   nameServers: field(81, optional(message({ all: field(1, list(knownNameServer)) }))),
@@ -179,10 +179,10 @@ const memberHealth = {
   health: field(2, orNull(message(nodeHealth))),
   /** Why there is no answer. */
   silence: field(3, text),
-  /** Its clock minus the leader's, corrected by half the round trip. */
+  /** The member's clock minus the leader's, corrected by half the round trip. */
   clockSkewMs: field(4, orNull(decimal)),
   roundTripMs: field(5, orNull(decimal)),
-  /** It is silent because it repairs its log before it starts. */
+  /** The member is silent because it is repairing its log before it starts. */
   isUnderRepair: field(6, optional(flag)),
   silenceReason: field(7, failureReason),
 };
@@ -191,7 +191,7 @@ const memberHealth = {
 export const checkReport = {
   checks: field(1, list(checkFields)),
   members: field(2, list(memberHealth)),
-  /** Apart from the others, because older programs refuse a report with checks they do not know. */
+  /** These checks travel separately, because older programs refuse a report with checks that they do not know. */
   consumerChecks: field(3, list(checkFields)),
   /** Separate for the same reason; absent from older versions. */
   securityCheck: field(8, optional(message(checkFields))),
@@ -207,7 +207,7 @@ export const checkReport = {
   settingsCheck: field(80, optional(message(checkFields))),
   /** Separate for the same reason; absent once the cluster has chosen. */
   repeatsCheck: field(87, optional(message(checkFields))),
-  /** Separate for the same reason: about what a disaster needs. Absent if nothing is prepared for one. */
+  /** Checks of what a disaster needs, separate for the same reason. Absent if nothing is prepared for one. */
   preparations: field(88, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent in a group without locations. */
   sites: field(50, optional(message({ checks: field(1, list(checkFields)) }))),
@@ -215,9 +215,9 @@ export const checkReport = {
 
 /** One line of the audit trail, kept in the log and in derived state. */
 const event = {
-  /** 1, 2, ... without gaps. */
+  /** The event's number: 1, 2, ... without gaps. */
   sequence: field(1, u64),
-  /** The index of the entry that carries it. */
+  /** The index of the entry that carries the event. */
   logIndex: field(2, logIndex),
   atMs: field(3, u64),
   actor: field(4, text),
@@ -227,7 +227,7 @@ const event = {
   phase: field(6, text),
   /** Empty when there was no plan. */
   planHash: field(7, text),
-  /** In force when it was written. */
+  /** The config entry in force when the event was written. */
   configIndex: field(8, logIndex),
   /** Allowances that were used, addresses, the former holder of the lock. */
   details: field(9, text),
@@ -236,7 +236,7 @@ const event = {
 };
 
 export const eventsReport = {
-  /** Ascending by sequence. */
+  /** The events in ascending order of sequence. */
   events: field(1, list(event)),
   /** The sequence of the newest event; to follow, ask for those after it. */
   lastSequence: field(2, u64),
@@ -248,16 +248,16 @@ export const catchupReport = {
   lagBytes: field(3, u64),
   /** Size of the leader's log. */
   logBytes: field(4, u64),
-  /** Over the last seconds; null before two observations. */
+  /** The copy rate over the last seconds; null before two observations. */
   bytesPerSecond: field(5, orNull(decimal)),
-  /** At this rate; null when unknown, or it falls behind. */
+  /** Time left at this rate; null if unknown, or if the node is falling behind. */
   remainingMs: field(6, orNull(u64)),
 };
 
 export const featuresReport = {
-  /** In force in the group. */
+  /** The feature level in force in the group. */
   level: field(1, u32),
-  /** What all members that answer support. */
+  /** The highest level that all answering members support. */
   levelMax: field(2, u32),
   nodes: field(
     3,

@@ -45,7 +45,7 @@ const members = defineRequest('members', 10, {
   answer: answerWith('members', 10, 'report', membersReport),
   routeBy: 'namedGroup',
 });
-/** About the asked node only. */
+/** Reports the health of the asked node only. */
 const health = defineRequest('health', 11, {
   needs: [onCluster('get')],
   fields: {},
@@ -81,11 +81,14 @@ const features = defineRequest('features', 15, {
 const QUESTIONS = [members, health, check, events, catchup, features] as const;
 
 const options = {
-  /** The name that the caller gives for itself. It owns the lock, which tells apart operators who share a user: `alice@bastion`. */
+  /**
+   * The name that the caller gives itself: `alice@bastion`. This name owns the lock, so operators who share a user
+   * are told apart.
+   */
   actor: field(1, text),
   /** Answers the plan and all checks, and changes nothing. */
   dryRun: field(2, flag),
-  /** Refuse unless this config entry is in force. null: whichever is. */
+  /** Refuse unless this config entry is in force. null: any. */
   ifConfig: field(3, orNull(logIndex)),
   /** Refuse unless the plan would have this hash. null: any. */
   ifPlan: field(4, orNull(text)),
@@ -116,7 +119,7 @@ export type AdminResponse = AnswerOf<Form>;
 export type ChangedResponse = MessageOf<typeof changed>;
 export type JoinTicket = ValueOf<typeof ticket>;
 export type JoinGrant = ValueOf<typeof grant>;
-/** By kind of request. */
+/** The declaration of each request, by kind. */
 export type AdminForms = { readonly [F in Form as F['kind']]: F };
 
 const envelope = {
@@ -126,7 +129,7 @@ const envelope = {
   hops: field(2, u32),
   /** Answer from what the asked node knows, leader or not: `members`, `events`, `features`, `catchup`. */
   stale: field(3, flag),
-  /** Only for changes. */
+  /** Only changes use these options. */
   options: field(4, { ...message(options), absent: NO_OPTIONS }),
 };
 

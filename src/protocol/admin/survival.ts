@@ -31,7 +31,7 @@ export interface Risk {
 }
 
 export interface Survival {
-  /** Any one of this kind, or of a smaller kind, can be lost at no cost. null: not even any node. */
+  /** Any one domain of this kind, or of a smaller kind, can be lost at no cost. null: not even one node. */
   readonly survives: FailureDomain | null;
   /** The losses that cost something. Where a zone and a region have the same voters, the region is named. */
   readonly risks: readonly Risk[];

@@ -88,7 +88,7 @@ function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | nu
 /** The compressed bodies of one answer. */
 export interface Expansion {
   readonly bodies: readonly Uint8Array[];
-  /** For all of them together, unless the first alone is larger. */
+  /** The size limit for all bodies together, unless the first alone is larger. */
   readonly roomBytes: number;
   /** A larger body is compressed again, as gzip. */
   readonly plainSizeBytesMax: number;
@@ -102,7 +102,7 @@ export interface ExpandedBody {
 export interface ExpansionTime {
   /** Checked between two bodies. */
   readonly isLate?: () => boolean;
-  /** For one body in Zstandard; the work on the others is bounded by their size. */
+  /** Timeout for one Zstandard body. The work on other formats is bounded by their size. */
   readonly timeoutMs?: number;
 }
 

@@ -2,7 +2,7 @@
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 
-/** Each costs time however little it holds. A writer that ends a frame every 8 KiB stays within it. */
+/** Each frame costs time, however little it holds. A writer that ends a frame every 8 KiB stays within this limit. */
 export const FRAME_COUNT_MAX = 1_024;
 
 /** Little-endian; the lowest four bits are free. Then the size of the rest, as u32. */

@@ -24,7 +24,7 @@ const MATCH_SIZE_BYTES_MIN = 4;
 /** The most bytes that one byte of a block can expand to. */
 const RATIO_MAX = 255;
 
-/** @throws CorruptionError also when it grows beyond `sizeBytesMax` */
+/** @throws CorruptionError if the body is invalid, or grows beyond `sizeBytesMax` */
 export function expandLz4Frames(body: Uint8Array, sizeBytesMax: number): Uint8Array {
   const out = Buffer.allocUnsafe(Math.min(sizeBytesMax, body.length * RATIO_MAX));
   let size = 0;

@@ -12,7 +12,7 @@ import { forEachFrame } from './frame-sequence.ts';
 
 export const ZSTD_MAGIC = [0x28, 0xb5, 0x2f, 0xfd] as const;
 
-/** What decoders have to support at least; encoders stay below unless they are told not to. */
+/** The smallest window that decoders must support. Encoders stay below it unless told otherwise. */
 export const WINDOW_BYTES_MAX = 8 * MIB;
 /** An 8 MiB body with the largest window needs half of this. */
 const MOVED_BYTES_MAX = GIB;
@@ -23,10 +23,10 @@ const BLOCK_HEADER_SIZE_BYTES = 3;
 const REPEATED_BYTE = 1;
 
 type Decoder = (frame: Uint8Array, options: { readonly maxOutputLength: number }) => Uint8Array;
-/** Since Node 22.15. */
+/** Node has this decoder since version 22.15. */
 const nodeDecoder: Decoder | undefined = Reflect.get(zlib, 'zstdDecompressSync');
 
-/** @throws CorruptionError also when it grows beyond `sizeBytesMax` */
+/** @throws CorruptionError if the body is invalid, or grows beyond `sizeBytesMax` */
 export function expandZstdFrames(
   body: Uint8Array,
   sizeBytesMax: number,
@@ -92,7 +92,7 @@ function measured(frame: Uint8Array): Measures {
     const checksumBytes = (descriptor & 4) === 0 ? 0 : 4;
     return { windowBytes, blockCount, sizeBytes: end + checksumBytes };
   } catch (error) {
-    // A read beyond the end.
+    // A RangeError means a read beyond the end.
     if (error instanceof RangeError) throw broken('its end is missing');
     throw error;
   }

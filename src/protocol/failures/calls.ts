@@ -56,7 +56,7 @@ export const CALLS = {
     'timeout',
     'No answer to {request} within {timeoutMs} ms after {attemptCount} attempts',
   ],
-  /** This and the next have the class of their attempts if none of those timed out. */
+  /** If none of the attempts timed out, this failure and the next take the class of their attempts. */
   attemptsFailed: [
     'timeout',
     'No answer to {request} within {timeoutMs} ms after {attemptCount} attempts; {attempts}',

@@ -157,7 +157,7 @@ export function quotedReason({ values }: FailureReason, name: string): FailureRe
   return code === undefined ? null : { code, values: others };
 }
 
-/** For the options of an error: `new BrokerError('busy', report, because('starting'))`. */
+/** Builds the options of an error: `new BrokerError('busy', report, because('starting'))`. */
 export function because(code: NodeState): { readonly reason: FailureReason } {
   return { reason: { code, values: {} } };
 }

@@ -142,7 +142,7 @@ export const TOPICS = {
     'busy',
     'Queue {queueId} of topic "{topic}" is moving to another broker group. Try again in a moment.',
   ],
-  /** It has the class of `why`, unless that is `topicNotFound`. */
+  /** This failure takes the class of `why`, unless that class is `topicNotFound`. */
   resetNeedsGroup: [
     'busy',
     'The reset needs broker group {brokerGroup}, which has messages of the queue: {why}',

@@ -112,7 +112,7 @@ export interface Subscription {
   readonly fifo: boolean | null;
   readonly receiveBatchSize: number | null;
   readonly longPollingTimeout: WireTime | null;
-  /** For consumers of lite topics. */
+  /** Applies to consumers of lite topics. */
   readonly liteSubscriptionQuota?: number | null;
   readonly maxLiteTopicSize?: number | null;
 }

@@ -1,6 +1,6 @@
 /**
  * The header of a command in the log: magic, size, checksum of the body, and the feature level that it takes
- * to read it (docs/format/records.md). A program that supports less knows so before it reads the body.
+ * to read it (docs/format/records.md). An older program sees the level before it reads the body.
  */
 import { crc32 } from '../../base/crc32.ts';
 import { CorruptionError } from '../../base/errors.ts';
@@ -38,9 +38,9 @@ export function commandLevelAt(view: DataView, at: number): number {
 }
 
 /**
- * @returns where the body ends, which begins behind the header
- * @throws CorruptionError when header and body do not fit
- * @throws NewerRecord when it takes more than `levelMax`
+ * @returns the end of the body, which follows the header
+ * @throws CorruptionError when header and body do not match
+ * @throws NewerRecord when the command needs a level above `levelMax`
  */
 export function checkedCommandEnd(record: Buffer, view: DataView, at: number, levelMax: number) {
   const end = at + commandSizeBytesAt(view, at);
@@ -54,7 +54,7 @@ export function checkedCommandEnd(record: Buffer, view: DataView, at: number, le
 /** Covers the level too. At the first level it equals the plain CRC of the body. */
 function crcOf(bytes: Uint8Array, at: number, end: number, level: number): number {
   const from = bytes.byteOffset + at + COMMAND_HEADER_SIZE_BYTES;
-  // No Buffer: making one costs more than the checksum of a small record.
+  // This avoids a Buffer, which costs more to create than the checksum of a small record.
   const body = new Uint8Array(bytes.buffer, from, end - at - COMMAND_HEADER_SIZE_BYTES);
   return crc32(body, (level - 1) >>> 0);
 }

@@ -115,7 +115,7 @@ export type EntryResult =
   | { readonly kind: 'entry'; readonly header: EntryHeader }
   | { readonly kind: EntryProblem };
 
-/** @returns the whole entry; of a filler the header only. */
+/** @returns the whole entry, or only the header of a filler. */
 export function encodeEntry(fields: EntryFields, payload: Uint8Array): Uint8Array {
   assert(payload.length === fields.payloadSizeBytes, 'the payload has the stated size');
   const bytes = new Uint8Array(storedSizeBytes(fields));
@@ -169,7 +169,10 @@ export function headerCrcOf(bytes: Uint8Array): number {
   return u32At(bytes, HEADER_CRC_AT);
 }
 
-/** Continues a checksum over whole entries that are known to be good. The header of a single large one spares it from reading the payload. */
+/**
+ * Continues a checksum over whole entries that are known to be good. For a single large entry, it uses the payload CRC
+ * from the header instead of reading the payload.
+ */
 export function crcOverEntries(bytes: Uint8Array, seed: number): number {
   if (bytes.length <= READ_WHOLE_SIZE_BYTES_MAX || u32At(bytes, TOTAL_SIZE_AT) !== bytes.length)
     return crc32OfRange(bytes, 0, bytes.length, seed);
@@ -255,7 +258,7 @@ export function payloadProblem(
   return null;
 }
 
-/** Within the bytes. A DataView for each header would cost more than all its checks. */
+/** The word must lie within the bytes. A DataView for each header would cost more than all its checks. */
 function wordAt(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0

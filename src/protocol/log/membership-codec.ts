@@ -31,7 +31,7 @@ const PLAIN_FORMAT = 1;
 /** Written only for a membership that needs it: programs below feature level 3 refuse it. */
 const SITES_FORMAT = 2;
 const SITE_KINDS = ['zone', 'region'] as const;
-/** Above the largest membership that makes sense; what is larger is not even parsed. */
+/** Exceeds the largest valid membership. A larger payload is not even parsed. */
 export const MEMBERSHIP_SIZE_BYTES_MAX = 128 * KIB;
 
 export type DecodedMembership =
@@ -49,7 +49,7 @@ export interface EntryBytes {
   readonly bytes: Uint8Array;
 }
 
-/** Absent is the default: a field that has it is not written. */
+/** A field that has its default value is not written. */
 interface WireMember {
   readonly nodeId: string;
   readonly storeUuid?: string;
@@ -116,7 +116,7 @@ export function decodeMembership(bytes: Uint8Array): DecodedMembership {
     const membership = membershipOf(wire);
     const problem = problemOf(membership);
     if (problem !== null) return wrong(problem);
-    // Unknown fields, another order, a default spelled out: not what we would write again.
+    // Unknown fields, another order or an explicit default are not canonical: encoding again would give other bytes.
     const isCanonical = Buffer.compare(encode(membership), bytes) === 0;
     return isCanonical ? { kind: 'membership', membership } : wrong('it is not canonical');
   } catch (error) {

@@ -52,7 +52,7 @@ export function formatHostAddress({ ip, port }: HostAddress): string {
   return `[${formatIpv6(ip)}]:${port}`;
 }
 
-/** Four decimal numbers. By hand, because the leader does it for every message. */
+/** Parses four decimal numbers by hand, because the leader does this for every message. */
 function parseIpv4(text: string): Uint8Array | null {
   const ip = new Uint8Array(IPV4_SIZE_BYTES);
   let part = 0;
@@ -93,7 +93,7 @@ function parseIpv6(text: string): Uint8Array | null {
   return ip;
 }
 
-/** `::ffff:10.0.0.1` as `::ffff:a00:1`; null when the dotted tail is wrong. */
+/** Rewrites `::ffff:10.0.0.1` as `::ffff:a00:1`; returns null if the dotted tail is invalid. */
 function expandDottedTail(text: string): string | null {
   if (!text.includes('.')) return text;
   const at = text.lastIndexOf(':') + 1;

@@ -12,7 +12,7 @@ export function javaHashCode(text: string): number {
   return hash;
 }
 
-/** 0 without a tag, as RocketMQ's tagsString2tagsCode. */
+/** Returns 0 without a tag, as RocketMQ's tagsString2tagsCode does. */
 export function tagsCodeOf(tag: string | null): number {
   return tag === null ? 0 : javaHashCode(tag);
 }

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.ts';
 import { javaHashCode } from './java-hash.ts';
 
-/** A message without a message group. */
+/** The order key of a message without a message group. */
 export const NO_ORDER = 0;
 /** Reserved: in a consume queue unit, this value is the sign extension of a negative tags code. */
 const SIGN = 0xffff_ffff;

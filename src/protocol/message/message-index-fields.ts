@@ -45,7 +45,7 @@ export interface MessageIndexFields {
   /** Where the value of the property lies in the bytes; null without it. */
   readonly id: ByteRange | null;
   readonly keys: ByteRange | null;
-  /** The key of its message group, or the number of its lite topic; 0 if it has neither. */
+  /** The key of the message's message group, or the number of its lite topic; 0 if it has neither. */
   readonly orderKey: number;
 }
 

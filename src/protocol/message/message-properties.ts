@@ -21,15 +21,15 @@ export const MESSAGE_PROPERTY = {
   bornTimestampMs: 'BORN_TIMESTAMP',
   traceContext: 'TRACE_CONTEXT',
   messageType: 'MSG_TYPE',
-  /** Consumers get the highest first. */
+  /** Consumers get the highest priority first. */
   priority: '_SYS_MSG_PRIORITY_',
   /** A delay level of RocketMQ. */
   delayLevel: 'DELAY',
-  /** Relative to the send. */
+  /** The delay, relative to the send. */
   delayMs: 'TIMER_DELAY_MS',
-  /** ms since 1970. */
+  /** The delivery time in ms since 1970. */
   deliverAtMs: 'TIMER_DELIVER_MS',
-  /** `true`: it was sent in a transaction. */
+  /** `true` if the message was sent in a transaction. */
   transactional: 'TRAN_MSG',
   /** The producer group that answers transaction checks. */
   producerGroup: 'PGROUP',
@@ -39,12 +39,12 @@ export const MESSAGE_PROPERTY = {
    */
   liteTopic: 'REAL_TOPIC',
   liteOrderKey: 'REAL_QID',
-  /** For request-reply: the client that waits, its correlation id, its timeout in ms, and its cluster. */
+  /** Request-reply properties: the client that waits, its correlation id, its timeout in ms, and its cluster. */
   replyToClient: 'REPLY_TO_CLIENT',
   correlationId: 'CORRELATION_ID',
   replyTtlMs: 'TTL',
   cluster: 'CLUSTER',
-  /** On a copy in a retry topic: topic and id of the original message. */
+  /** Topic and id of the original message, set on a copy in a retry topic. */
   retryTopic: 'RETRY_TOPIC',
   originMessageId: 'ORIGIN_MESSAGE_ID',
   /** Which record was copied (broker/group/pull/retry-copy.ts). Reuses a name that RocketMQ reserves. */
@@ -69,9 +69,9 @@ export const MESSAGE_GROUP_PROPERTY = '__SHARDINGKEY';
 export const FIFO_TYPE = 'FIFO';
 /** The message type of a message in a lite topic. */
 export const LITE_TYPE = 'LITE';
-/** Consumers see it: the id that the producer got for its transaction. */
+/** The id that the producer got for its transaction. Consumers see this property. */
 export const TRANSACTION_ID_PROPERTY = '__transactionId__';
-/** Which check it is, from 1. A user property of the check and of the message committed after it, as in RocketMQ. */
+/** The number of the check, from 1. It is a user property of the check and of the message committed after it, as in RocketMQ. */
 export const CHECK_TIMES_PROPERTY = 'TRANSACTION_CHECK_TIMES';
 /** Names the light message queues of RocketMQ that are to get the message too. */
 export const LMQ_PROPERTY = 'INNER_MULTI_DISPATCH';

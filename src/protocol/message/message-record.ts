@@ -76,11 +76,11 @@ export const MESSAGE_RECORD_LIMITS = {
 
 /** Bits of SYSFLAG that this store gives a meaning to. */
 export const SYS_FLAG = {
-  /** The body is compressed: as gzip by clients of RocketMQ 5, else as zlib or as the next two say. */
+  /** The body is compressed: as gzip by RocketMQ 5 clients, otherwise as zlib unless one of the next two bits is set. */
   bodyCompressed: 1 << 0,
   bodyIsLz4: 1 << 8,
   bodyIsZstd: 1 << 9,
-  /** It is in no queue: RocketMQ's bit of a prepared transaction; ours for every held message. */
+  /** The message is in no queue. RocketMQ sets this bit for a prepared transaction; mq-raft sets it for every held message. */
   held: 1 << 2,
   bornHostIpv6: 1 << 4,
   storeHostIpv6: 1 << 5,
@@ -102,7 +102,7 @@ export interface StoredMessage {
   readonly storeTimestampMs: number;
   readonly storeHost: string;
   readonly reconsumeTimes: number;
-  /** After decoding: a view into the record. */
+  /** After decoding, the body is a view into the record. */
   readonly body: Uint8Array;
   readonly properties: ReadonlyMap<string, string>;
 }
@@ -148,7 +148,7 @@ export interface RecordForm {
 
 const texts = new ByteBuilder();
 
-/** @throws InvariantError as above */
+/** @throws InvariantError when the message breaks a limit */
 export function recordFormOf(message: StoredMessage): RecordForm {
   const topicSizeBytes = texts.clear().text(message.topic).length;
   writeProperties(texts, message.properties);

@@ -11,13 +11,13 @@ export const MESSAGE_TYPES = {
 
 export type MessageType = keyof typeof MESSAGE_TYPES;
 
-/** In a choice of types: all of them, also those to come. The protocol's "unspecified". */
+/** In a choice of types, this value selects all of them, including future ones. The protocol calls it "unspecified". */
 export const ANY_TYPE = 0;
 
 /** What a topic accepts if no types were chosen. */
 export const EVERY_TYPE: readonly number[] = Object.values(MESSAGE_TYPES);
 
-/** The number itself for a type of a later version. */
+/** Returns the number itself for a type of a later version. */
 export function messageTypeName(type: number): string {
   const found = Object.entries(MESSAGE_TYPES).find(([, number]) => number === type);
   return found?.[0] ?? String(type);

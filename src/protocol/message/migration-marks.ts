@@ -17,7 +17,7 @@ export interface SourcePlace {
   readonly sourceOffset: number;
 }
 
-/** The store time tells a message from one that RocketMQ has stored at its offset after a crash. */
+/** The store time tells a message apart from another that RocketMQ stored at the same offset after a crash. */
 export type Source = SourcePlace & { readonly sourceStoredAtMs: number };
 
 type StoredHere = Pick<StoredMessage, 'topic' | 'storeTimestampMs'>;
@@ -35,7 +35,7 @@ export function importMarkOf({ topic, storeTimestampMs }: StoredHere, from: Sour
   return `import ${sealOf(topic, storeTimestampMs)} ${sourceQueueId} ${sourceOffset} ${sourceStoredAtMs} ${source}`;
 }
 
-/** For a message of mq-raft. null: it was first stored here, or a version up to 0.3.0 imported it. */
+/** Where a message of mq-raft was imported from; null if it was first stored here, or a version up to 0.3.0 imported it. */
 export function sourcePlaceOf(message: StoredHere & WithProperties): Source | null {
   const mark = IMPORT_MARK.exec(message.properties.get(MIGRATION_PROPERTY) ?? '');
   if (mark === null || mark[1] !== sealOf(message.topic, message.storeTimestampMs)) return null;
@@ -52,7 +52,7 @@ export function exportMarkOf({ topic, bornTimestampMs }: SentThere, note: string
   return `export ${sealOf(topic, bornTimestampMs)} ${note}`;
 }
 
-/** For a message of RocketMQ. @returns the note of its mark; null if it was not exported from mq-raft */
+/** Reads the mark of a RocketMQ message. @returns the mark's note; null if the message was not exported from mq-raft */
 export function exportNoteOf(message: SentThere & WithProperties): string | null {
   const mark = message.properties.get(MIGRATION_PROPERTY);
   if (mark === undefined) return null;

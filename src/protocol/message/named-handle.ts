@@ -22,7 +22,7 @@ export function readHandle(text: string, groups: readonly string[]): NamedHandle
 
 const NUMBER_MARK = '.#';
 
-/** For classic clients, which have room only for the broker group's number: `HANDLE.#NUMBER`. 0 leaves it bare. */
+/** Builds `HANDLE.#NUMBER` for classic clients, which have room only for the broker group's number. 0 leaves the handle bare. */
 export function numberedHandle(handle: string, groupNumber: number): string {
   return groupNumber === 0 ? handle : `${handle}${NUMBER_MARK}${groupNumber}`;
 }
@@ -31,7 +31,7 @@ export function isNumberedHandle(text: string): boolean {
   return text.includes(NUMBER_MARK);
 }
 
-/** The handle is bare. The number is 0 if the text has none. */
+/** Returns the bare handle and the group's number, which is 0 if the text has none. */
 export function readNumberedHandle(text: string): { handle: string; groupNumber: number } {
   const [, handle = '', digits = '0'] = /^([^.]*)(?:\.#(\d{1,4})$)?/.exec(text) ?? [];
   return { handle, groupNumber: Number(digits) };

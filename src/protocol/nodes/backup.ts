@@ -67,7 +67,7 @@ const mark = wireMessage({
 );
 
 const begin = wireMessage({
-  /** Identifies the backup. The node keeps what it needs for a bounded time. */
+  /** Identifies the backup. The node keeps what the backup needs for a bounded time. */
   holder: field(1, shortText),
   /** The first entry that is still wanted; 0: the log start of the node's newest snapshot. */
   firstIndex: field(2, u64),
@@ -106,7 +106,7 @@ const entriesPull = wireMessage({
   bytesPerSecond: field(5, u64),
 }).checked(requireEntryRange);
 
-/** Has its own CRC, so that damage in transit is found before anything is written. */
+/** A chunk has its own CRC, so that damage in transit is found before anything is written. */
 const chunk = wireMessage({ bytes: field(1, body), crc: field(2, fixed32) }).mapped<Uint8Array>(
   (bytes) => ({ bytes, crc: crc32(bytes) }),
   ({ bytes, crc }) => {
@@ -137,7 +137,7 @@ export class BackupNodeFailure extends Error {
   }
 }
 
-/** One serving node, as a backup sees it. All reject with {@link BackupNodeFailure}. */
+/** One serving node, as a backup sees it. All methods reject with {@link BackupNodeFailure}. */
 export interface BackupNode {
   readonly name: string;
   mark(signal: AbortSignal): Promise<BackupMark>;

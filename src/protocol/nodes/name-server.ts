@@ -44,7 +44,10 @@ export type ClaimRefusal = 'lowerTerm' | 'sameTerm';
 export type RegisterOutcome =
   /** `rivals`: cluster ids that are refused under the same broker name. */
   | { readonly kind: 'recorded'; readonly rivals?: readonly string[] }
-  /** `served`: the cluster id that counts under this broker name; null: none. `isReplaced`: it is refused for good. */
+  /**
+   * `served`: the cluster id that counts under this broker name; null: none. `isReplaced`: the caller's history is refused
+   * for good.
+   */
   | { readonly kind: 'historyRefused'; readonly served: string | null; readonly isReplaced?: true }
   | {
       readonly kind: 'claimRefused';
@@ -128,15 +131,15 @@ const addresses: FieldType<RegisteredAddresses> = {
 /** What clients of RocketMQ 4 are told about a node. */
 const classicPort = wireMessage({
   address: field(1, text),
-  /** One for each topic of the registration, in the same order. */
+  /** One count for each topic of the registration, in the same order. */
   queueCounts: field(2, u32List),
   /** RocketMQ's permission bits, in the same order. */
   permissions: field(3, u32List),
   /** The first message to a topic creates it. */
   createsTopics: field(4, flag),
-  /** The broker names under which it lists fixed topics, each with the positions of those topics. */
+  /** The broker names under which the node lists fixed topics, each with the positions of those topics. */
   homes: field(5, optional(list({ name: field(1, text), positions: field(2, u32List) }))),
-  /** Clients in this zone are told the node as the first slave. */
+  /** Clients in this zone get this node as the first slave. */
   zone: field(9, optional(text)),
 }).checked(({ address, homes = [], zone = '' }) => {
   requireLength(zone, 'zone', 0);
@@ -184,7 +187,7 @@ const registration = wireMessage({
   classic: field(11, optional(classicPort)),
   /** Absent: a broker before 0.3.0. */
   standing: field(12, standing),
-  /** Absent: it knows of no other group or history. */
+  /** Absent if the node knows of no other group or history. */
   roster: field(20, optional(roster)),
 }).checked((node) => {
   checkNode(node);
@@ -276,7 +279,7 @@ const groupRoute = wireMessage({
   master: field(3, master),
   claimTerm: field(4, term),
   topicsVersion: field(5, u64),
-  /** Empty: only the rosters of other groups name it. */
+  /** Empty if the group is known only from the rosters of other groups. */
   nodes: field(6, listOf(registeredNode)),
   isRetired: field(20, optional(flag)),
 });

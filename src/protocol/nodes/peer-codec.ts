@@ -38,7 +38,7 @@ export interface PeerIdentity {
   readonly bootCount: number;
   /** The ids of this start of the store and of the latest earlier ones, newest first. */
   readonly bootIds: readonly string[];
-  /** Durable at the sender, as is `last`. No promise of an earlier start exceeds them. */
+  /** `term` and `last` are durable at the sender. No promise of an earlier start exceeds them. */
   readonly term: Term;
   readonly last: EntryId;
   readonly segmentSizeBytes: number;

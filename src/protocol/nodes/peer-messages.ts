@@ -21,7 +21,7 @@ import {
 } from '../wire/record-fields.ts';
 import { InvalidValue, requireValid, shortText, wireMessage } from './define-method.ts';
 
-/** In the encoding of a config entry. */
+/** A membership, encoded as in a config entry. */
 export const membership: FieldType<Membership> = {
   name: 'membership',
   wireType: body.wireType,

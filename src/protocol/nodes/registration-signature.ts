@@ -18,7 +18,7 @@ export function signRegistration(key: Uint8Array, request: Registration | Unregi
   return createHmac('sha256', key).update(JSON.stringify(covered)).digest('hex');
 }
 
-/** By header. The roster has one of its own, because older name servers do not see that field. */
+/** The signatures by header name. The roster has its own signature, because older name servers do not see that field. */
 export function signaturesOf(
   key: Uint8Array,
   request: Registration | Unregistration,

@@ -33,7 +33,7 @@ export interface OfferedSnapshot {
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
   readonly logStart: { readonly index: LogIndex; readonly offset: PhysicalOffset };
-  /** In hex digits. */
+  /** The hash in hex digits. */
   readonly sha256: string;
   readonly chunkCount: number;
 }
@@ -91,7 +91,7 @@ const offer = wireMessage({
   snapshot: field(3, snapshotFile),
   /** The base of the caller's log. */
   base: field(4, logBase),
-  /** Absent from 0.2.0, which exits if two reads at once find its file damaged. */
+  /** Version 0.2.0 omits this field. That version exits if two concurrent reads find its file damaged. */
   mayReadAhead: field(5, optional(flag)),
 });
 

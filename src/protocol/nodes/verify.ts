@@ -29,13 +29,13 @@ const run = wireMessage({
   /** null: no limit. */
   bytesPerSecond: field(1, zeroAsNull(u64)),
   skipsDerived: field(2, flag),
-  /** Must be applied before anything is compared. */
+  /** The node must apply this index before anything is compared. */
   checkpointIndex: field(3, zeroAsNull(logIndex)),
 });
 
 const verifyProgress = wireMessage({
   phase: field(1, word(VERIFY_PHASES)),
-  /** Bytes, or rows. */
+  /** Progress in bytes or rows. */
   done: field(2, u64),
   /** null: not known. */
   total: field(3, zeroAsNull(u64)),
@@ -50,13 +50,13 @@ const nodeStanding = wireMessage({
 
 const verifiedLog = wireMessage({
   firstIndex: field(1, logIndex),
-  /** All entries up to it are good. */
+  /** All entries up to this index are good. */
   goodIndex: field(2, logIndex),
   lastIndex: field(3, logIndex),
   readBytes: field(4, u64),
   isFromDevice: field(5, flag),
   damageCount: field(6, u64),
-  /** Describes the first few. */
+  /** Descriptions of the first few damages. */
   damages: field(7, listOf(text)),
 });
 

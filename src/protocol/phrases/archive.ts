@@ -1,4 +1,4 @@
-/** About the archive, for `status`, `check` and the page. */
+/** Phrases about the archive, for `status`, `check` and the page. */
 export const ARCHIVE = {
   archiveLag: '{url} is {seconds} s and {entries} entries behind',
   archiverSilent: 'no archiver of {url} has reported for {seconds} s; {entries} entries wait',

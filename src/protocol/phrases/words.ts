@@ -1,4 +1,4 @@
-/** Phrases for single words and joints. phrases.ts explains the form. */
+/** Phrases for single words and list separators. phrases.ts explains the form. */
 export const WORDS = {
   nobody: 'nobody',
   none: 'none',

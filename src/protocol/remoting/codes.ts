@@ -58,7 +58,7 @@ export const REQUEST_CODE = {
   sendBatchMessage: 320,
   sendReply: 324,
   sendReplyV2: 325,
-  /** From the broker to its clients. */
+  /** This request goes from the broker to its clients. */
   pushReply: 326,
   getAllProducers: 328,
   getTopicsOfGroup: 343,

@@ -22,7 +22,7 @@ export const HEADER_AT = SIZE_SIZE_BYTES + HEADER_SIZE_SIZE_BYTES;
 const HEADER_SIZE_MASK = 0xff_ffff;
 const HEADER_FORM_SHIFT = 24;
 
-/** By the number in a frame. */
+/** Header forms, indexed by their number in a frame. */
 const HEADER_FORMS = ['json', 'binary'] as const;
 export type HeaderForm = (typeof HEADER_FORMS)[number];
 
@@ -82,13 +82,13 @@ export class FrameReader {
 
   /**
    * Bodies are views of the pieces.
-   * @throws CorruptionError when this is no frame, or too large a one: nothing that follows can be read
+   * @throws CorruptionError when the bytes are not a frame, or the frame is too large: nothing that follows can be read
    */
   push(bytes: Buffer): readonly Frame[] {
     return this.#splitter.push(bytes).map(decodeFrame);
   }
 
-  /** As `push`, without decoding. */
+  /** Like `push`, but without decoding. */
   split(bytes: Buffer): readonly FrameRange[] {
     return this.#splitter.spans(bytes);
   }

@@ -12,7 +12,7 @@ const INT_MAX = 2 ** 31 - 1;
 
 const TAIL = Buffer.from(',"serializeTypeCurrentRPC":"JSON","version":');
 
-/** By hand, because every answer passes here and `JSON.stringify` takes several times as long. */
+/** Writes the JSON by hand, because every answer passes here and `JSON.stringify` takes several times as long. */
 export function writeJsonHeader(target: ByteBuilder, header: FrameHeader): void {
   const { code, opaque, language, version, remark, fields } = header;
   target.binary('{"code":').decimal(code);
@@ -62,7 +62,7 @@ function objectIn(text: string): Readonly<Record<string, unknown>> {
   throw new CorruptionError('The header of a frame is no JSON object');
 }
 
-/** 0 when it is not there, as in Java. */
+/** An absent value counts as 0, as in Java. */
 function int(json: unknown, name: string): number {
   const value = json ?? 0;
   if (Number.isInteger(value) && Math.abs(value as number) <= INT_MAX) return value as number;

@@ -3,7 +3,7 @@ import { KIB, MIB } from '../../base/sizes.ts';
 
 export const FRAME_LIMITS = {
   sizeBytesMax: 16 * MIB,
-  /** Properties of 32 KiB, of which JSON makes six characters for each control character. */
+  /** Fits 32 KiB of properties, even though JSON writes each control character as six characters. */
   headerSizeBytesMax: 256 * KIB,
   fieldCountMax: 256,
   /** Incomplete frames on all connections of a port together. */

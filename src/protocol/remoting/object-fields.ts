@@ -15,7 +15,7 @@ export interface SortedFields {
 }
 
 export function sortedFieldsOf(fields: ExtFields): SortedFields {
-  // By UTF-16 units, as Java sorts.
+  // Names are sorted by UTF-16 units, as in Java.
   const names = [...fields.keys()].sort();
   return { names, values: names.map((name) => fields.get(name) ?? '') };
 }

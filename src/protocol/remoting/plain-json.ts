@@ -2,7 +2,7 @@
 import type { ByteBuilder } from '../../base/byte-builder.ts';
 import { tokenEnd } from '../../base/byte-scan.ts';
 
-/** In the place of a position or a character: the bytes are not plain JSON. */
+/** Returned instead of a position or a character when the bytes are not plain JSON. */
 export const NOT_PLAIN = -1;
 export const QUOTE = 0x22;
 
@@ -17,7 +17,7 @@ const TILDE = 0x7e;
 const TWO_ZEROS = 0x3030;
 const SHORT_ESCAPE_LENGTH = 2;
 const UNICODE_ESCAPE_LENGTH = 6;
-/** Every number with so many digits is below 2^53. */
+/** Every number with this many digits is below 2^53. */
 const DIGITS_MAX = 15;
 
 /** @returns one past a whole number that JSON allows and `String` writes the same way */

@@ -83,7 +83,7 @@ async function reconcile(
   for (const name of names) stores.push(await openStoreDirectory(invocation, name, false, STOP));
   const directories = stores.map(({ directory }) => directory);
   checkExportPath(options.export, directories);
-  // The states in the list change with each message that is stored, so it is never the same again.
+  // A resend changes the states in the list, so its export can never equal an existing file.
   if (options.resend) await requireNoExport(environment.stores.disk, options);
   const comparisons: Comparison[] = [];
   const countOf = ({ tally: { counts } }: Comparison) =>
@@ -136,7 +136,7 @@ async function reconcile(
   return some(({ unreadableCount }) => unreadableCount > 0) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
 }
 
-/** A directory of a group that cannot be asked counts as the first one's, and is refused when it is read. */
+/** Groups the directories by broker group. A directory of an unknown group is put with the first, and refused when read. */
 async function byBrokerGroup(invocation: Invocation, directories: readonly string[]) {
   const groups = new Map<string, readonly string[]>();
   const known = (await severalGroups(invocation, { usesClient: true })) ?? [];
@@ -156,7 +156,7 @@ async function byBrokerGroup(invocation: Invocation, directories: readonly strin
   return [...groups].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** "Complete" is said of one broker group. */
+/** Names the broker groups for which no directory was given: "complete" applies to one broker group only. */
 async function noteOtherGroups(
   invocation: Invocation,
   comparisons: readonly Comparison[],
@@ -259,7 +259,7 @@ async function list(
   );
 }
 
-/** @param work gets null without --export */
+/** @param work receives null without --export */
 async function exporting(
   { environment }: Invocation,
   options: ReconcileOptions,

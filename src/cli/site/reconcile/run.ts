@@ -12,12 +12,12 @@ import type { LostItem, LostMessage } from '../../../store/offline/reconcile/los
 /** Items that wait for the answer about an earlier message, so that the list keeps its order. */
 const WAITING_ITEMS_MAX = 4_096;
 
-/** `imported`: it is not sent again, because `mq-raft import` copies it by itself. */
+/** `imported`: the message is not resent, because `mq-raft import` copies it by itself. */
 export type MessageState = ResendOutcome['outcome'] | 'imported';
 
 export interface AssessedMessage extends LostMessage {
   readonly state: MessageState;
-  /** Why it is refused. */
+  /** Why the message was refused. */
   readonly reason: string;
 }
 

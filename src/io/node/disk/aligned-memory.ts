@@ -12,7 +12,7 @@ export const O_DIRECT = (constants.O_DIRECT as number | undefined) ?? null;
 
 const WASM_PAGE_SIZE_BYTES = 64 * KIB;
 
-/** Node has it, but its types do not. */
+/** Node has this global, but its types do not declare it. */
 declare const WebAssembly: {
   readonly Memory: new (size: {
     readonly initial: number;
@@ -20,7 +20,7 @@ declare const WebAssembly: {
   }) => { readonly buffer: ArrayBuffer };
 };
 
-/** Zeros. They take no physical memory until they are overwritten. @param sizeBytes a multiple of 64 KiB */
+/** Allocates zeros, which take no physical memory until they are overwritten. @param sizeBytes a multiple of 64 KiB */
 export function alignedMemory(sizeBytes: number): Buffer {
   const pages = sizeBytes / WASM_PAGE_SIZE_BYTES;
   try {

@@ -18,7 +18,7 @@ export const SMALL_APPEND_SIZE_BYTES_MAX = 64 * KIB;
 export const ZEROS_AHEAD_SIZE_BYTES = 256 * KIB;
 
 export interface AppendTarget {
-  /** Padding never goes beyond it. */
+  /** The size of the file. Padding never goes beyond it. */
   readonly sizeBytes: number;
   write(position: number, bytes: Uint8Array): void;
   /** Receives whole blocks only. */
@@ -27,7 +27,7 @@ export interface AppendTarget {
 
 export interface Append {
   readonly position: number;
-  /** Only zeros may follow them in the file. */
+  /** Only zeros may follow these bytes in the file. */
   readonly bytes: Uint8Array;
   readonly isCached: boolean;
 }
@@ -38,7 +38,7 @@ export class BlockAppender {
   #end: { readonly file: AppendTarget; readonly position: number } | null = null;
   /** Made when first needed, and never written. */
   #zeros: Buffer | null = null;
-  /** The file of the last append is written up to here. */
+  /** The file of the last append is written up to this position. */
   #writtenUntil = 0;
 
   append(file: AppendTarget, { position, bytes, isCached }: Append): void {

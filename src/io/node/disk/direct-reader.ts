@@ -32,7 +32,7 @@ export class DirectReader {
       await using handle = await open(path, constants.O_RDONLY | O_DIRECT);
       return await this.#readAligned(handle, position, bytes);
     } catch (error) {
-      // tmpfs of older kernels, some network and stacked file systems: no such reads, or other alignment.
+      // tmpfs on older kernels and some network and stacked file systems lack direct reads, or need another alignment.
       if (codeOf(error) !== 'EINVAL') throw error;
       return null;
     }
@@ -57,5 +57,5 @@ export class DirectReader {
   }
 }
 
-/** The caller of a read gets its error; the next read only waits for it. */
+/** The caller of a read gets the error; the next read only waits for that read to end. */
 function ignored(): void {}

@@ -60,7 +60,7 @@ interface Published {
 }
 
 export interface LogWriterOptions {
-  /** Counts the calls of one writer at a time: see process-watchdog.ts. */
+  /** Counts system calls for the watchdog (process-watchdog.ts). Only one writer may use it at a time. */
   readonly watch: SharedArrayBuffer | null;
   /** The writer checks after each sync that this process still owns these directories. */
   readonly guards: readonly LockGuard[];
@@ -101,7 +101,7 @@ export class NodeLogWriter implements LogWriter {
       workerData: memory,
       // Options of the process, such as `--input-type`, do not apply to the worker.
       execArgv: [],
-      // Its garbage is short-lived, and a young generation keeps the size that it has grown to.
+      // The worker's garbage is short-lived, and a young generation keeps the size that it has grown to.
       resourceLimits: { maxYoungGenerationSizeMb: 1 },
     });
     this.#worker.on('message', (report: WorkerReport) => this.#onReport(report));

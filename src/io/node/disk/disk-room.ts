@@ -15,14 +15,14 @@ import type { DiskRoom } from '../../disk.ts';
  * system.
  */
 const TYPES_WITH_TWO_SIZES = [0x65735546, 0x794c7630];
-/** ext2 to ext4, XFS, Btrfs and tmpfs: no need to start a process to ask. */
+/** ext2 to ext4, XFS, Btrfs and tmpfs have one block size, so no process is started to ask for it. */
 const TYPES_WITH_ONE_SIZE = [0xef53, 0x58465342, 0x9123683e, 0x01021994];
 /** Used when the unit is unknown. It underestimates the space rather than overestimating it. */
 const UNIT_SIZE_BYTES_MIN = 4 * KIB;
 const ASK_MS_MAX = 5_000;
 
 type Sizes = Pick<StatsFs, 'type' | 'bsize' | 'blocks' | 'bavail'> & {
-  /** Since Node 24. */
+  /** Node reports this since version 24. */
   readonly frsize?: number;
 };
 
@@ -46,7 +46,7 @@ const SYSTEM: FileSystemSource = {
 
 export class RoomReader {
   readonly #source: FileSystemSource;
-  /** By directory and mount. Cached, because finding a unit starts a process and space is read twice a second. */
+  /** Units by directory and mount. They are cached, because finding one starts a process and space is read twice a second. */
   readonly #units = new Map<string, Promise<number>>();
 
   constructor(source = SYSTEM) {

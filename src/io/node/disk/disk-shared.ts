@@ -13,7 +13,7 @@ import type { LockGuard } from '../lock/disk-lock-guard.ts';
 export const DATA_SIZE_BYTES = UNSYNCED_SIZE_BYTES_MAX;
 export const DESCRIPTOR_COUNT = 4096;
 
-/** Numbers of one descriptor; positions exceed 32 bits, hence doubles. */
+/** The fields of one descriptor. They are doubles, because positions exceed 32 bits. */
 export const OPERATION = 0;
 export const FILE_ID = 1; // open, close, write, zero, note
 export const POSITION = 2; // write, zero, note
@@ -35,7 +35,7 @@ export const OPERATION_CODE = {
   zero: 5,
   note: 6,
   stop: 7,
-  // These two use the fields of `write`.
+  // The two appends use the fields of `write`.
   appendCached: 8,
   appendUncached: 9,
 } as const;

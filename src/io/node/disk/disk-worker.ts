@@ -32,7 +32,7 @@ import { attempt, FailedCall, OpenFile } from './disk-worker-file.ts';
 
 /** An idle thread syncs notes this long after their previous sync... */
 const NOTE_SYNC_IDLE_MS = 100;
-/** ...and a busy one this long after it, because that sync delays a batch. */
+/** ...and a busy thread after this time, because that sync delays a batch. */
 const NOTE_SYNC_BUSY_MS = 1000;
 /** If the last ownership check is older than this, the thread also checks before it writes. */
 const OWNED_MS_MAX = 1_000;

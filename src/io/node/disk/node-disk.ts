@@ -55,7 +55,7 @@ const rooms = new RoomReader();
 
 export interface NodeDiskOptions
   extends Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllWrites'>> {
-  /** Without it, a prepared file is always filled with zeros. */
+  /** Without a reserver, a prepared file is always filled with zeros. */
   readonly reserver?: BlockReserver;
   /**
    * Saves opening a file for each read. The caller must then call `close`: Node 26 ends a process that leaves an open
@@ -65,7 +65,7 @@ export interface NodeDiskOptions
 }
 
 export class NodeDisk implements Disk {
-  /** In order of last use, oldest first. */
+  /** Open files in order of last use, oldest first. */
   readonly #readHandles = new Map<string, Promise<FileHandle>>();
   readonly #direct = new DirectReader();
   readonly #watch: SharedArrayBuffer | null;
@@ -75,7 +75,7 @@ export class NodeDisk implements Disk {
   /** Made when first needed, and never written. */
   #zeros: Uint8Array | null = null;
   #watched: NodeLogWriter | null = null;
-  /** One for each directory that is locked through this disk. */
+  /** One guard for each directory that is locked through this disk. */
   readonly #guards = new Set<LockGuard>();
 
   constructor(options: NodeDiskOptions = {}) {
@@ -257,7 +257,7 @@ export class NodeDisk implements Disk {
     if (known === undefined) {
       // A file that could not be opened is not remembered: it may be there next time.
       handle.catch(() => {
-        // A later read may have opened it meanwhile.
+        // A later read may have opened the file meanwhile.
         if (this.#readHandles.get(path) === handle) this.#readHandles.delete(path);
       });
       const [oldest] = this.#readHandles.keys();
@@ -300,7 +300,7 @@ interface Filling {
   readonly sizeBytes: number;
   readonly signal: AbortSignal;
   readonly beforeStep: PreallocateOptions['beforeStep'];
-  /** Aligned; one step. */
+  /** Aligned zeros for one step. */
   readonly zeros: Uint8Array;
 }
 

@@ -29,9 +29,9 @@ const UNFINISHED_PATTERN = /^LOCK\.\d+\.[0-9a-f]+$/;
 export interface LockFilePlan {
   readonly directory: string;
   readonly self: Owner;
-  /** As in {@link presenceOf}. */
+  /** This process holds the kernel's lock on a local file system; see {@link presenceOf}. */
   readonly isAlone: boolean;
-  /** As in {@link LockGuard}. */
+  /** The file system may serve cached attributes; see {@link LockGuard}. */
   readonly isRemote: boolean;
 }
 

@@ -132,7 +132,7 @@ async function readPidNamespace(): Promise<string> {
   }
 }
 
-/** @returns null when there is no such process, or no /proc. One that has ended and was not collected counts as none. */
+/** @returns null if there is no such process, or no /proc. A zombie process counts as absent. */
 async function readStartTime(pid: number): Promise<string | null> {
   const text = await readIfThere(`/proc/${pid}/stat`);
   if (text === null) return null;

@@ -44,7 +44,7 @@ export async function lockDirectory(directory: string): Promise<GuardedLock> {
   }
 }
 
-/** In the abstract namespace of Linux. */
+/** The name of the lock's socket in the abstract namespace of Linux. */
 export function lockSocketName(dev: number, ino: number): string {
   return `\0mq-raft-${dev}-${ino}`;
 }

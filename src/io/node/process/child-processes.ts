@@ -28,7 +28,7 @@ export interface Child {
   readonly name: string;
   readonly pid: number;
   readonly logPath: string;
-  /** Its first line; null when it ended without one. */
+  /** The child's first line of output; null if the child ended without one. */
   readonly readyLine: Promise<string | null>;
   readonly exited: Promise<ChildExit>;
   readonly isRunning: boolean;
@@ -45,7 +45,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
     child = spawn(process.execPath, [plan.script, ...plan.args], {
       stdio: ['pipe', 'pipe', log],
       env: plan.variables,
-      // Its own process group, so that Ctrl-C reaches only the parent, which stops the children in order.
+      // The child gets its own process group, so that Ctrl-C reaches only the parent, which stops the children in order.
       detached: true,
     });
   } finally {
@@ -57,7 +57,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
     child.once('spawn', resolve);
     child.once('error', reject);
   });
-  // The pipe breaks if the child dies first. Its exit reports that.
+  // The pipe breaks if the child dies first. The child's exit reports that.
   child.stdin?.on('error', () => {});
   let isRunning = true;
   void exited.then(() => {

@@ -67,14 +67,14 @@ export function endProcess(code: number): never {
   }
 }
 
-/** For threads that hang on the disk. A normal exit would wait for some of them and make others dump core. */
+/** Kills the process when threads hang on the disk. A normal exit would wait for some of them and make others dump core. */
 export function killProcess(): never {
   process.kill(process.pid, 'SIGKILL');
   // The kernel drops that signal for process 1 of a container (pid_namespaces(7)). `_exit` has the same effect.
   try {
     loadLibc().func('void _exit(int status)')(KILLED_EXIT_CODE);
   } finally {
-    // Without koffi. This exit waits for Node's thread pool.
+    // Reached if koffi is missing. This exit waits for Node's thread pool.
     exitThroughWasi(KILLED_EXIT_CODE);
   }
   throw new Error('The process outlived SIGKILL');

@@ -23,7 +23,7 @@ export interface LineOutputOptions {
 export class LineOutput {
   readonly #fd: number;
   readonly #onGap: (lineCount: number) => void;
-  /** The first one may be written in part. */
+  /** Buffered lines. The first may be partly written. */
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #droppedCount = 0;
@@ -36,7 +36,7 @@ export class LineOutput {
     this.#onGap = onGap;
   }
 
-  /** Since the start of the process. */
+  /** Lines dropped since the process started. */
   get droppedCount(): number {
     return this.#droppedCount;
   }
@@ -54,7 +54,7 @@ export class LineOutput {
     if (this.#retry === null) this.#writeOrRetry();
   }
 
-  /** For the exit: blocks until everything is written or {@link END_MS_MAX} has passed, then drops the rest. */
+  /** Called at exit. Blocks until everything is written or {@link END_MS_MAX} has passed, then drops the rest. */
   end(lastLine = ''): void {
     this.#append(Buffer.from(lastLine));
     const endAtMs = performance.now() + END_MS_MAX;

@@ -1,6 +1,6 @@
 /**
  * The watchdog's thread (process-watchdog.ts). It must never block, so it touches only /proc and standard error. It
- * writes the latter asynchronously, because it may be a file on the disk that hangs.
+ * writes asynchronously, because standard error may be a file on the disk that hangs.
  */
 import { readFileSync, write } from 'node:fs';
 import { Worker, workerData } from 'node:worker_threads';

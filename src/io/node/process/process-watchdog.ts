@@ -17,7 +17,7 @@ const BEAT_EVERY_MS = 250;
 const MAIN_MS_MAX = 30_000;
 
 export interface ProcessWatchdog {
-  /** For the disk whose calls are watched. */
+  /** Shared memory in which the watched disk counts its calls. */
   readonly memory: SharedArrayBuffer;
   /** Announces an exit, so that the watchdog kills the process if the exit hangs. */
   expectEnd(): void;
@@ -41,7 +41,7 @@ export function startProcessWatchdog(limits: {
   const worker = new Worker(new URL('./process-watchdog-thread.js', import.meta.url), {
     workerData: plan,
     execArgv: [],
-    // It holds a timer and two numbers.
+    // The thread holds only a timer and two numbers.
     resourceLimits: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 2 },
   });
   worker.unref();

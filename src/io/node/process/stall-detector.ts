@@ -7,7 +7,7 @@
 export const DISK_CALLS = 0;
 /** Incremented by the main thread whenever it runs. */
 export const MAIN_BEATS = 1;
-/** Not 0: the process is ending itself. */
+/** Non-zero once the process is ending itself. */
 export const ENDING = 2;
 export const WATCH_WORDS = 3;
 

@@ -1,4 +1,4 @@
-/** Where S3 is and who asks, from the variables and the credentials file that the AWS tools use. */
+/** The S3 address and credentials, read from the variables and the credentials file that the AWS tools use. */
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

@@ -13,7 +13,7 @@ const RETRY_PAUSES_MS = [200, 1_000, 3_000];
 
 interface Call {
   readonly method: 'GET' | 'PUT' | 'DELETE';
-  /** Encoded, after the bucket. */
+  /** The encoded path after the bucket. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
@@ -40,7 +40,7 @@ export function s3Store(url: string, variables: Variables, signal: AbortSignal):
   };
   return {
     put: async (name, body) => {
-      // A bucket with Object Lock demands it. Being signed, it also covers the body.
+      // A bucket with Object Lock requires this header. The header is signed, so the signature also covers the body.
       const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
       await call({ method: 'PUT', path: pathOf(name), headers, body });
     },
@@ -138,7 +138,7 @@ async function send(
   return { status: response.statusCode ?? 0, body: Buffer.concat(chunks) };
 }
 
-/** RFC 3986, which signatures use. */
+/** Percent-encodes as in RFC 3986, which signatures use. */
 function encoded(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

@@ -28,7 +28,7 @@ export type CertificateOrigin =
       readonly kind: 'selfMade';
       /** null: the certificate is not saved. */
       readonly folder: string | null;
-      /** Besides those of this machine. */
+      /** Hosts to include besides those of this machine. */
       readonly hosts: readonly string[];
     };
 
@@ -44,9 +44,9 @@ export interface CertificateWatcherOptions {
   readonly origin: CertificateOrigin;
   readonly clock: Clock;
   readonly onEvent: (event: CertificateEvent) => void;
-  /** The chain ends at one of these, whose expiry counts too. */
+  /** The chain ends at one of these authorities, whose expiry counts too. */
   readonly authorities?: Pick<AuthoritySource, 'current'> | null;
-  /** Asked before changed files are used. @returns why they must not be; null if they may */
+  /** Called before changed files are used. @returns the reason to refuse them; null to accept them */
   readonly objectionTo?: (
     next: CertificatePair,
     current: CertificatePair,
@@ -64,7 +64,7 @@ export class CertificateWatcher implements CertificateSource {
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
   #isVerifying = false;
-  /** Every status report asks for it, and it takes a signature check for each link. */
+  /** The cached expiry. Every status report needs it, and computing it takes a signature check for each link. */
   #expiry: { readonly of: readonly unknown[]; readonly value: Expiry } | null = null;
 
   /** @throws CertificateProblem when the files cannot be used */
@@ -122,7 +122,7 @@ export class CertificateWatcher implements CertificateSource {
       if (this.#mayWrite) this.keep();
     } catch (error) {
       if (!(error instanceof CertificateProblem)) throw error;
-      // Once for each problem, not every ten seconds.
+      // Each problem is reported once, not every ten seconds.
       if (error.message !== this.#refusedWhy) {
         this.#options.onEvent({ kind: 'refused', why: error.message });
       }
@@ -137,7 +137,7 @@ export class CertificateWatcher implements CertificateSource {
 
   #later(): Timer {
     return this.#options.clock.setTimer(REREAD_PERIOD_MS, () => {
-      // It rejects only on a bug, which ends the process.
+      // `refresh` rejects only on a bug, which ends the process.
       void this.refresh();
       this.#timer = this.#later();
     });

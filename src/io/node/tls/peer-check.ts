@@ -19,7 +19,7 @@ import type { CertificatePair } from '../../x509.ts';
 /** A use of a certificate: to serve, to connect, to identify a node, to serve under one name or address. */
 export type CertificateUse = 'server' | 'client' | 'node' | `host ${string}`;
 
-/** Why peers would refuse it, for each use that fails. */
+/** Why peers would refuse the certificate, for each use that fails. */
 export type CertificateFaults = ReadonlyMap<CertificateUse, string>;
 
 export interface PeerView {

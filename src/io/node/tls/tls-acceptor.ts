@@ -20,7 +20,7 @@ import { firstBytes } from '../../first-bytes.ts';
 import type { ApplicationProtocol, ConnectionAcceptor, OpenAcceptor } from '../../grpc-server.ts';
 import type { CertificatePair } from '../../x509.ts';
 
-/** For the first byte, and for a handshake. HTTP/2 clients speak first. */
+/** Timeout for the first byte, and for a handshake. HTTP/2 clients speak first. */
 const SILENCE_MS_MAX = 10_000;
 const TLS_HANDSHAKE = 0x16;
 const HTTP2_PREFACE = 'PRI * HTTP/2.0';
@@ -36,9 +36,9 @@ export interface TlsAcceptorOptions {
   readonly takesPlainText: boolean;
   /** Called for each plain-text connection. */
   readonly onPlainText?: (connection: Socket) => void;
-  /** A handshake that failed, mostly because the client does not trust the certificate. */
+  /** Called when a handshake fails, mostly because the client does not trust the certificate. */
   readonly onRefusedHandshake?: (from: string, why: string) => void;
-  /** A client presented a certificate that is not trusted, and so has no identity. */
+  /** Called when a client presents an untrusted certificate, and so has no identity. */
   readonly onUntrustedClient?: (from: string, why: string) => void;
   /** Default 10 s. */
   readonly silenceMsMax?: number;
@@ -123,7 +123,7 @@ class TlsAcceptor implements OpenAcceptor {
   receive(connection: Duplex): void {
     assert(connection instanceof Socket, 'ports accept sockets');
     this.#waiting.add(connection);
-    // Its close follows; without a listener the error would end the process.
+    // A `close` event follows each error. Without a listener, the error would end the process.
     connection.on('error', () => {});
     connection.once('close', () => this.#waiting.delete(connection));
     firstBytes(connection, this.#silenceMsMax, (bytes) => this.#sort(connection, bytes));
@@ -144,7 +144,7 @@ class TlsAcceptor implements OpenAcceptor {
     const identity = identityInAltNames(leaf?.subjectAltName);
     if (leaf === undefined || identity === null) return;
     const chain = chainOf(leaf, issuers, authorities.map(parsed));
-    // OpenSSL has checked every expiry except that of an intermediate which is the authority.
+    // OpenSSL has checked every expiry, except that of an intermediate that serves as the trusted authority.
     const hasExpired = chain.isAnchored && endMsOf(chain.path.at(-1) ?? leaf) <= Date.now();
     if (!connection.authorized || hasExpired) {
       const error = connection.authorized ? 'CERT_HAS_EXPIRED' : connection.authorizationError;

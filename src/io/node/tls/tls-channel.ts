@@ -65,7 +65,7 @@ function secured(socket: Socket, address: string, secureContext: SecureContext):
   return new Promise((resolve, reject) => {
     const secure = connectTls({ socket, secureContext, host, ...name, ALPNProtocols: ['h2'] });
     let presented = '';
-    // Before the verification, after which a refused socket no longer has the certificate.
+    // This runs before the verification, because a refused socket no longer has the certificate.
     secure.prependOnceListener('secure', () => {
       const { raw } = secure.getPeerCertificate();
       if (raw !== undefined)

@@ -11,12 +11,12 @@ import type { Clock } from '../../../io/clock.ts';
 const RENEW_PERIOD_MS = 1_000;
 const NEVER_MS = Number.NEGATIVE_INFINITY;
 
-/** Its times are counted from now, because each process has its own monotonic clock. */
+/** A lease whose times are relative to now, because each process has its own monotonic clock. */
 export interface LeaseLeft extends AccessLease {
   readonly isConfirmed: boolean;
 }
 
-/** The node's side. */
+/** Runs on the node, and answers a front's request for its lease. */
 export async function leaseLeft(
   freshness: Freshness,
   clock: Clock,
@@ -40,7 +40,7 @@ export class FollowedFreshness implements Freshness {
   readsUntilMs = NEVER_MS;
   catalogueUntilMs = NEVER_MS;
   isCatalogueSilent = false;
-  /** A front serves no operator. */
+  /** Only diagnosis by operators uses this, and a front serves no operator. */
   readonly isBestKnown = false;
   /** Each wait is bounded by the node, so a request waits for two at most. */
   readonly #confirmations = {

@@ -19,7 +19,7 @@ import {
   type NodeSide,
 } from './messages.ts';
 
-/** Connections on their way to one front. A front that hangs swallows no more than these. */
+/** Most connections being handed to one front at a time. A front that hangs loses no more than these. */
 const HANDING_COUNT_MAX = 16;
 
 export interface FrontChildOptions {
@@ -29,7 +29,7 @@ export interface FrontChildOptions {
   readonly gateway: Omit<BrokerGateway, 'local'>;
   readonly quotas: QuotaGate;
   readonly answers: Pick<NodeSide, 'audit' | 'client' | 'lease'>;
-  /** It has begun to serve, or has taken a connection. */
+  /** Called when the front can accept another connection. */
   readonly onRoom: () => void;
 }
 
@@ -47,16 +47,16 @@ export class FrontChild {
   readonly link: Link<NodeSide, FrontSide>;
   /** Resolves with the exit code or the signal. */
   readonly ended: Promise<string>;
-  /** null: it is still starting. */
+  /** null: the front is still starting. */
   report: FrontReport | null = null;
   readonly #options: FrontChildOptions;
   readonly #child: ChildProcess;
-  /** Oldest first. This process keeps them open until the front has them. */
+  /** Connections being handed over, oldest first. This process keeps them open until the front has them. */
   readonly #handing: Socket[] = [];
-  /** By the front's number of a connection; aborted when that closes. */
+  /** One controller per connection, by the front's number for it; aborted when the connection closes. */
   readonly #slotHolders = new Map<number, AbortController>();
   #handedCount = 0;
-  /** Periods since the unanswered request for a report; null: there is none. */
+  /** Periods since a report was requested; null if no request is unanswered. */
   #silentPeriods: number | null = null;
   #timer: Timer | null = null;
   #isLinked = true;
@@ -69,7 +69,7 @@ export class FrontChild {
     const stream = child.stdio[LINK_FD];
     assert(stream instanceof Socket && child.stderr !== null, 'a front has its pipes');
     createInterface(child.stderr).on('line', (line) => writeLogLine(`${line}\n`));
-    // `exit` is the one report of a failure that counts: it follows a failed send too.
+    // Only `exit` counts as a failure. It also follows a failed send.
     child.on('error', (err) => logger.debug({ event: 'front.error', err }, 'A front has failed'));
     this.ended = new Promise((resolve) =>
       child.once('exit', (code, signal) => {
@@ -102,7 +102,7 @@ export class FrontChild {
     return this.#handedCount - (this.report?.closedCount ?? 0);
   }
 
-  /** @param connection nothing has been read from it */
+  /** @param connection a connection from which nothing has been read */
   hand(connection: Socket): void {
     this.#handedCount++;
     this.#handing.push(connection);
@@ -168,7 +168,7 @@ export class FrontChild {
     this.#isLinked = false;
     this.#timer?.cancel();
     if (!this.#isStopping) this.#child.kill('SIGKILL');
-    // The front may have read from them, so no other can continue.
+    // The front may have read from these connections, so no other front can take them over.
     for (const connection of this.#handing.splice(0)) connection.destroy();
     for (const holder of this.#slotHolders.values()) holder.abort();
   }

@@ -1,5 +1,5 @@
 /**
- * The front processes of a node. It accepts the connections of RocketMQ 5 clients, hands each to the front that has the
+ * The front processes of a node. The pool accepts the connections of RocketMQ 5 clients, hands each to the front that has the
  * fewest, and restarts a front that ends. To the rest of the node it is one endpoint.
  */
 import type { Socket } from 'node:net';
@@ -25,7 +25,7 @@ export interface FrontPoolOptions extends Pick<FrontChildOptions, 'clock' | 'log
   readonly count: number;
   readonly bootId: string;
   readonly gateway: BrokerGateway;
-  /** What all fronts share, as it is now. */
+  /** Returns the current part of the plan that all fronts share. */
   readonly plan: () => Omit<FrontPlan, 'number' | 'relay'>;
   readonly wholeCopy: () => StateUpdate;
   /** Whether every possible leader knows the relay of a front. */
@@ -39,12 +39,12 @@ export class FrontPool {
   /** Resolves when all fronts have served at the same time. */
   readonly started: Promise<void>;
   readonly #options: FrontPoolOptions;
-  /** By their number. */
+  /** The running fronts, by number. */
   readonly #running = new Map<number, FrontChild>();
   readonly #restarts = new Set<Timer>();
-  /** Oldest first. */
+  /** Connections that wait for a front, oldest first. */
   readonly #waiting: Socket[] = [];
-  /** null: it has been called. */
+  /** Becomes null once it has been called. */
   #onStarted: (() => void) | null = null;
   #endedCounts = NO_COUNTS;
   #endedCount = 0;
@@ -61,9 +61,9 @@ export class FrontPool {
     for (let number = 1; number <= options.count; number++) void this.#run(number, 0, 0);
   }
 
-  /** @param connection nothing has been read from it */
+  /** @param connection a connection from which nothing has been read */
   admit(connection: Socket): void {
-    // Its close follows; without a listener the error would end the process.
+    // A `close` event follows each error. Without a listener, the error would end the process.
     connection.on('error', () => {});
     if (this.#waiting.length >= LIMITS.waitingConnectionsMax) connection.destroy();
     else this.#waiting.push(connection);
@@ -87,7 +87,7 @@ export class FrontPool {
     for (const { link } of this.#running.values()) link.tell('security', security);
   }
 
-  /** For MergedAnswers. */
+  /** One function for each serving front, through which MergedAnswers asks that front. */
   principals(): readonly AskProcess[] {
     // A front gives the answer that is declared for the request.
     return this.#serving.map(
@@ -201,7 +201,7 @@ export class FrontPool {
     return { how, hasServed: front.report !== null };
   }
 
-  /** The leader stops renewing the deliveries of a front that has ended: their client may never have got them. */
+  /** The leader stops renewing the deliveries of a front that has ended: their client may never have received them. */
   #gatewayOf(relay: string): BrokerGateway {
     const { gateway, mayNameRelay } = this.#options;
     const call: BrokerGateway['call'] = (request, context) => {
@@ -216,7 +216,7 @@ export class FrontPool {
     const all = await Promise.all(others.map((f) => f.inTime(f.link.ask('client', notice))));
     return {
       isKnown: all.some((each) => each?.isKnown === true),
-      // In doubt a message is stored twice.
+      // A front that does not answer counts as sharing the client id: in doubt, a message is stored twice.
       isShared: all.some((each) => each?.isShared !== false),
     };
   }

@@ -162,9 +162,9 @@ class HandedConnections implements InheritedSocket {
 
   async accept(take: (connection: Socket) => void): Promise<string> {
     process.on('message', (_, connection) => {
-      // It fails only if the node has ended, and then the link closes too.
+      // This send fails only if the node has ended, and then the link closes too.
       process.send?.('taken', () => undefined);
-      // This process had no descriptor left for it.
+      // This process had no file descriptor left for the connection.
       if (!(connection instanceof Socket)) {
         this.closedCount++;
         return;

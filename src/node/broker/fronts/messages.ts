@@ -31,7 +31,7 @@ export type EndpointNames = Pick<
 /** A front reads no settings, keys or certificates itself: the files may have changed since its node read them. */
 export interface FrontPlan {
   readonly version: string;
-  /** From 1. A front that restarts keeps its number. */
+  /** The front's number, from 1. A front that restarts keeps its number. */
   readonly number: number;
   /** Names this run of the front in the deliveries that it hands out. */
   readonly relay: string;

@@ -1,7 +1,7 @@
 /**
  * A node of a site that was failed over may reach another broker group before it meets its own, or a name server that
- * knows. So calls between groups name the caller's history. A group that has recorded a later incarnation refuses them,
- * and the caller stops.
+ * knows of the failover. So calls between groups name the caller's history. A group that has recorded a later incarnation
+ * refuses them, and the caller stops.
  */
 
 import type { Gateway } from '../../../broker/cluster/gateway.ts';

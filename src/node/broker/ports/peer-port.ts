@@ -41,7 +41,7 @@ const REQUEST_SIZE_BYTES_MAX = 32 * MIB;
 
 /** One service of the port. */
 export interface PeerService extends RpcService {
-  /** The command line uses it too, so it needs no node certificate. */
+  /** The command line uses this service too, so callers need no node certificate. */
   readonly isForOperators?: boolean;
 }
 

@@ -29,7 +29,7 @@ import { AuditTrail } from './audit-trail.ts';
 export interface NodeAccess {
   /** While the copy is empty, no user is known. */
   gate(state: StateCopy): AccessGate;
-  /** After the last request. */
+  /** Call this after the last request. */
   close(): Promise<void>;
 }
 
@@ -39,7 +39,7 @@ interface AccessTools {
   readonly security: Pick<NodeSecurity, 'inForce' | 'refusal'>;
 }
 
-/** Before the first connection. @throws FatalError when the key cannot be used */
+/** Call this before the first connection. @throws FatalError when the key cannot be used */
 export function openNodeAccess(
   options: Pick<BrokerOptions, 'access' | 'directory' | Port>,
   { clock, logger, security }: AccessTools,
@@ -105,7 +105,7 @@ function ownAddresses(logger: Logger): readonly string[] {
       each.map(({ address }) => address),
     );
   } catch (error) {
-    // A service sandbox without netlink sockets.
+    // Listing the interfaces fails in a service sandbox without netlink sockets.
     if (!(error instanceof Error && 'code' in error)) throw error;
     logger.warn(
       { event: 'access.no_interfaces', why: error.message },

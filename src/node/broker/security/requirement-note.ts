@@ -10,7 +10,7 @@ import { MessageShape } from '../../../protocol/wire/record-fields.ts';
 
 const shape = new MessageShape(requirement);
 
-/** Durable when it resolves. */
+/** The note is durable when the promise resolves. */
 export function noteRequirement(disk: Disk, directory: string, value: Requirement): Promise<void> {
   const writer = new ByteWriter('call');
   shape.writeFields(writer, value);

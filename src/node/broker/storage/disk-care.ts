@@ -23,7 +23,7 @@ import { diskFailureOf, noteDiskFailure, readDiskFailures, requireTrust } from '
 /** The event loop checks the same limit and can report more detail, so it gets a head start. */
 const WATCHDOG_MARGIN_MS = 1_500;
 
-/** Before the directory is touched. @throws FatalError diskDistrusted */
+/** Call this before the directory is touched. @throws FatalError diskDistrusted */
 export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logger): DiskCare {
   const { directory } = options;
   const failures = readDiskFailures(directory);
@@ -48,9 +48,9 @@ export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logg
 }
 
 export class DiskCare {
-  /** For the log: its calls are watched. */
+  /** The disk for the log. The watchdog watches its calls. */
   readonly logDisk: NodeDisk;
-  /** For derived state and snapshots. Removing a snapshot in steps waits for the reads of a file that is kept open. */
+  /** The disk for derived state and snapshots. Removing a snapshot in steps waits for the reads of a file that is kept open. */
   readonly stateDisk = new NodeDisk({ keepsFilesOpen: true });
   readonly #stopping = new AbortController();
   readonly #watchdog: ProcessWatchdog;

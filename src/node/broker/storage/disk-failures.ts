@@ -31,7 +31,7 @@ export interface DiskFailure {
   readonly pid: number;
 }
 
-/** In the directory, and beside it. */
+/** The paths of the two failure files: one in the directory, and one beside it. */
 export function failurePathsOf(directory: string): readonly [string, string] {
   const path = resolve(directory);
   return [`${path}/${FILE_NAME}`, `${path}.${FILE_NAME}`];
@@ -61,7 +61,7 @@ export function noteDiskFailure(directory: string, failure: DiskFailure): readon
         closeSync(file);
       }
     } catch (error) {
-      // A disk that has just failed may fail this as well. That is why there are two places.
+      // A disk that has just failed may fail this write too. That is why there are two copies.
       if (!isSystemError(error)) throw error;
       problems.push(`${path}: ${error.code}`);
     }
@@ -69,7 +69,7 @@ export function noteDiskFailure(directory: string, failure: DiskFailure): readon
   return problems;
 }
 
-/** Oldest first. Unreadable files are skipped, because opening the store reports such a fault. */
+/** Returns the failures, oldest first. Unreadable files are skipped, because opening the store reports such a fault. */
 export function readDiskFailures(directory: string): readonly DiskFailure[] {
   const failures = new Map<string, DiskFailure>();
   for (const path of failurePathsOf(directory)) {

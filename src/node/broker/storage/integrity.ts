@@ -52,7 +52,7 @@ export interface Integrity {
   report(): IntegrityReport;
   /** Starts a pass of the scrubber. @returns a message for the operator; null if scrubbing is off */
   scrubNow(): string | null;
-  /** Before the replica is closed. Idempotent. */
+  /** Call this before the replica is closed. Idempotent. */
   stop(): Promise<void>;
 }
 

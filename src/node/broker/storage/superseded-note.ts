@@ -1,5 +1,5 @@
 /**
- * Marks a directory whose broker group has failed over without it. Started again where it cannot reach the new site, it
+ * Marks a directory whose broker group has failed over without it. If restarted out of reach of the new site, its node
  * could form a majority with other old nodes, so every later start is refused before the log is opened.
  */
 
