@@ -7,7 +7,7 @@ import type { Tip } from './commit-log.ts';
 import type { SegmentExtent } from './log-on-disk.ts';
 
 export interface KnownChain {
-  /** Ascending. */
+  /** The durable part of each segment, ascending. */
   segments(): readonly SegmentExtent[];
   /**
    * The last known tip before entry `index`, then at least one later one, at most to the last durable entry of its segment.

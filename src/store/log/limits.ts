@@ -3,7 +3,7 @@ import { GIB, KIB, MIB } from '../../base/sizes.ts';
 import { BATCH_SIZE_BYTES_MAX } from '../../io/disk.ts';
 import { RECENT_SIZE_BYTES } from '../../raft/limits.ts';
 
-/** Smallest that still holds a header and an entry of some size; for tests. */
+/** The smallest segment that holds a header and an entry of some size; for tests. */
 export const SEGMENT_SIZE_BYTES_MIN = 8 * KIB;
 /** An entry states its size in 32 bits. */
 export const SEGMENT_SIZE_BYTES_MAX = 2 * GIB;
@@ -23,7 +23,7 @@ export const READ_AHEAD_GAP_SIZE_BYTES_MAX = 64 * KIB;
 /** Sequential readers served at once. Bounds the memory, together with the size of a read. */
 export const READ_AHEAD_WINDOWS_MAX = 16;
 
-/** The least that is read and verified of a large entry; its checksum costs less than the system call. */
+/** The smallest part of a large entry that is read and verified; its checksum costs less than the system call. */
 export const VERIFIED_BLOCK_SIZE_BYTES = 16 * KIB;
 /** Large entries whose block checksums stay in memory: about 6 MiB for 8 GiB of full entries. */
 export const VERIFIED_ENTRIES_MAX = 8_192;
@@ -32,7 +32,7 @@ export const VERIFIED_ENTRIES_MAX = 8_192;
 export interface IndexSizes {
   /** An entry is old once this much committed log follows it. Above 0: a start checks the index against that log. */
   readonly recentSizeBytes: number;
-  /** The most between two marks, unless it is a single entry. The smallest read of an old entry is this large. */
+  /** The largest distance between two marks, except across a single entry. The smallest read of an old entry is this large. */
   readonly strideSizeBytes: number;
   /** The part of a segment that one page of marks covers. */
   readonly pageSpanSizeBytes: number;
@@ -48,7 +48,7 @@ export const INDEX_SIZES: IndexSizes = {
 };
 /** Pages of marks in memory: about 4 MiB, for 2 GiB of small entries. */
 export const INDEX_PAGES_CACHED_MAX = 256;
-/** Holds the head of an index for a segment of 1 GiB, unless it saw many elections or changes of membership. */
+/** Enough for the index head of a 1 GiB segment, unless the segment has many elections or membership changes. */
 export const INDEX_HEAD_READ_SIZE_BYTES = 4 * KIB;
 /** A head that claims more is taken as damaged. */
 export const INDEX_HEAD_SIZE_BYTES_MAX = 64 * MIB;
@@ -71,7 +71,7 @@ export const UNSYNCED_SPAN_SIZE_BYTES_MAX = 64 * MIB;
  */
 export const END_ZEROS_SIZE_BYTES = 4 * UNSYNCED_SPAN_SIZE_BYTES_MAX;
 
-/** The most of a torn tail that is kept as evidence. */
+/** At most this much of a torn tail is kept as evidence. */
 export const QUARANTINE_SIZE_BYTES_MAX = 64 * MIB;
 
 /** A segment that could not be prepared for lack of space is tried again after this time. */
@@ -105,7 +105,7 @@ export const REPAIR_BATCH_ENTRIES_MAX = 8192;
 
 /** The unit in which an open log is repaired: one answer of a peer, and one sync. */
 export const RESTORE_BLOCK_SIZE_BYTES = REPAIR_READ_SIZE_BYTES_MAX;
-/** After this many places in a block that no peer supplies, the rest of it waits for the next attempt. */
+/** After this many places that no peer supplies, the rest of the block waits for the next attempt. */
 export const RESTORE_GAPS_MAX = 4;
 
 /** A segment file this many segments away from the others does not belong to this log. */

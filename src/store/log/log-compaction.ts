@@ -58,7 +58,7 @@ export class LogCompaction {
   #base: LogBase;
   #generation: number;
   #segments: SegmentSet;
-  /** Includes the sets of logs that are being replaced. */
+  /** The segment sets in use, including those of logs that are being replaced. */
   readonly #liveSets: Set<SegmentSet>;
   /** Compactions and installations, one after the other. */
   #work: Promise<void> = Promise.resolve();
@@ -112,7 +112,7 @@ export class LogCompaction {
       const settle = (): void => {
         if (this.#waiting.delete(waiting)) resolve();
       };
-      // Queued behind earlier writes, so that the removed entries are durable and an earlier installation is over.
+      // The compaction waits for earlier writes, so that the removed entries are durable and any earlier installation is over.
       const onDone = (): void => this.#begin(() => this.#compactNow(desc, tip).then(settle));
       this.#parts.lane.submit({ writes: [], sync: 'group', note: null, onDone });
     });

@@ -6,7 +6,7 @@ export interface SegmentExtent {
   readonly startOffset: PhysicalOffset;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** From the start of the segment to the end of entry `lastIndex`. */
+  /** Bytes from the start of the segment to the end of entry `lastIndex`. */
   readonly sizeBytes: number;
 }
 
@@ -20,7 +20,7 @@ export interface LogDamage {
   /** `device`: the page cache still holds good bytes, so readers get those. */
   readonly extent: 'device' | 'everywhere';
   readonly path: string;
-  /** In the file. */
+  /** Byte position in the file. */
   readonly position: number;
   /** The damaged entry; for a segment header, the first entry of the segment. */
   readonly index: LogIndex;
@@ -47,11 +47,11 @@ export type CheckOutcome =
       /** At least one, ordered by position. */
       readonly damages: readonly LogDamage[];
     }
-  /** Cut or removed meanwhile. */
+  /** The entries were cut or removed meanwhile. */
   | { readonly kind: 'gone' };
 
 export interface LogOnDisk {
-  /** Ascending. */
+  /** The durable part of each segment, ascending. */
   segments(): readonly SegmentExtent[];
   /**
    * Reads and checks entries from `from` on, at least one, at most to `to`, to the end of the segment, and

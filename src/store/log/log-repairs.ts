@@ -17,7 +17,7 @@ export interface Restored {
   /** The position of the first written byte in the file. */
   readonly position: number;
   readonly sizeBytes: number;
-  /** The entries that came from suppliers; none for a segment header, or for bytes that the page cache still had. */
+  /** The number of entries from suppliers; 0 for a segment header, or for bytes that the page cache still had. */
   readonly entryCount: number;
   readonly from: readonly string[];
   /** Other blocks that the same damage probably reaches. */
@@ -28,11 +28,11 @@ export interface Unrestored {
   readonly damage: LogDamage;
   /** The answer of each supplier, or the local obstacle. */
   readonly why: readonly string[];
-  /** Only a start can repair it. */
+  /** Whether only a restart can repair the damage. */
   readonly needsRestart: boolean;
 }
 
-/** Both are null if the block is intact, or no longer in the log. */
+/** Both fields are null if the block is intact, or no longer in the log. */
 export interface Restoration {
   readonly restored: Restored | null;
   readonly left: Unrestored | null;
@@ -40,7 +40,7 @@ export interface Restoration {
 
 /** A read met damage that was not repaired in time. */
 export class DamagedEntries extends CorruptionError {
-  /** In the damaged segment. */
+  /** An offset in the damaged segment. */
   readonly physicalOffset: PhysicalOffset;
   constructor(cause: CorruptionError, physicalOffset: PhysicalOffset) {
     super(cause.message, { cause });

@@ -68,15 +68,15 @@ export interface OpenLogOptions {
    * opened, and a tail that may be torn or rotten counts as torn.
    */
   readonly mayAskPeers?: boolean;
-  /** Progress of each scan, including the one after a repair. */
+  /** Reports the progress of each scan, including the one after a repair. */
   readonly onScanProgress?: (doneBytes: number, totalBytes: number) => void;
-  /** A read found this index file damaged. Reads go on, more slowly, and the next start rebuilds it. */
+  /** Called when a read finds this index file damaged. Reads go on, more slowly, and the next start rebuilds the file. */
   readonly onIndexDamage?: (path: string) => void;
   /** For the simulator: production leaves it out. */
   readonly indexSizes?: IndexSizes;
   /** For the simulator: production leaves it out. */
   readonly rules?: StoreRules;
-  /** At most once; nothing is durable afterwards. The owner ends the process. */
+  /** Called at most once; nothing is durable afterwards. The owner ends the process. */
   readonly onFatal: (error: FatalError) => void;
 }
 

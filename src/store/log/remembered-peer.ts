@@ -9,9 +9,9 @@ import type { EntryId } from '../../raft/entry.ts';
 export interface PeerPromise {
   /** A term that was durable on the peer. */
   readonly term: Term;
-  /** Acknowledged to the leader of that term; later leaders may truncate it. */
+  /** The last entry acknowledged to the leader of that term; later leaders may truncate it. */
   readonly last: EntryId;
-  /** Acknowledged and since committed, so never truncated. */
+  /** The last entry that was acknowledged and has since been committed, so it is never truncated. */
   readonly committed: EntryId;
 }
 

@@ -90,9 +90,9 @@ export interface SegmentedLogParts {
 }
 
 interface PendingWrite {
-  /** Monotonic; when it was handed over. */
+  /** Monotonic time at which the write was handed over. */
   readonly sinceMs: number;
-  /** Last entry of the log that will be durable with it; lower after a cut. */
+  /** The last entry that is durable once this write is; a cut lowers it. */
   lastIndex: LogIndex;
   /** The last entry at the time of the write; not lowered by a later cut. */
   last: EntryId;
@@ -118,7 +118,7 @@ export class SegmentedCommitLog implements CommitLog {
   #commitIndex: LogIndex;
   #durableIndex: LogIndex;
   #durableTerm: Term;
-  /** Lags while a cut is under way, so that peers are never told more than the disk holds. */
+  /** The last durable entry. It lags during a cut, so that peers are never told more than the disk holds. */
   #durableLast: EntryId;
   #writtenBytes = 0;
   #failure: FatalError | null = null;
@@ -258,7 +258,7 @@ export class SegmentedCommitLog implements CommitLog {
 
   rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
-    // A handshake that began before the close; its result is no longer awaited.
+    // The call comes from a handshake that began before the close; its result is no longer awaited.
     if (this.#closing !== null) return new Promise(() => {});
     return this.#ledger.remember(nodeId, peer);
   }
@@ -325,7 +325,7 @@ export class SegmentedCommitLog implements CommitLog {
   #age(): void {
     if (!this.#locator.age(this.#fixedIndex)) return;
     if (this.#closing !== null || this.#failure !== null) return;
-    // `close` waits for it. It rejects only for a bug, which ends the process as an unhandled rejection.
+    // `close` waits for the save. The promise rejects only for a bug, which ends the process as an unhandled rejection.
     void this.#failOnDiskError(this.#locator.index.save());
   }
 

@@ -18,10 +18,10 @@ const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as const;
 const TWO_TO_32 = 2 ** 32;
 
 export class ApplyDigest implements DigestWords {
-  // Signed, because V8 boxes numbers above 2^31.
+  // The halves are signed, because V8 boxes numbers above 2^31.
   #high: number;
   #low: number;
-  /** By first character of the key. */
+  /** The compared tables, by the first character of their keys. */
   readonly #comparedTables: ReadonlySet<number>;
 
   constructor(high: number, low: number, tables: TableSet = TABLES) {
@@ -43,7 +43,7 @@ export class ApplyDigest implements DigestWords {
   }
 
   /**
-   * Results follow, record by record.
+   * Adds an entry. Its results are added afterwards, record by record.
    * @param payloadCrc computed from the applied bytes, not taken from the header: memory can be corrupted in between
    */
   addEntry(entry: CommittedEntry, payloadCrc: number): void {

@@ -1,5 +1,5 @@
 /**
- * Where a test may make one replica apply something else than its log says, to prove that the others find out
+ * Lets a test make one replica apply something other than its log, to prove that the others detect it
  * (store-rules.ts is the same for the log). Production never passes anything but `standardApplyRules`.
  */
 import type { CommandSet } from './features/command-set.ts';

@@ -39,7 +39,7 @@ export async function compareRows(options: CompareOptions): Promise<RowCompariso
   };
   for (let from: KvKey | null = FIRST_KEY; from !== null; ) {
     const [ours, theirs] = [pageOf(found, from), pageOf(expected, from)];
-    // Beyond the end of the shorter page one side is not known.
+    // Beyond the end of the shorter page, one database's rows are not known yet.
     const end = endOf(ours, theirs);
     const here = ({ key }: KvRow): boolean => isBefore(key, end);
     const wanted = new Map(theirs.filter(here).filter(isLive).map(pairOf));

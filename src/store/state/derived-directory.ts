@@ -12,7 +12,7 @@ export class DerivedDirectory {
   readonly #disk: Disk;
   readonly #parent: string;
 
-  /** @param replicaDirectory `derived/` is in it */
+  /** @param replicaDirectory the directory that contains `derived/` */
   constructor(disk: Disk, replicaDirectory: string) {
     this.#disk = disk;
     this.#parent = `${replicaDirectory}/derived`;
@@ -26,7 +26,7 @@ export class DerivedDirectory {
     return `${this.#parent}/${number}`;
   }
 
-  /** 1 when there is none. */
+  /** The number of the current database; 1 if there is none. */
   async current(): Promise<number> {
     const names = await this.#disk.list(this.#parent);
     const staged = new Set(stagedIn(names));
@@ -39,22 +39,22 @@ export class DerivedDirectory {
     return Math.max(1, ...numbersIn(names), ...stagedIn(names)) + 1;
   }
 
-  /** Call it before any file of the database is created. */
+  /** Call this before any file of the database is created. */
   async markStaged(number: number): Promise<void> {
     await this.#disk.writeFile(this.#markOf(number), new Uint8Array(0));
   }
 
-  /** Makes it the current database. Idempotent. */
+  /** Makes the database with this number the current one. Idempotent. */
   async activate(number: number): Promise<void> {
     await this.#disk.remove(this.#markOf(number));
   }
 
-  /** Marks its content as wrong, so that the next start rebuilds it. Durable when it resolves. */
+  /** Marks the database as wrong, so that the next start rebuilds it. The mark is durable when this resolves. */
   async condemn(number: number, why: string): Promise<void> {
     await this.#disk.writeFile(this.#condemnationOf(number), Buffer.from(why));
   }
 
-  /** Creating this file condemns the database as damaged. For a process that must end without waiting. */
+  /** The path of a file whose creation condemns the database as damaged. A process that must end without waiting uses it. */
   damageMarkOf(number: number): string {
     return `${this.pathOf(number)}.damaged`;
   }

@@ -11,8 +11,8 @@ import type { SwitchableState } from './switchable-state.ts';
 
 export interface StagedState {
   /**
-   * Makes the staged state current, in this process and for the next start. The one
-   * before is closed, so no snapshot of it may be open.
+   * Makes the staged state current, in this process and for the next start. The previous
+   * state is closed, so no snapshot of it may be open.
    */
   activate(state: SwitchableState): Promise<void>;
   /** Deletes the staged database. */
@@ -27,7 +27,7 @@ export interface DerivedHome {
   stage(source: InstallSource): Promise<StagedState>;
 }
 
-/** @param options as the present one was opened */
+/** @param options those with which the present state was opened */
 export function derivedHome(
   options: Extract<OpenDerivedStateOptions, { directory: string }>,
 ): DerivedHome {

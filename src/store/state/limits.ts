@@ -43,7 +43,7 @@ export const CHECKPOINTS_KEPT_MAX = 16;
 export const HOT_TAILS_MAX = 4096;
 /** Consume queue chunks kept after reading: consumers walk through them unit by unit. */
 export const CHUNK_CACHE_MAX = 1024;
-/** Catalog chunks in memory, beside the last: for its readers, each of which walks upwards. */
+/** Message list chunks kept in memory besides the last one, for readers that each walk upwards. */
 export const MESSAGE_LIST_CACHE_MAX = 16;
 /** Progress of (group, topic, queue) kept in memory: every poll reads it. */
 export const PROGRESS_CACHE_MAX = 16_384;
@@ -60,7 +60,7 @@ export const NO_ROOM_RETRY_MS = 1_000;
 /** The pages of a database up to this size are checked at every start: at most 2,048 reads. */
 export const ALWAYS_CHECKED_SIZE_BYTES_MAX = 8 * MIB;
 /**
- * A larger one is checked only in a crash loop: so many runs in a row, all begun within the window, did not close
+ * A larger database is checked only in a crash loop: this many runs in a row, all begun within the window, did not close
  * it. The start after an ordinary crash or power cut must not depend on the size of the database.
  */
 export const CRASH_LOOP_RUN_COUNT = 3;
@@ -84,7 +84,7 @@ export const INSTALL_COMMIT_ROWS = 4096;
 export const COMPARED_ROWS_PER_TURN = 256;
 /** Rows of the live database that are copied for one comparison: a reader lives for a fraction of a second. */
 export const COMPARED_SLICE = { rowsMax: 32_768, sizeBytesMax: 8 * MIB } as const;
-/** A comparison gives up when it has fallen further behind the log in so many slices in a row. */
+/** A comparison gives up when it has fallen further behind the log in this many slices in a row. */
 export const WIDENING_GAPS_MAX = 10;
 /**
  * LMDB reuses no page that a reader can see, so the file grows with each commit while one is open, and never shrinks.

@@ -31,7 +31,7 @@ const MESSAGE_LIST_CHUNK_NUMBER_AT = TABLE.messageListChunk.length + 4;
 
 /**
  * The view must be a trusted one, and its filter also serves the view that is compared with it:
- * a row that rotted must not declare others dead. Rows of topics that never were are not dead, they are wrong.
+ * a row that rotted must not declare others dead. Rows of topics that never existed are wrong, not dead.
  */
 export function liveFilterOf(view: KvView): IsLive {
   const metaRow = view.get(TABLE.meta);
@@ -40,7 +40,7 @@ export function liveFilterOf(view: KvView): IsLive {
   const { offset: logStartOffset } = meta.logStart;
   const topics = new Set<number>();
   for (const { value } of tableRows(view, TABLE.topic)) topics.add(decodeTopic(value).number);
-  // Each is read when a row needs it, because most slices of a comparison have no such row.
+  // These two are read only when a row needs them, because most slices of a comparison have no such row.
   let remembered: ReadonlySet<KvKey | undefined> | undefined;
   let firstChunks: ReadonlyMap<KvKey, number> | undefined;
   const firstMessageListChunk = firstMessageListChunkOf(view);

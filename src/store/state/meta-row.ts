@@ -75,6 +75,6 @@ export function appliedIndexOf(rows: Pick<KvView, 'get'>): LogIndex {
 export interface LogStart {
   /** First entry that is kept. */
   readonly index: LogIndex;
-  /** Where its header lies; 0 as long as nothing was ever removed. */
+  /** Offset of that entry's header; 0 if nothing was ever removed. */
   readonly offset: PhysicalOffset;
 }

@@ -31,11 +31,11 @@ import { DEDUP_WINDOW_BOUNDS, type DedupWindowBounds } from './tables/messages/d
 export type SetAsideReason =
   /** LMDB's pages or our own rows cannot be decoded. */
   | 'unreadable'
-  /** Written by another version of this program. */
+  /** Another version of this program wrote the database. */
   | 'otherFormat'
-  /** Knows more entries than the log: the log lost some, or this is another log's database. */
+  /** The database has more entries than the log: the log lost some, or the database belongs to another log. */
   | 'aheadOfLog'
-  /** It was found to differ from that of the other replicas. */
+  /** The database was found to differ from those of the other replicas. */
   | 'diverged';
 
 export type DerivedEvent =
@@ -43,12 +43,12 @@ export type DerivedEvent =
       readonly kind: 'databaseSetAside';
       readonly why: SetAsideReason;
       readonly details: string;
-      /** null for a store that was handed in: it was cleared. */
+      /** null if the caller supplied the store, which was cleared instead. */
       readonly directory: string | null;
     }
-  /** The disk is full: tried again until there is room. What is applied stays readable. */
+  /** The disk is full, so the commit is retried until there is room. Applied state stays readable. */
   | { readonly kind: 'commitWaitsForRoom' }
-  /** Told before the read or commit fails. The owner creates the file at `markPath` and ends the process. */
+  /** Reported before the read or commit fails. The owner creates the file at `markPath` and ends the process. */
   | { readonly kind: 'databaseDamaged'; readonly error: FatalError; readonly markPath: string }
   /** Nothing can be committed any more; the next flush throws. */
   | { readonly kind: 'commitFailed'; readonly error: Error };
@@ -59,9 +59,9 @@ interface CommonOptions {
   readonly durableIndexMax: LogIndex;
   /** For tests: the defaults are part of the format. */
   readonly windowBounds?: DedupWindowBounds;
-  /** Left out: a commit that finds no room has failed. */
+  /** Without this option, a commit that finds no room fails. */
   readonly roomWait?: RoomWait;
-  /** Left out: a crash loop does not lead to a check of the database (database-guard.ts). */
+  /** Without a clock, a crash loop does not lead to a check of the database (database-guard.ts). */
   readonly clock?: Pick<Clock, 'wallMs'>;
   /** Progress of the check of the database, if there is one. */
   readonly onProgress?: (progress: TaskProgress) => void;
@@ -156,7 +156,7 @@ type Opened =
       readonly details: string;
       readonly store: KvStore | null;
     }
-  /** Left unchanged, so that a newer program can continue with it. */
+  /** The database is left unchanged, so that a newer program can continue with it. */
   | { readonly kind: 'newer'; readonly error: NewerRecord; readonly store: KvStore };
 
 function tryOpen(options: CommonOptions, openStore: () => KvStore): Opened {

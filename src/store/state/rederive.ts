@@ -38,10 +38,10 @@ export interface RederiveFrom {
 
 export interface RederiveOptions {
   readonly log: Pick<CommitLog, 'readEntries'>;
-  /** null: from the first entry. */
+  /** null derives the state from the first entry. */
   readonly from: RederiveFrom | null;
   readonly live: Pick<DerivedState, 'appliedIndex' | 'takeView'>;
-  /** Empty; the caller closes and removes it. */
+  /** An empty store; the caller closes and removes it. */
   readonly scratch: KvStore;
   readonly onProgress: (progress: RederiveProgress) => void;
   /** Paces the work by the log bytes just read, which may be 0. @throws to cancel */
@@ -52,7 +52,7 @@ export interface RederiveOptions {
 
 export interface RederiveProgress {
   readonly phase: 'derived' | 'rows';
-  /** Entries, or rows. */
+  /** The number of entries or rows done. */
   readonly done: number;
   readonly total: number | null;
 }
@@ -80,7 +80,7 @@ export async function rederive(options: RederiveOptions): Promise<Rederived> {
     durableIndexMax: from?.appliedIndex ?? LogIndex(0),
     onEvent: () => assert(false, 'an empty database is usable'),
   });
-  // At the caller's pace for as long as that closes the gap.
+  // The derivation follows at the caller's pace for as long as that closes the gap.
   for (let before = Number.POSITIVE_INFINITY; ; ) {
     const gap = live.appliedIndex - state.appliedIndex;
     if (gap <= 0 || gap > before / 2) break;
@@ -208,7 +208,7 @@ class Comparison {
 
 type Rows = Pick<KvView, 'range'>;
 
-/** For the installation of the snapshot. */
+/** Supplies the entries for installing the snapshot. */
 function entriesIn({ log, onProgress, breathe }: RederiveOptions): InstallSource['entries'] {
   return async function* (from, to) {
     for (let next = from; next <= to; ) {
@@ -239,7 +239,7 @@ async function follow(
       sizeBytes += entry.bytes.length;
     }
     onProgress({ phase: 'derived', done: state.appliedIndex, total: target });
-    // What is applied and not committed is in memory.
+    // Applied changes stay in memory until they are committed.
     await state.flushed();
     await breathe(sizeBytes);
   }

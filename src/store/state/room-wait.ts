@@ -17,7 +17,7 @@ interface CommitOptions {
   readonly onCommitWaits: () => void;
 }
 
-/** @returns false when it had to wait for room and this process stops */
+/** @returns false if the process stops while the commit waits for room */
 export async function commitWithRoom(options: CommitOptions, changes: KvChanges): Promise<boolean> {
   const { store, roomWait, onCommitWaits } = options;
   for (let attempt = 1; ; attempt++) {

@@ -9,7 +9,7 @@ export interface SliceLimits {
 }
 
 export class RowSlice {
-  /** It has every row with from <= key < to. */
+  /** The slice has every row with from <= key < to. */
   readonly from: KvKey;
   readonly to: KvKey;
   readonly #rows: readonly KvRow[];

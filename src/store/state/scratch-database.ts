@@ -6,7 +6,7 @@ import type { Disk } from '../../io/disk.ts';
 import type { KvStore } from './kv/kv-store.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 
-/** Empty; `work` does not close it. One at a time for a directory. */
+/** Runs `work` with an empty database, which `work` must not close. One call at a time per directory. */
 export async function withScratchDatabase<T>(
   disk: Disk,
   replicaDirectory: string,

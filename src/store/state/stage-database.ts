@@ -12,14 +12,14 @@ import type { TableSet } from './tables/define-table.ts';
 export interface StagedDatabase {
   readonly number: number;
   readonly header: SnapshotHeader;
-  /** The next start opens it. Durable when it resolves; repeating it is harmless. */
+  /** Makes the next start open this database. The change is durable when this resolves. Idempotent. */
   activate(): Promise<void>;
   /** Deletes the staged database. */
   discard(): Promise<void>;
 }
 
 /**
- * Whole and durable when it resolves.
+ * The staged database is complete and durable when this resolves.
  * @throws CorruptionError when the source is damaged; the staged files are then removed
  */
 export async function stageDatabase(

@@ -80,7 +80,7 @@ export class StateMachine extends StateReader implements DerivedState {
   readonly #onChange: ChangeListener = (key, value) => this.#digest.addChange(key, value);
   readonly #shownQueue = (topic: string, queueId: number) =>
     shownQueueOf(this.tables, topic, queueId, incarnationOf(this.#appliedTerm));
-  /** Wait for a commit of what is applied. */
+  /** Callers that wait for a commit of what is applied. */
   #viewWaiters: ViewWaiter[] = [];
   readonly #watchers: StateWatcher[] = [];
   #appliedIndex: LogIndex;
@@ -214,12 +214,12 @@ export class StateMachine extends StateReader implements DerivedState {
     return this.#closing;
   }
 
-  /** An entry is applied whole or not at all: of one that cannot be, nothing may reach the database. */
+  /** An entry is applied whole or not at all: no part of a failed entry may reach the database. */
   #applyWhole(entry: CommittedEntry, applied: AppliedRecords): void {
     try {
       this.#overlay.listenDuring(this.#onChange, () => this.#applyRecords(entry, applied));
     } catch (error) {
-      // A record of a newer program, or a bug: half of the entry is in memory, and stays there.
+      // After a record of a newer program, or a bug, half of the entry is in memory and stays there.
       this.#hasGivenUp = true;
       throw error;
     }
@@ -300,7 +300,7 @@ export class StateMachine extends StateReader implements DerivedState {
     this.#commit = null;
     // This commit also serves later waiters, if nothing was applied meanwhile.
     if (this.unflushedEntries === 0) viewWaiters.push(...this.#takeViewWaiters());
-    // Before the next commit begins: the view is of this index.
+    // The views are taken before the next commit begins, so they show this index.
     for (const { resolve } of viewWaiters) resolve(this.#store.view());
     if (this.#flushAgain) this.flush();
   }

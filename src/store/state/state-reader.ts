@@ -41,7 +41,7 @@ import type {
 } from './tables/values.ts';
 
 export abstract class StateReader {
-  /** For reading only: they change when an entry is applied, and in no other way. */
+  /** The tables are for reading only: they change when an entry is applied, and in no other way. */
   abstract readonly tables: Tables;
   /** Messages that wait for their time, or for their producer's decision. */
   abstract readonly holds: HoldsView;
@@ -90,7 +90,7 @@ export abstract class StateReader {
     return this.tables.messageList.storeTimeFrom(offset);
   }
 
-  /** Where the first message lies that was stored after this time; null if none was. */
+  /** The offset of the first message that was stored after this time; null if none was. */
   offsetStoredAfter(atMs: number): PhysicalOffset | null {
     const { messageList } = this.tables;
     const at = firstWhere(

@@ -21,7 +21,7 @@ export class SwitchableState extends StateReader implements DerivedState {
     this.#current = first;
   }
 
-  /** @returns the one before, which is the caller's to close */
+  /** @returns the previous state, which the caller must close */
   switchTo(next: DerivedState): DerivedState {
     const before = this.#current;
     this.#current = next;

@@ -14,7 +14,7 @@ type Track = TraceCursor['tracks'][number];
 type Finding = Omit<TraceEvent, 'physicalOffset' | 'atMs' | 'topic'>;
 type QueuePosition = Pick<StoredMessage, 'queueId' | 'queueOffset'>;
 
-/** By the outcome of `holdEnd`. A hold that is delivered shows as its queued record. */
+/** The event for each outcome of `holdEnd`. A hold that is delivered shows as its queued record. */
 const HOLD_ENDS: Readonly<Record<string, TraceEvent['event']>> = {
   committed: 'committed',
   'rolled back': 'rolledBack',
@@ -29,7 +29,7 @@ const QUEUE_START = '';
 export interface CopyFacts {
   /** The first record of a hold that was written again. */
   holdIdOf(copy: StoredMessage): PhysicalOffset;
-  /** null: it is not known. */
+  /** null if the order key is unknown. */
   orderKeyOf(copy: StoredMessage): number | null;
 }
 
@@ -98,7 +98,7 @@ export class CommandEvents {
         if (!command.deliveries.some((delivery) => isAt(copy, delivery))) return null;
         return { event: 'acknowledged', ...this.#holder(copy, command.group) };
       case 'changeInvisible':
-        // Without a new delivery id it is the broker's own renewal.
+        // Without a new delivery id, the command is the broker's own renewal.
         if (!isAt(copy, command) || command.newDeliveryId === null) return null;
         return {
           event: 'deferred',
@@ -112,7 +112,7 @@ export class CommandEvents {
         return { event: isPast ? 'passed' : 'rewound', group: command.group };
       }
       case 'redeliver':
-        // With attempts it hands a retry over from one protocol to the other.
+        // With attempts, the command hands a retry over from one protocol to the other.
         if (!isAt(copy, command) || command.attempts > 0) return null;
         return { event: 'replayed', group: command.group };
       case 'deadLetterCopied': {

@@ -12,7 +12,7 @@ export function isAfter(place: EntryPlace, mark: Mark): boolean {
   return 'index' in place ? place.index > mark.index : place.offset >= mark.end;
 }
 
-/** The position of the last of `count` ascending marks that precedes the place; the first one must. */
+/** The position of the last of `count` ascending marks that precedes the place. The first mark must precede it. */
 export function lastBefore(
   place: EntryPlace,
   count: number,

@@ -35,7 +35,7 @@ export class SegmentIndex implements IndexHead {
   readonly #file: IndexFile;
   #last: Mark;
   #fillerSizeBytes: number;
-  /** null: they are in the file only. */
+  /** The pages of marks; null if they are only in the file. */
   #pages: Marks[] | null = [];
   #pageBounds: readonly number[] = [];
   #savedEnd: PhysicalOffset;
@@ -67,7 +67,7 @@ export class SegmentIndex implements IndexHead {
     index.#pageBounds = head.pageBounds;
     index.#pages = null;
     if (index.isComplete) return index;
-    // It will grow, and is then written anew.
+    // An incomplete index will grow and be written again, so its pages are loaded.
     const pages: Marks[] = [];
     while (pages.length < head.fences.count) {
       const page = await index.readPage(pages.length);
@@ -143,7 +143,7 @@ export class SegmentIndex implements IndexHead {
     return this.#pages?.[number] ?? null;
   }
 
-  /** The two ends of a page, which the head holds. They can stand in for it, at the price of one long read. */
+  /** The first and last mark of a page, taken from the head. They can replace the page at the cost of one long read. */
   endsOfPage(number: number): Marks {
     const { fences } = this;
     const last = number + 1 < fences.count ? fences.at(number + 1) : this.#last;

@@ -26,12 +26,12 @@ export class SparseIndex {
   readonly #parts: SparseIndexParts;
   #paths: LogPaths;
   #base: Tip;
-  /** Contiguous from the base. All but the last are complete. */
+  /** The segment indexes, contiguous from the base. All but the last are complete. */
   #segments: SegmentIndex[] = [];
   readonly #unsaved = new Set<SegmentIndex>();
   /** Start offsets of the segments that the next start must scan. */
   readonly #distrusted = new Set<PhysicalOffset>();
-  /** By the offset at which the page begins. */
+  /** Cached pages, by the offset at which each begins. */
   readonly #pages = new LruCache<number, Promise<Marks>>(INDEX_PAGES_CACHED_MAX);
   /** Bytes indexed since the last save began. */
   #addedSizeBytes = 0;
@@ -105,7 +105,7 @@ export class SparseIndex {
     if (this.#unsaved.size === 0) return this.idle();
     return this.#enqueue(async () => {
       for (const segment of [...this.#unsaved]) {
-        // It may have been compacted while an earlier file was written.
+        // The segment may have been compacted while an earlier file was written.
         if (!this.#unsaved.has(segment) || this.#distrusted.has(segment.startOffset)) continue;
         try {
           await segment.save();
@@ -139,7 +139,7 @@ export class SparseIndex {
     return this.#remove(gone.map(({ path }) => path));
   }
 
-  /** Starts the index of another log. The old files go with their directory, once this is `idle`. */
+  /** Starts the index of another log. The old files are removed with their directory, once `idle` resolves. */
   resetTo(base: Tip, paths: LogPaths): void {
     this.#base = base;
     this.#paths = paths;

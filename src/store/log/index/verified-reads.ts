@@ -24,7 +24,7 @@ export class VerifiedReads {
   readonly #locator: EntryLocator;
   readonly #read: ReadBytes;
   readonly #verify: VerifyRange;
-  /** By the span's offset and last header checksum, oldest first. */
+  /** Block checksums by the span's offset and last header checksum, oldest first. */
   readonly #blockCrcs = new Map<string, Promise<readonly number[]>>();
   /** Large spans are loaded one at a time, so that many scattered reads need the memory of one. */
   #loading: Promise<unknown> = Promise.resolve();

@@ -22,7 +22,7 @@ export class KeptSuperblock {
     await this.#replace({ hardState: { term, votedFor: null } });
   }
 
-  /** For a clean end that refers to entries which were never committed, or have been removed. */
+  /** Drops a clean end that refers to entries which were never committed, or have been removed. */
   async forgetCleanEnd(): Promise<void> {
     if (this.#current.cleanEnd === null) return;
     await this.#replace({ cleanEnd: null });

@@ -83,7 +83,7 @@ export class LogRepairer implements RepairSource {
   #holes: readonly Hole[];
   #tornBytes: number;
   #isNoteVoid = false;
-  /** The base has moved; the next start finds out what is still missing. */
+  /** Whether the base has moved. The next start then finds out what is still missing. */
   #hasNewBase = false;
   #isClosed = false;
 
@@ -105,7 +105,7 @@ export class LogRepairer implements RepairSource {
     this.#holes = verdict.holes;
   }
 
-  /** In words: `entries 4 to 9, entry 12`. */
+  /** The missing entries in words: `entries 4 to 9, entry 12`. */
   get missing(): string {
     return textOfHoles(this.#holes);
   }
@@ -114,7 +114,7 @@ export class LogRepairer implements RepairSource {
     return countOfMissing(this.#holes);
   }
 
-  /** Approximate, including segment headers; null if the end of a hole is unknown. */
+  /** Approximate size of the holes, including segment headers; null if the end of a hole is unknown. */
   get missingBytes(): number | null {
     return sizeOfMissing(this.#holes);
   }
@@ -175,7 +175,7 @@ export class LogRepairer implements RepairSource {
   }
 
   /**
-   * For an ambiguous hole, after all other members have said that they lack the wanted entries. These are then lost
+   * Settles an ambiguous hole once all other members have said that they lack the wanted entries. These are then lost
    * for good, and what follows them here is left over from torn writes.
    *
    * @param commitIndex the highest commit index that any of them knows
@@ -267,7 +267,7 @@ export class LogRepairer implements RepairSource {
       return this.#contradicted(hole.right, last.index, other);
     }
     const used = this.#upToJoin(entries, this.#firstWanted(hole));
-    // Right to left, so that what survives a crash connects to the right side.
+    // Entries are written right to left, so that what survives a crash connects to the right side.
     await this.#writer.put(used, 'right');
     this.#regions = grownRegions(this.#regions, hole.right, used);
     this.#forgetUnder(used[0]!.desc); // at least one
@@ -397,8 +397,8 @@ export class LogRepairer implements RepairSource {
 }
 
 /**
- * Updates the runs of good entries after a hole as repair writes entries in front of them.
- * The regions after the entries were written: the right side of the hole moves to the first of them.
+ * Updates the runs of good entries after a hole once repair has written entries in front of them.
+ * The right side of the hole moves to the first of those entries.
  */
 function grownRegions(
   regions: readonly Region[],

@@ -42,7 +42,7 @@ export interface RepairInPlaceParts extends StretchParts {
   readonly disk: Disk;
   readonly writer: LogWriter;
   readonly rules: StoreRules;
-  /** The entries up to this one are removed. */
+  /** Entries up to this index have been removed. */
   readonly baseIndex: () => LogIndex;
   readonly commitIndex: () => LogIndex;
   /** Runs work while no file of the log is removed. @returns null if the log has closed or failed */
@@ -74,7 +74,7 @@ export class RepairInPlace implements LogRepairs {
   /**
    * Repeats a failed read once, after the listener has had its place repaired.
    * @param read must not go past `lastIndex`: only the first part of a long range is repaired
-   * @param waits if not, the damage is only reported
+   * @param waits if false, the damage is only reported
    */
   async readAgain<T>(
     error: unknown,
@@ -165,7 +165,7 @@ export class RepairInPlace implements LogRepairs {
     return extent?.sizeBytes === identity.segmentSizeBytes && extent.lastIndex <= commitIndex();
   }
 
-  /** All that a short file lacks, and the neighbouring blocks that the damage reaches. */
+  /** The blocks that a short file lacks, and the neighbouring blocks that the damage reaches. */
   #suspects(
     { segment, position, sizeBytes, names }: Stretch,
     pieces: readonly Piece[],

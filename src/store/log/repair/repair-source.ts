@@ -53,7 +53,7 @@ export function sourceOf(log: Readable, commitIndex: () => LogIndex): RepairSour
     identity: log.identity,
     read: async (range) => {
       try {
-        // Taken before the read: committed entries cannot be truncated while it runs.
+        // The committed entry is determined before the read: committed entries cannot be truncated while the read runs.
         const committed = await committedIn(log, commitIndex());
         const entries = await entriesIn(log, range);
         return { entries, committed, firstIndex: firstIndexOf(log) };
@@ -61,7 +61,7 @@ export function sourceOf(log: Readable, commitIndex: () => LogIndex): RepairSour
         if (!(error instanceof CorruptionError)) throw error;
         const entries = await salvaged(log, range);
         if (entries.length === 0) throw error;
-        // They may be stale, so the caller must prove them by its own chain.
+        // Salvaged entries may be stale, so the caller must prove them by its own chain.
         return { entries, committed: NOTHING_COMMITTED, firstIndex: firstIndexOf(log) };
       }
     },
@@ -94,7 +94,7 @@ async function committedIn(log: Readable, index: LogIndex): Promise<EntryId> {
   const base = tipOfBase(log.base);
   if (index <= base.index) return { index: base.index, term: base.term };
   const [last] = await unlessGone(() => log.readEntries(index, index, 1, AT_ONCE));
-  // If it was compacted meanwhile, the base is a later committed entry.
+  // If the entry was compacted meanwhile, the base is a later committed entry.
   return last?.desc ?? tipOfBase(log.base);
 }
 

@@ -38,7 +38,7 @@ export class RepairWriter {
   }
 
   /**
-   * One sync per batch, one batch after the other from the given side on.
+   * Writes the entries batch by batch, starting at the given side, with one sync per batch.
    *
    * @param entries consecutive in the log
    */

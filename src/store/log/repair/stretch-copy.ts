@@ -7,7 +7,7 @@ import { placesOfMagic } from '../walk/byte-search.ts';
 import { type CheckedEntry, checkedAlone } from './offered-entries.ts';
 
 export interface StretchCopy {
-  /** As long as the stretch; zeros where nothing could be read. */
+  /** The bytes of the whole stretch; zeros where nothing could be read. */
   readonly bytes: Uint8Array;
   /** The position in the segment up to which the file has bytes. */
   readonly end: number;
@@ -70,7 +70,7 @@ export function entriesIn(stretch: Stretch, { bytes }: StretchCopy): readonly Ch
 }
 
 export interface Rewrite {
-  /** At most a page each, ascending. */
+  /** The pieces to write, ascending; each is at most a page. */
   readonly pieces: readonly Piece[];
   /** Lost pages of which only a part is known. The system cannot write a part of a page that it cannot read. */
   readonly blockedPages: readonly number[];

@@ -25,20 +25,20 @@ export interface Proof {
 
 export interface Gap {
   readonly index: LogIndex;
-  /** In the segment: the known tip before it. */
+  /** Position in the segment of the known tip before the gap. */
   readonly position: number;
   readonly why: readonly string[];
 }
 
 interface Candidate extends CheckedEntry {
-  /** null: it is local. */
+  /** The supplier's name; null for a local entry. */
   readonly supplier: string | null;
 }
 
 export class StretchProver {
   readonly #stretch: Stretch;
   readonly #rules: StoreRules;
-  /** The one that helped last comes first. */
+  /** The supplier that helped last comes first. */
   #suppliers: readonly EntrySupplier[];
   readonly #candidates = new Map<LogIndex, Candidate[]>();
 

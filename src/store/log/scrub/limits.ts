@@ -1,7 +1,7 @@
 /** Bounds of reading the log in the background, each with its reason. */
 import { KIB, MIB } from '../../../base/sizes.ts';
 
-/** The lowest rate, however small the log, so that a node that runs only briefly still gets on. */
+/** The lowest rate, however small the log, so that a node that runs only briefly still makes progress. */
 export const SCRUB_BYTES_PER_SECOND_MIN = MIB;
 /**
  * Each pass is paced to end before the next begins. With two per period, every byte is read at least once per
@@ -25,5 +25,5 @@ export const SCRUB_READ_ENTRIES_MAX = 4096;
 export const SCRUB_YIELD_PENDING_MS = 20;
 /** Length of one such pause. */
 export const SCRUB_YIELD_PAUSE_MS = 100;
-/** After this many pauses in a row it reads anyway: a disk that is always slow also rots. */
+/** After this many pauses in a row the scrubber reads anyway: a disk that is always slow also rots. */
 export const SCRUB_YIELD_PAUSES_MAX = 100;

@@ -17,7 +17,7 @@ export type RangeDigest =
   /** 64 hexadecimal digits. */
   | { readonly kind: 'digest'; readonly digest: string }
   | { readonly kind: 'damaged'; readonly damages: readonly LogDamage[] }
-  /** Cut or removed meanwhile, or it was stopped. */
+  /** The entries were cut or removed meanwhile, or the work was stopped. */
   | { readonly kind: 'gone' };
 
 export async function rangeDigest(

@@ -24,7 +24,7 @@ export interface ScrubStep {
 export class ScrubTimes {
   readonly #disk: Pick<Disk, 'sizeOf' | 'read' | 'writeFile'>;
   readonly #path: string;
-  /** Wall clock, by start offset; 0: never. */
+  /** Wall-clock time of each segment's last check, by start offset; 0 if never checked. */
   #checkedAtMs = new Map<number, number>();
   /** The next entry of a segment that is partly checked; 0 if there is none. */
   #resumeIndex = 0;

@@ -51,24 +51,24 @@ export interface ScrubberOptions {
   /** Age of the oldest log write that waits for the disk. */
   readonly oldestPendingMs: () => number;
   readonly onEvent: (event: ScrubEvent) => void;
-  /** A bug, or a disk failure other than lost bytes. */
+  /** Called for a bug, or for a disk failure other than lost bytes. */
   readonly onFatal: (error: unknown) => void;
 }
 
 export interface ScrubProgress {
   readonly state: 'reading' | 'yielding' | 'waiting';
-  /** Finished since the start of the process. */
+  /** Passes finished since the process started. */
   readonly passCount: number;
   /** Damaged places; counted again in each pass. */
   readonly findingCount: number;
   readonly flakyReadCount: number;
-  /** In all passes. */
+  /** Bytes read in all passes. */
   readonly readBytes: number;
   /** Progress of the current pass, or of the last one. */
   readonly passDoneBytes: number;
   readonly passTotalBytes: number;
   readonly bytesPerSecond: number;
-  /** Wall clock; null: no pass is finished. */
+  /** Wall-clock time at which the last pass finished; null if none has. */
   readonly lastFinishedAtMs: number | null;
   /** The last pass took too long: the rate is too low for this log. */
   readonly isLate: boolean;
@@ -93,9 +93,9 @@ export class Scrubber {
     isFromDevice: null,
   };
   #running: Promise<void> | null = null;
-  /** Monotonic; when the oldest progress that is not saved was made. */
+  /** Monotonic time of the oldest unsaved progress. */
   #unsavedSinceMs: number | null = null;
-  /** Ends the rest between two passes; null while one is under way. */
+  /** Ends the rest between two passes; null during a pass. */
   #resting: AbortController | null = null;
 
   constructor(options: ScrubberOptions) {
@@ -110,7 +110,7 @@ export class Scrubber {
     this.#running ??= this.#run().catch(this.#options.onFatal);
   }
 
-  /** Starts the next pass now. @returns false if one is already running; it does not cover later writes */
+  /** Starts the next pass now. @returns false if a pass is already running; that pass does not cover later writes */
   passNow(): boolean {
     if (this.#resting === null) return false;
     this.#resting.abort();
@@ -127,7 +127,7 @@ export class Scrubber {
     const { clock, limits, times, onEvent } = this.#options;
     await times.load();
     const passMs = limits.periodMs / SCRUB_PASSES_PER_PERIOD;
-    // Ends when the owner stops.
+    // The loop ends when the owner stops the scrubber.
     while (!this.#stopping.signal.aborted) {
       const startedMs = clock.monotonicMs();
       const { findingCount, readBytes } = this.#progress;
@@ -159,7 +159,7 @@ export class Scrubber {
     this.#resting = null;
   }
 
-  /** @returns false when it was stopped */
+  /** @returns false if the scrubber was stopped */
   async #pass(passMs: number): Promise<boolean> {
     const { log, times, clock } = this.#options;
     const extents = log.segments();
@@ -209,7 +209,7 @@ export class Scrubber {
     }
   }
 
-  /** @returns false when it was stopped */
+  /** @returns false if the scrubber was stopped */
   async #waitForWrites(): Promise<boolean> {
     const { clock, oldestPendingMs } = this.#options;
     const { signal } = this.#stopping;

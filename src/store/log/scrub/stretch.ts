@@ -20,26 +20,26 @@ export interface Stretch {
   readonly names: LogNames;
   readonly path: string;
   readonly segment: PhysicalOffset;
-  /** In the segment. */
+  /** Byte position in the segment. */
   readonly position: number;
   readonly sizeBytes: number;
   /** The expected segment header; empty unless the stretch starts a segment. */
   readonly head: Uint8Array;
   readonly before: Tip;
-  /** The known tips inside it, ascending; `last` is among them. */
+  /** The known tips inside the stretch, ascending; `last` is among them. */
   readonly tips: readonly Tip[];
   readonly last: Tip;
 }
 
 export interface Problem {
-  /** In the segment. */
+  /** Byte position in the segment. */
   readonly position: number;
   readonly index: LogIndex;
   readonly found: string;
 }
 
 export interface Assessment {
-  /** Ordered by position; empty if all is good. */
+  /** The problems found, ordered by position; empty if there are none. */
   readonly problems: readonly Problem[];
   /** Every entry of the stretch, if there is no problem. */
   readonly entries: readonly Uint8Array[];
@@ -74,7 +74,7 @@ async function tipsOf(
   { segmentSizeBytes }: LogNames,
 ): Promise<readonly Tip[]> {
   const tips: Tip[] = [];
-  // Ends when the chain has no further tip.
+  // The loop ends when the chain has no further tip.
   for (let next = from; ; ) {
     const more = await chain.tipsFrom(next);
     const reached = tips.at(-1);

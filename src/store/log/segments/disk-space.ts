@@ -52,11 +52,11 @@ export type RoomEvent =
 
 export interface DiskSpaceOptions {
   readonly disk: Disk;
-  /** Must exist. */
+  /** The directory must exist. */
   readonly directory: string;
   readonly clock: Clock;
   readonly segmentSizeBytes: number;
-  /** null derives it from the size of the disk. */
+  /** null derives the reserve from the size of the disk. */
   readonly reserveBytes: number | null;
   readonly onEvent: (event: RoomEvent) => void;
 }

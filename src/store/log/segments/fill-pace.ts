@@ -22,7 +22,7 @@ export class FillPace {
   readonly #clock: Clock;
   readonly #segmentSizeBytes: number;
   #end: PhysicalOffset | null = null;
-  /** Monotonic. */
+  /** Monotonic time of the log's last write. */
   #wroteAtMs = Number.NEGATIVE_INFINITY;
   #pause: Pause | null = null;
 

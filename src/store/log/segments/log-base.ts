@@ -114,7 +114,7 @@ export function decodeBaseFile(file: Uint8Array): DecodedBase {
   return { kind: 'base', record, damagedCopies: first === null || second === null ? 1 : 0 };
 }
 
-/** Both copies, null where it is damaged. */
+/** Decodes both copies; a damaged one is null. */
 export function baseCopies(file: Uint8Array): readonly (BaseRecord | null)[] {
   // If the file was shortened or grew, its first copy is still at the start.
   const middle = Math.floor(file.length / BASE_COPY_COUNT);
@@ -146,7 +146,7 @@ function encodeCopy({ storeUuid, generation, firstNote, base }: BaseRecord): Uin
   return copy;
 }
 
-/** @returns null when it is damaged, or written by a version we do not know */
+/** @returns null if the copy is damaged, or was written by an unknown version */
 function decodeCopy(copy: Uint8Array): BaseRecord | null {
   if (copy.length < BODY_AT) return null;
   const view = viewOf(copy);

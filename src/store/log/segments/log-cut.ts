@@ -6,12 +6,12 @@ import { segmentStartOf } from './log-paths.ts';
 
 export interface CutRange {
   readonly segment: PhysicalOffset;
-  /** In the segment. */
+  /** Byte position in the segment. */
   readonly position: number;
   readonly zeroSizeBytes: number;
 }
 
-/** From the last segment to the first, so that a crash tends to leave a prefix of the log. */
+/** The ranges go from the last segment to the first, so that a crash tends to leave a prefix of the log. */
 export function rangesOfCut(
   table: EntryTable,
   from: LogIndex,

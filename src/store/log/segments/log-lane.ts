@@ -32,7 +32,7 @@ export class LogLane {
     this.#submit({ isReady: () => true, pass: () => this.#writer.submit(batch) });
   }
 
-  /** A batch that writes to the segment starting at `start`. */
+  /** Queues a batch that writes to the segment starting at `start`. */
   submitTo(
     segments: SegmentSet,
     start: PhysicalOffset,
@@ -44,7 +44,7 @@ export class LogLane {
     });
   }
 
-  /** `work` is called when all before it is durable, and nothing after it is written before it is over. */
+  /** Calls `work` once all earlier writes are durable. Later writes wait until it calls `over`. */
   submitWork(work: (over: () => void) => void): void {
     let isOver = false;
     const over = (): void => {
@@ -59,12 +59,12 @@ export class LogLane {
     this.#submit({ isReady: () => isOver, pass: () => {} });
   }
 
-  /** A write waits for its segment, or for work that is not over. */
+  /** Whether a write waits for its segment, or for unfinished work. */
   get isHolding(): boolean {
     return this.#held.length > 0;
   }
 
-  /** After a failure: discards everything that is held back. */
+  /** Discards everything that is held back. Called after a failure. */
   stop(): void {
     this.#isStopped = true;
     this.#held = [];

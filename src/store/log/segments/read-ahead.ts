@@ -24,7 +24,7 @@ export type ReadBytes = (offset: PhysicalOffset, sizeBytes: number) => Promise<U
 
 export class ReadAhead {
   readonly #read: ReadBytes;
-  /** The most recently used is last. */
+  /** The most recently used window is last. */
   #windows: Window[] = [];
 
   constructor(read: ReadBytes) {

@@ -38,7 +38,7 @@ export class SegmentSet {
   readonly #options: SegmentSetOptions;
   readonly #abort = new AbortController();
   readonly #pace: FillPace;
-  /** Open for writing, in order of last use. */
+  /** The segments that are open for writing, in order of last use. */
   readonly #open = new Map<PhysicalOffset, WriterFile>();
   #usedLast: PhysicalOffset | null = null;
   #firstStart: PhysicalOffset;
@@ -49,7 +49,7 @@ export class SegmentSet {
   #preparing: Promise<void> | null = null;
   #retry: Timer | null = null;
   #isOutOfSpace = false;
-  /** Monotonic; when a segment that had waited for room was prepared last. */
+  /** Monotonic time at which a segment was last prepared after waiting for room. */
   #roomSinceMs = 0;
   /** The end of what has been handed over for writing. */
   #writtenEnd = 0;
@@ -116,7 +116,7 @@ export class SegmentSet {
     return forgotten;
   }
 
-  /** The next segment could not be prepared for lack of space and is tried again until it can. */
+  /** Whether the next segment could not be prepared for lack of space. The preparation is retried until it succeeds. */
   get isOutOfSpace(): boolean {
     return this.#isOutOfSpace;
   }
@@ -129,7 +129,7 @@ export class SegmentSet {
     return this.#isOutOfSpace ? handedOverAtMs : Math.max(handedOverAtMs, this.#roomSinceMs);
   }
 
-  /** Monotonic: when the disk last finished a part of a segment for which a write waits. */
+  /** Monotonic time at which the disk last finished a part of a segment that a write waits for. */
   get awaitedStepAtMs(): number {
     return this.#awaitedStepAtMs;
   }

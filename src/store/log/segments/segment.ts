@@ -70,7 +70,7 @@ export interface SegmentHeader extends LogNames {
   readonly startOffset: PhysicalOffset;
   /** The first entry of the segment. */
   readonly startIndex: LogIndex;
-  /** Term of the entry before it; 0 for the first segment, whose `prevHeaderCrc` is the chain seed. */
+  /** Term of the entry before the segment; 0 for the first segment, whose `prevHeaderCrc` is the chain seed. */
   readonly prevTerm: Term;
   readonly prevHeaderCrc: number;
 }
@@ -78,7 +78,7 @@ export interface SegmentHeader extends LogNames {
 export type SegmentHeaderResult =
   /** `damagedCopies` is 1 if only one of the two copies is valid. */
   | { readonly kind: 'header'; readonly header: SegmentHeader; readonly damagedCopies: 0 | 1 }
-  /** Prepared, not used. */
+  /** The segment is prepared but unused. */
   | { readonly kind: 'zero' }
   | { readonly kind: 'damaged' };
 
@@ -146,7 +146,7 @@ export function sameHeader(a: SegmentHeader, b: SegmentHeader): boolean {
   );
 }
 
-/** A cluster or group name that a header can hold. */
+/** Whether a header can hold this cluster or group name. */
 export function isStorableName(name: string): boolean {
   const sizeBytes = new TextEncoder().encode(name).length;
   return sizeBytes > 0 && sizeBytes <= NAME_SIZE_BYTES_MAX;

@@ -20,7 +20,7 @@ export class SuperblockWriter {
     this.#submit = submit;
   }
 
-  /** As handed over last; not necessarily durable yet. */
+  /** The superblock that was handed over last; not necessarily durable yet. */
   get current(): Superblock {
     return this.#current;
   }

@@ -74,10 +74,10 @@ export interface Superblock {
   readonly commitHint: LogIndex;
   /** Where the log ended at an orderly close; null while it is open and after a crash. */
   readonly cleanEnd: { readonly index: LogIndex; readonly physicalOffset: PhysicalOffset } | null;
-  /** Drawn at each start, the newest first; as many as are kept (limits.ts). */
+  /** The ids drawn at the latest starts, newest first; limits.ts bounds their number. */
   readonly bootIds: readonly string[];
   readonly peers: ReadonlyMap<NodeId, RememberedPeer>;
-  /** Grows by one with each update; the highest valid one counts. */
+  /** Grows by one with each update; the valid slot with the highest sequence counts. */
   readonly sequence: number;
 }
 

@@ -73,7 +73,7 @@ export class TailCache {
     return this.#entries[this.#dropped + index - this.#firstIndex] ?? null;
   }
 
-  /** null unless all of [from, to] are here. */
+  /** The entries [from, to]; null unless all are cached. */
   range(from: LogIndex, to: LogIndex): readonly StoredEntry[] | null {
     if (from < this.#firstIndex || to >= this.#nextIndex || from > to) return null;
     const start = this.#dropped + from - this.#firstIndex;

@@ -15,7 +15,7 @@ export interface PlannedBatch {
 }
 
 interface PlannedWrite {
-  /** In the segment. */
+  /** Byte position in the segment. */
   readonly position: number;
   readonly bytes: Uint8Array;
 }

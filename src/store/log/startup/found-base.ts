@@ -19,9 +19,9 @@ export type FoundBase =
   | { readonly kind: 'refuse'; readonly problem: string };
 
 export interface BaseEvidence {
-  /** Empty when there is none. */
+  /** The bytes of the base file; empty if there is no file. */
   readonly file: Uint8Array;
-  /** From the superblock; null accepts the base of any store. */
+  /** The store uuid from the superblock; null accepts the base of any store. */
   readonly storeUuid: string | null;
   /** The generations whose data directories exist. */
   readonly generations: readonly number[];

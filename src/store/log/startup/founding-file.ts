@@ -33,7 +33,7 @@ const group = {
 };
 const founding = {
   nodeId: field(1, nodeId),
-  /** Minted before the token was used. */
+  /** The uuid is minted before the token is used. */
   storeUuid: field(2, text),
   /** null until the node is admitted. */
   group: field(3, orNull(message(group))),
@@ -54,7 +54,7 @@ const FILE_NAME = 'founding';
 
 const shape = new MessageShape(founding);
 
-/** null: the node is a founder, or has no store yet. @throws FatalError when it cannot be understood */
+/** null if the node is a founder, or has no store yet. @throws FatalError if the file cannot be decoded */
 export async function readBootstrapRecord(
   disk: Disk,
   directory: string,
@@ -72,7 +72,7 @@ export async function readBootstrapRecord(
   );
 }
 
-/** Durable when it resolves. */
+/** The file is durable when this resolves. */
 export function writeBootstrapRecord(
   disk: Disk,
   directory: string,
@@ -95,7 +95,7 @@ export function encodeBootstrapRecord(value: BootstrapRecord): Uint8Array {
   return bytes;
 }
 
-/** null for bytes that are no such file of this version. */
+/** null unless the bytes are a `founding` file of this version. */
 export function decodeBootstrapRecord(bytes: Uint8Array): BootstrapRecord | null {
   if (bytes.length < BOOTSTRAP_HEADER_SIZE_BYTES) return null;
   const view = viewOf(bytes);

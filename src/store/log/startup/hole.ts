@@ -39,16 +39,16 @@ export interface HoleEvidence {
   readonly prefix: Tip;
   /** The entry before the noted one, when the prefix reaches it. */
   readonly beforeNote: Tip | null;
-  /** Whether the prefix holds the noted entry; null: it does not reach so far. */
+  /** Whether the prefix holds the noted entry; null if the prefix does not reach that far. */
   readonly noteFits: boolean | null;
   readonly regions: readonly Region[];
   readonly note: DurableNote | null;
-  /** Everything up to here must be there. */
+  /** All entries up to this index must be present. */
   readonly watermark: LogIndex;
   readonly segmentSizeBytes: number;
 }
 
-/** In the order of the log. */
+/** Returns the holes in log order. */
 export function findHoles(evidence: HoleEvidence): readonly Hole[] {
   const { regions, note, watermark, segmentSizeBytes } = evidence;
   const holes: Hole[] = [];
@@ -103,12 +103,12 @@ export function fitsRight(right: RightSide, entry: Tip, segmentSizeBytes: number
   }
 }
 
-/** `entries 4 to 9, entry 12`. */
+/** The holes in words: `entries 4 to 9, entry 12`. */
 export function textOfHoles(holes: readonly Hole[]): string {
   return holes.map(textOfHole).join(', ');
 }
 
-/** A lower bound: a hole whose sides contradict each other counts as one entry. */
+/** A lower bound on the missing entries: a hole whose sides contradict each other counts as one entry. */
 export function countOfMissing(holes: readonly Hole[]): number {
   let count = 0;
   for (const { left, lastIndex } of holes) count += Math.max(1, lastIndex - left.index);
@@ -126,7 +126,7 @@ export function sizeOfMissing(holes: readonly Hole[]): number | null {
   return sizeBytes;
 }
 
-/** `entry 4`, `entries 4 to 9`. */
+/** The hole in words: `entry 4`, `entries 4 to 9`. */
 export function textOfHole({ left, lastIndex }: Hole): string {
   const first = left.index + 1;
   return first < lastIndex ? `entries ${first} to ${lastIndex}` : `entry ${lastIndex}`;

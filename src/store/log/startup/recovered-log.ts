@@ -18,7 +18,7 @@ export class RecoveredOnce implements RecoveredLog {
   readonly bootIds: readonly string[];
   readonly tornBytes: number;
   readonly hasTornTail: boolean;
-  /** null: released. */
+  /** null once the lists are released. */
   #lists: Pick<RecoveredLog, 'entries' | 'memberships'> | null;
 
   constructor(found: RecoveredLog) {

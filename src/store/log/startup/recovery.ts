@@ -60,7 +60,7 @@ export interface RecoveryEvidence {
 /** The input of the decision. Inspection can supply it without a table of all entries. */
 export interface RecoveryFindings
   extends Pick<ScanFindings, 'stop' | 'remains' | 'provenCommitIndex'> {
-  /** Asked about the last entry, the noted one, and the one before that. */
+  /** The decision reads only the last entry, the noted entry, and the one before that. */
   readonly table: Pick<EntryTable, 'base' | 'lastIndex' | 'end' | 'termOf' | 'tipAt'>;
 }
 
@@ -80,9 +80,9 @@ export type RecoveryVerdict =
 
 export interface HolesFound<Kind extends string> {
   readonly kind: Kind;
-  /** In the order of the log, at least one. */
+  /** At least one hole, in log order. */
   readonly holes: readonly Hole[];
-  /** Up to here the log must be whole. */
+  /** The log must be whole up to this index. */
   readonly watermark: LogIndex;
   readonly problem: string;
 }
@@ -127,7 +127,7 @@ export function decideRecovery(
 }
 
 /**
- * From where on accepted bytes may be in the page cache only, and must be written and synced again.
+ * The offset from which accepted bytes may be in the page cache only, and must be written and synced again.
  *
  * @param base where the recent entries begin
  */

@@ -19,10 +19,10 @@ export interface Region {
   readonly firstIndex: LogIndex;
   readonly from: PhysicalOffset;
   readonly firstTerm: Term;
-  /** A copy: what precedes the region must chain to it. */
+  /** A copy of the first entry's header. What precedes the region must chain to it. */
   readonly firstHeader: Uint8Array;
   readonly tip: Tip;
-  /** Ascending; the first is that of the first entry. */
+  /** Ascending marks; the first one marks the first entry. */
   readonly marks: readonly Mark[];
 }
 
@@ -43,7 +43,7 @@ export class RegionList {
     return this.#regions;
   }
 
-  /** In the order of the log. `bytes` start with the header. */
+  /** Entries must be added in log order. `bytes` start with the header. */
   add(header: EntryHeader, bytes: Uint8Array): void {
     const last = this.#regions.at(-1);
     if (last !== undefined && follows(last.tip, header, bytes, this.#segmentSizeBytes)) {

@@ -30,7 +30,7 @@ export interface ScanIndexOptions {
 
 export class ScanIndex {
   readonly #options: ScanIndexOptions;
-  /** By start offset. */
+  /** The stored indexes, by start offset. */
   readonly #stored: Map<PhysicalOffset, SegmentIndex>;
   #locator: EntryLocator;
 
@@ -87,7 +87,7 @@ export class ScanIndex {
     return memberships;
   }
 
-  /** @returns whether it is time to save the index */
+  /** @returns whether the index should be saved now */
   age(provenCommitIndex: LogIndex): boolean {
     return this.#locator.age(LogIndex(Math.min(provenCommitIndex, this.#options.durableIndex)));
   }

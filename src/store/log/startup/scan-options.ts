@@ -18,14 +18,14 @@ export interface ScanOptions {
   readonly shortages?: ReadonlyMap<PhysicalOffset, number>;
   /** Tolerates and counts a few unreadable places. Without it, any read error ends the scan. */
   readonly unreadable?: UnreadablePlaces;
-  /** Where an orderly close left the log: its zeros need not be read again. */
+  /** Where an orderly close left the log. The zeros after it need not be read again. */
   readonly cleanEnd: PhysicalOffset | null;
   /**
-   * Once the good entries reach this index, the search behind them ends after so many zeros. Without it, every
-   * segment is read to its end.
+   * Once the good entries reach `notedIndex`, the search after them ends at `zerosSizeBytes` of zeros. Without this
+   * option, every segment is read to its end.
    */
   readonly end?: { readonly notedIndex: LogIndex; readonly zerosSizeBytes: number } | undefined;
-  /** May an entry with this problem count as good (store-rules.ts)? Without it none may. */
+  /** Whether an entry with this problem may count as good (store-rules.ts). By default none may. */
   readonly forgives?: (problem: EntryProblem) => boolean;
   /** Called first with nothing done, then about once for each window that is read. The scan may end early. */
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;

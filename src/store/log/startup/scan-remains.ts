@@ -30,7 +30,7 @@ export interface Remains {
 
 export interface ByteRange {
   readonly from: PhysicalOffset;
-  /** Exclusive. */
+  /** The exclusive end. */
   readonly to: PhysicalOffset;
 }
 

@@ -76,7 +76,7 @@ class Scan {
   readonly #options: ScanOptions;
   readonly #index: ScanIndex | undefined;
   readonly #walker: LogWalker;
-  /** The table's entries, after some that have become old. */
+  /** The table's entries, preceded by some that have become old. */
   #entries: EntryDesc[] = [];
   #skippedSizeBytes = 0;
   #reportAt = 0;
@@ -212,7 +212,7 @@ class Scan {
     const { desc } = header;
     if (desc.type === 'config') {
       const decoded = membershipsIn([{ desc, bytes }]);
-      // Its checksums are right, so it was written like this. Cutting it off as torn would guess who votes.
+      // The entry's checksums are valid, so it was written like this. Cutting it off as torn would mean guessing who votes.
       if (decoded.kind === 'problem') {
         const place = `${path} at byte ${this.#walker.position}`;
         throw new CorruptionError(`Cannot read the log, ${place}: ${decoded.problem}`);

@@ -67,7 +67,7 @@ export class StartupWriter {
     this.writer = disk.openLogWriter({ onFail, onSync });
   }
 
-  /** Durable when it resolves. */
+  /** The writes are durable when this resolves. */
   async perform(writes: readonly DiskWrite[]): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#onFail = reject;
@@ -158,7 +158,7 @@ export class StartupWriter {
     await this.perform([{ file, position: existingSizeBytes, zeroSizeBytes }]);
   }
 
-  /** Same bytes, same places: pages that the kernel wrongly believes clean are written again (H2). */
+  /** Writes the same bytes to the same places, so that pages which the kernel wrongly considers clean reach the disk (H2). */
   async rewrite(from: PhysicalOffset, to: PhysicalOffset): Promise<void> {
     let at = from;
     while (at < to) {
@@ -172,7 +172,7 @@ export class StartupWriter {
   }
 
   /**
-   * Makes durable that nothing follows the last entry. A cut that a kill interrupted may be zeros in the page
+   * Makes the zeros after the last entry durable. A cut that a kill interrupted may be zeros in the page
    * cache only, with the old entries still on the disk: a power cut would bring them back.
    */
   async syncFromEnd(end: PhysicalOffset, segments: readonly PhysicalOffset[]): Promise<void> {
@@ -183,7 +183,7 @@ export class StartupWriter {
     }
   }
 
-  /** Durable when it resolves. Recreates the file if it is missing. */
+  /** The note is durable when this resolves. Recreates the file if it is missing. */
   async writeNote(note: DurableNote): Promise<void> {
     const path = this.#paths.durableRing;
     if ((await this.#disk.sizeOf(path)) === null) {

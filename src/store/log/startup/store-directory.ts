@@ -123,7 +123,7 @@ export async function openStore(
   return { superblock, base, isBaseDamaged, paths: current, leftovers, indexFiles, ...survey };
 }
 
-/** Front to back, as a compaction does. */
+/** Removes segments front to back, as a compaction does. */
 export async function removeLeftovers(
   disk: Disk,
   { paths, leftovers }: Pick<StoreDirectory, 'paths' | 'leftovers'>,
@@ -160,7 +160,7 @@ async function newStore(
   return { superblock, base, isBaseDamaged: false, paths, ...nothing };
 }
 
-/** Empty when there is no such file. */
+/** Returns no bytes if the file does not exist. */
 export async function readOrEmpty(
   disk: Pick<Disk, 'sizeOf' | 'read'>,
   path: string,

@@ -10,7 +10,7 @@ export function isZero(bytes: Uint8Array): boolean {
   return indexOfNonZero(bytes) === null;
 }
 
-/** Whole words at a time: this runs over a gigabyte at each start after a crash. */
+/** Compares whole words, because this runs over a gigabyte at each start after a crash. */
 export function indexOfNonZero(bytes: Uint8Array): number | null {
   const words = wordsOf(bytes);
   let word = 0;

@@ -11,7 +11,7 @@ import type { SegmentReader } from './segment-reader.ts';
 
 export interface SearchRequest {
   readonly reader: SegmentReader;
-  /** Position, a multiple of 8. */
+  /** The position at which the search starts; a multiple of 8. */
   readonly from: number;
   /** The entry found must have a higher index and no lower term. */
   readonly after: { readonly index: LogIndex; readonly term: Term };
@@ -22,7 +22,7 @@ export interface SearchRequest {
 export interface SearchResult {
   /** Position of the entry; null: none up to the end of the segment. */
   readonly at: number | null;
-  /** Positions around all that is not zero, or not readable, before the entry; null: only zeros. */
+  /** The extent of the non-zero or unreadable bytes before the entry; null if there are only zeros. */
   readonly nonZero: { readonly from: number; readonly to: number } | null;
 }
 

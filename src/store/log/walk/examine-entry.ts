@@ -15,7 +15,7 @@ import type { SegmentReader } from './segment-reader.ts';
 
 /** The entry before a position, as far as it is known. */
 export interface Predecessor {
-  /** A lower bound if `headerCrc` is null. */
+  /** The entry's index; only a lower bound if `headerCrc` is null. */
   readonly index: LogIndex;
   readonly term: Term;
   /** null if that entry is lost or damaged. */
@@ -60,7 +60,7 @@ export interface BodyDamage {
     | 'badFiller'
     | 'unreadablePayload'
     | 'unreadableFiller';
-  /** In the segment. */
+  /** Byte position in the segment. */
   readonly position: number;
   readonly sizeBytes: number;
 }

@@ -101,7 +101,7 @@ export class LogWalker {
     this.#before = before;
   }
 
-  /** After lost entries: the next entry needs a higher index, but its chain cannot be checked. */
+  /** Call this after lost entries: the next entry needs a higher index, but its chain cannot be checked. */
   breakChain(): void {
     this.#before = { ...this.#before, headerCrc: null };
   }

@@ -44,7 +44,7 @@ export class SegmentReader {
     return bytes.length >= sizeBytes;
   }
 
-  /** A view of loaded bytes. It keeps its whole window in memory: copy what is kept for long. */
+  /** A view of loaded bytes. It keeps its whole window in memory, so copy bytes that are needed for long. */
   bytes(position: number, sizeBytes: number): Uint8Array {
     assert(this.has(position, sizeBytes), 'the bytes are loaded');
     const at = position - this.#windowAt;

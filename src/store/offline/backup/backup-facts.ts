@@ -35,7 +35,7 @@ export interface BaseJson {
 
 export interface MembershipJson {
   readonly index: number;
-  /** In the encoding of a config entry, in hex digits. */
+  /** The membership as a config entry encodes it, in hex digits. */
   readonly record: string;
   /** For human readers only. */
   readonly members: readonly string[];

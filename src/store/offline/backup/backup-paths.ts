@@ -37,7 +37,7 @@ export class BackupPaths {
   }
 }
 
-/** Relative to the backup, as the manifest names it. */
+/** The segment's path relative to the backup, as the manifest names it. */
 export function segmentName(start: PhysicalOffset): string {
   return `data/${segmentFileName(start)}`;
 }
@@ -46,7 +46,7 @@ export function snapshotName(appliedIndex: number): string {
   return `snapshot/${String(appliedIndex).padStart(20, '0')}.snap`;
 }
 
-/** A file that is not whole yet. */
+/** The path that a file has while it is incomplete. */
 export function partOf(path: string): string {
   return `${path}${PART}`;
 }

@@ -8,7 +8,7 @@ import { requirementIn } from '../../state/tables/admin/admin-table.ts';
 export class BackupSecurity {
   /** null if never set. */
   required: Requirement | null = null;
-  /** Also if they were deleted later. */
+  /** Whether any user was created, even if deleted later. */
   hasUsers = false;
 
   onRow(row: KvRow): void {
@@ -25,7 +25,7 @@ export class BackupSecurity {
     if (command.kind === 'admin' && command.deed.kind === 'require') this.#take(command.deed);
   }
 
-  /** The log begins before the snapshot. */
+  /** Keeps the newest version: the log begins before the snapshot, so older ones may be read later. */
   #take(requirement: Requirement | null): void {
     if (requirement !== null && requirement.version >= (this.required?.version ?? 0))
       this.required = requirement;

@@ -21,7 +21,7 @@ import { headerAfter, type WalkedPiece } from './verify-log.ts';
 
 export interface SegmentFiles {
   write(piece: WalkedPiece): Promise<void>;
-  /** The segment is complete. */
+  /** Called when the segment is complete. */
   end(start: PhysicalOffset): Promise<void>;
 }
 

@@ -23,7 +23,7 @@ import { count, digest, list, object, parsed, refuse, text } from './json-reader
 export const BACKUP_FORMAT_VERSION = 1;
 
 export interface BackupFile {
-  /** Relative to the backup. */
+  /** The path relative to the backup. */
   readonly path: string;
   readonly sizeBytes: number;
   readonly sha256: string;
@@ -39,17 +39,17 @@ export interface Manifest {
   readonly snapshot: OfferedSnapshot;
   /** Digest of the derived state in the snapshot. */
   readonly stateDigest: string;
-  /** In force at the last entry. */
+  /** The membership in force at the last entry. */
   readonly membership: LoggedMembership;
   readonly contents: BackupContents;
-  /** Ascending by path. */
+  /** The files, ascending by path. */
   readonly files: readonly BackupFile[];
 }
 
 export interface BackupContents {
   readonly entryCount: number;
   readonly messageCount: number;
-  /** At the snapshot. */
+  /** The number of topics in the snapshot. */
   readonly topicCount: number;
   readonly groupCount: number;
 }

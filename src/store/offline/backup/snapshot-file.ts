@@ -27,7 +27,7 @@ export interface CheckedSnapshot {
 
 /**
  * Reads every byte.
- * @throws CorruptionError unless it is that snapshot, whole
+ * @throws CorruptionError unless the file holds the expected snapshot, intact
  */
 export async function checkSnapshot(
   disk: Pick<Disk, 'read' | 'sizeOf'>,
@@ -115,7 +115,7 @@ export class SnapshotWriter {
     return this.#snapshot.chunkCount;
   }
 
-  /** @throws CorruptionError unless it is that chunk, whole */
+  /** @throws CorruptionError unless the bytes are the chunk with this number, intact */
   async write(number: number, chunk: Uint8Array): Promise<void> {
     checkedChunk(chunk, number);
     await this.#disk.writeAt(partOf(this.#path), number * SNAPSHOT_CHUNK_SIZE_BYTES, chunk);

@@ -38,7 +38,7 @@ import { verifyLog } from './verify-log.ts';
 export interface TakeBackupOptions {
   readonly disk: Disk;
   readonly directory: string;
-  /** Preferred ones first; asked for again in each round. */
+  /** Returns the nodes, preferred ones first. Called again in each round. */
   readonly nodes: () => Promise<readonly BackupNode[]>;
   /** Everything acknowledged before the backup began lies at or below this index. */
   readonly markedIndex: LogIndex;
@@ -117,7 +117,7 @@ class Taking {
     await disk.makeDirectory(this.#paths.data);
     await disk.makeDirectory(this.#paths.snapshots);
     this.#copy = await this.#found();
-    // Ends when the copy is complete, or after too long without progress.
+    // The loop ends when the copy is complete, or after too long without progress.
     while (!(await this.#round())) await this.#pause();
     onEvent({ kind: 'verifying' });
     const copy = this.#copy;

@@ -19,7 +19,7 @@ import { BACKUP_FORMAT_VERSION } from './manifest.ts';
 export interface UnfinishedBackup {
   readonly identity: BackupIdentity;
   readonly base: BackupBase;
-  /** In force where the log begins. */
+  /** The membership in force where the log begins. */
   readonly foundation: LoggedMembership;
   readonly snapshot: OfferedSnapshot;
   /** The last entry that the backup will hold. */

@@ -88,11 +88,11 @@ export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBack
 
 export type FoundManifest =
   | { readonly kind: 'manifest'; readonly manifest: Manifest }
-  /** Begun, and not finished. */
+  /** The backup was begun but not finished. */
   | { readonly kind: 'unfinished' }
   | { readonly kind: 'none' };
 
-/** @throws CorruptionError when it is damaged */
+/** @throws CorruptionError if the manifest is damaged */
 export async function readManifest(disk: BackupDisk, directory: string): Promise<FoundManifest> {
   const paths = new BackupPaths(directory);
   const sizeBytes = await disk.sizeOf(paths.manifest);

@@ -34,7 +34,7 @@ export interface VerifyLogOptions {
   /** Where the backup ends. */
   readonly lastIndex: LogIndex;
   readonly signal: AbortSignal;
-  /** Every byte of every file, in order; a view that is valid until it resolves. */
+  /** Receives every byte of every file, in order. A piece is a view that is valid until the call resolves. */
   readonly onPiece: (piece: WalkedPiece) => Promise<void>;
   readonly security?: BackupSecurity | undefined;
 }

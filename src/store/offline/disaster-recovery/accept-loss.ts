@@ -120,7 +120,7 @@ export function executeAcceptance(task: AcceptTask, world: RecoveryWorld): Promi
   );
 }
 
-/** Front to back, as a compaction goes. */
+/** Sets segments aside front to back, in the order of a compaction. */
 async function setFrontAside(disk: Disk, paths: LogPaths, { base }: AcceptTask): Promise<void> {
   const at = paths.at(base.generation);
   for (const name of await disk.list(at.data)) {

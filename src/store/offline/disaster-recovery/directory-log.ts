@@ -22,11 +22,11 @@ export interface DirectoryLog {
   readonly survivor: Survivor;
   readonly view: StoreView;
   readonly marks: EntryMarks;
-  /** From its base and its readable entries, ascending. */
+  /** The memberships in the base and in the readable entries, ascending. */
   readonly memberships: readonly LoggedMembership[];
   /** Where each term begins among the readable entries. */
   readonly terms: readonly { readonly from: LogIndex; readonly term: Term }[];
-  /** Entries up to here were durable in it, whether they can be read or not. */
+  /** Entries up to here were durable in this directory, whether they can be read or not. */
   readonly durableIndex: LogIndex;
   /** null if no segment after all damage holds entries that a start would accept. */
   readonly kept: KeptLog | null;
@@ -34,9 +34,9 @@ export interface DirectoryLog {
 
 /** A log that begins where a segment begins, and needs no repair. */
 export interface KeptLog {
-  /** Stands for all entries before it. */
+  /** The base stands for all entries before the kept log. */
   readonly base: Tip;
-  /** Its last entry; the base when there is none. */
+  /** The last entry of the kept log; the base if it has none. */
   readonly tip: Tip;
 }
 

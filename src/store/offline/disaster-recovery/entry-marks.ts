@@ -27,14 +27,14 @@ export class EntryMarks {
     this.#lastGood = base;
   }
 
-  /** The base when there is none. */
+  /** The last good entry; the base if there is none. */
   get lastGood(): LogIndex {
     return this.#lastGood;
   }
 
   set(index: LogIndex, headerCrc: number, isGood: boolean): void {
     const at = index - this.base - 1;
-    // An entry at or below the base. No walk yields one, and ignoring it loses nothing.
+    // The entry is at or below the base. No walk yields such an entry, and ignoring it loses nothing.
     if (at < 0) return;
     if (at >= this.#states.length) this.#grow(at);
     this.#states[at] = isGood ? GOOD : BAD;

@@ -16,7 +16,7 @@ export interface FoundSnapshot {
 
 const NAME = /^\d{20}\.snap$/;
 
-/** The newest that covers the entry, is whole, and lies in one of the directories; null: there is none. */
+/** The newest intact snapshot in the directories that covers the entry; null if there is none. */
 export async function newestSnapshotFrom(
   disk: ReadDisk,
   directories: readonly string[],
@@ -31,7 +31,7 @@ export async function newestSnapshotFrom(
   return null;
 }
 
-/** One chunk per item. */
+/** Yields one chunk per item. */
 export async function* chunksOf(
   disk: ReadDisk,
   { path, info }: FoundSnapshot,

@@ -12,12 +12,12 @@ import type { SurveyOptions } from './survivor.ts';
 
 interface Helper {
   readonly log: DirectoryLog;
-  /** Up to here its log is the same. */
+  /** This directory's log equals the surviving log up to this index. */
   readonly agreedIndex: LogIndex;
 }
 
 export interface UnionSink {
-  /** In order. */
+  /** Called for each entry, in order. */
   readonly onEntry: (entry: WalkedEntry, directory: string) => Promise<void>;
   /** Called for entries that no directory can read. */
   readonly onLost: (range: EntryRange) => Promise<void>;
@@ -57,7 +57,7 @@ export class LogUnion {
         onEntry: async (entry) => {
           const { index } = entry.header.desc;
           if (index > range.to) return 'stop';
-          // Its damaged entries were filled in earlier, or are left to the next directory.
+          // This log's damaged entries were filled in earlier, or are left to the next directory.
           if (!log.marks.isGood(index)) return 'goOn';
           if (index > next) await fill(LogIndex(index - 1));
           await onEntry(entry, directory);
@@ -91,7 +91,7 @@ export class LogUnion {
   }
 }
 
-/** The last entry that both have and that is the same; 0 when there is none. */
+/** The last entry that is the same in both logs; 0 if there is none. */
 export function agreedIndex(a: EntryMarks, b: EntryMarks): LogIndex {
   for (let at = Math.min(a.lastGood, b.lastGood); at > Math.max(a.base, b.base); at--) {
     if (areSame(a, b, LogIndex(at))) return LogIndex(at);

@@ -36,7 +36,7 @@ import { type AppendedPayload, entriesBehind, recoveryNote } from './membership-
 export interface DerivationOptions {
   readonly plan: LossPlan;
   readonly disk: ReadDisk;
-  /** Empty; the caller closes and removes it. */
+  /** An empty store; the caller closes and removes it. */
   readonly store: KvStore;
   /** Time of the decision; it is written to the log. */
   readonly atMs: number;
@@ -45,7 +45,7 @@ export interface DerivationOptions {
 }
 
 export interface DerivedLoss {
-  /** After the last of the entries appended. The caller closes it, before the store. */
+  /** The state after the last appended entry. The caller closes it before the store. */
   readonly state: DerivedState;
   readonly account: LossAccount;
   readonly appended: readonly AppendedPayload[];

@@ -42,7 +42,7 @@ export function writeGivenUp(options: GivenUpOptions): Promise<void> {
   );
 }
 
-/** Replaces the file atomically; durable when it resolves. */
+/** Replaces the file atomically. The file is durable when this resolves. */
 export async function writeLines(
   disk: Disk,
   path: string,
@@ -73,7 +73,7 @@ export async function writeLines(
 }
 
 /**
- * Whole, durable and read back when it resolves.
+ * The snapshot is complete, durable and read back when this resolves.
  * @throws CorruptionError when what was read back is not what was written
  */
 export async function writeStagedSnapshot(

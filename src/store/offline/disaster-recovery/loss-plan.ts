@@ -30,7 +30,7 @@ import {
 
 export interface LossEvidence {
   readonly logs: readonly DirectoryLog[];
-  /** Whole, at or behind the last entry of the range. */
+  /** An intact snapshot at or after the last entry of the range. */
   readonly snapshot: FoundSnapshot;
   /** What the operator gives up. */
   readonly accepted: EntryRange;
@@ -51,7 +51,7 @@ export interface LossPlan {
   readonly snapshot: FoundSnapshot;
   /** The unreadable entries among those that the snapshot covers. */
   readonly lost: readonly EntryRange[];
-  /** Up to here the group is known to have committed. */
+  /** The group is known to have committed up to this index. */
   readonly provenIndex: LogIndex;
   /** The first entry of the old log that stays; null: none does. */
   readonly keptFrom: LogIndex | null;
@@ -134,7 +134,7 @@ export function planLoss(evidence: LossEvidence): LossPlanVerdict {
   };
 }
 
-/** The same pattern as in restore-plan.ts. */
+/** Checks the id against the same pattern as restore-plan.ts. */
 
 function nameProblems(newClusterId: string, oldClusterId: string): string[] {
   if (!CLUSTER_ID.test(newClusterId)) {
@@ -325,7 +325,7 @@ export function lostCountOf({ lost }: Pick<LossPlan, 'lost'>): number {
   return countIn(lost);
 }
 
-/** Plain values, as stored in a task. */
+/** The base of the new log in plain values, as stored in a task. */
 export interface NewBase {
   readonly desc: SnapshotDesc;
   readonly headerCrc: number;
@@ -335,7 +335,7 @@ export interface NewBase {
 }
 
 /**
- * The base of a log that begins behind a loss, and the one before it.
+ * Decodes the base from the bytes of a base file.
  * @param file if it holds no valid base, the log is taken to start at its origin
  */
 export function oldBaseOf(file: Uint8Array): LogBase {

@@ -11,12 +11,12 @@ import type { Survivor } from './survivor.ts';
 /** What one directory has of the range. */
 export interface Holding {
   readonly survivor: Survivor;
-  /** Ascending and disjoint; empty if it has all. */
+  /** Ascending, disjoint ranges; empty if the directory has every entry. */
   readonly missing: readonly EntryRange[];
 }
 
 export type LossVerdict =
-  /** Together they have everything. */
+  /** Together these members have every entry. */
   | { readonly kind: 'held'; readonly by: readonly NodeId[] }
   /** These members were neither given nor declared lost. */
   | { readonly kind: 'unasked'; readonly members: readonly NodeId[] }

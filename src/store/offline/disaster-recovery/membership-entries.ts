@@ -14,7 +14,7 @@ import { encodeCommandRecord } from '../../state/features/commands.ts';
 import { OFFLINE_ACTION } from '../../state/features/consumers/restore-points.ts';
 
 export interface MembershipAppend {
-  /** The last entry there is; everything up to it counts as committed. */
+  /** The last existing entry; everything up to it counts as committed. */
   readonly tip: Tip;
   readonly term: Term;
   readonly membership: Membership;

@@ -29,7 +29,7 @@ export const BEFORE_RECOVERY = '.before-recovery';
 export interface RecoveryWorld {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** As at each start of a broker. */
+  /** Returns a new boot id, as at each start of a broker. */
   readonly mintBootId: () => string;
 }
 
@@ -45,7 +45,7 @@ export interface ConversionSteps<Task extends NewClusterTask> {
   readonly task: Task;
   /** Runs after the superblock is set aside, before the segments get the new cluster id. */
   readonly prepare?: (paths: LogPaths, old: Superblock) => Promise<void>;
-  /** Before the new superblock makes it a store again. */
+  /** Runs before the new superblock makes the directory a store again. */
   readonly complete?: () => Promise<void>;
   /** Appends the new entries. @returns the last index */
   readonly append: () => Promise<LogIndex>;
@@ -70,7 +70,7 @@ export async function convertStore<Task extends NewClusterTask>(
       await prepare?.(paths, old);
       await renameSegments(disk, task, old.identity.clusterId);
       await renameBootstrapRecord(disk, task);
-      // Under its new cluster id it cannot form a majority with other old nodes.
+      // Under its new cluster id this node cannot form a majority with other old nodes.
       if ((await disk.sizeOf(paths.superseded)) !== null) await disk.remove(paths.superseded);
       await complete?.();
       await writeNewSuperblock(disk, old, task);
@@ -114,7 +114,7 @@ async function renameSegments(
   const writes: { readonly path: string; readonly bytes: Uint8Array }[] = [];
   for (const segment of segments) {
     const header = await segmentHeaderIn(disk, segment);
-    // Prepared and not used, or renamed by an earlier attempt.
+    // The segment is prepared but unused, or was renamed by an earlier attempt.
     if (header === null || header.clusterId === newClusterId) continue;
     if (header.clusterId !== oldClusterId) {
       throw new FatalError('logDamaged', `${segment.path} belongs to cluster ${header.clusterId}`);
@@ -157,7 +157,7 @@ async function writeAll(
   }
 }
 
-/** From here on it is a store of the new cluster. */
+/** After this write, the directory is a store of the new cluster. */
 function writeNewSuperblock(disk: Disk, old: Superblock, task: NewClusterTask): Promise<void> {
   return disk.writeFile(
     new LogPaths(task.directory).superblock,

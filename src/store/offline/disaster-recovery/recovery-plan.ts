@@ -15,20 +15,20 @@ import { withAims } from '../../../raft/sites.ts';
 import type { Survivor } from './survivor.ts';
 
 export interface LossBound {
-  /** Up to here everything is committed, and kept. */
+  /** All entries up to this index are committed, and are kept. */
   readonly provenIndex: LogIndex;
-  /** Up to here everything is kept, acknowledged or not. */
+  /** All entries up to this index are kept, acknowledged or not. */
   readonly keptIndex: LogIndex;
   readonly messagesPerSecond: number;
   /** Time from the last message proven committed to the loss; null if no message gives a time. */
   readonly unseenMs: number | null;
-  /** Messages at most, at that rate for that time. */
+  /** The most messages that can be lost at that rate in that time. */
   readonly messagesMax: number;
 }
 
 export interface RecoveryPlan {
   readonly winner: Survivor;
-  /** Best first. */
+  /** The survivors, best first. */
   readonly ranking: readonly Survivor[];
   readonly loss: LossBound;
   readonly newClusterId: string;
@@ -47,9 +47,9 @@ export type RecoveryVerdict =
     };
 
 export interface RecoveryChoices {
-  /** When the others were lost, as the operator knows it. */
+  /** When the other members were lost, according to the operator. */
   readonly lostAtMs: number;
-  /** null derives it from the old id (`nextClusterId`). */
+  /** null derives the id from the old one (`nextClusterId`). */
   readonly newClusterId: string | null;
 }
 
@@ -202,7 +202,7 @@ function behindProof({ nodeId, lastIndex }: Survivor, ranking: readonly Survivor
     );
 }
 
-/** A majority that is left needs no recovery, and a recovery would split the group. */
+/** A surviving majority needs no recovery, and a recovery would split the group. */
 function needless(membership: Membership, ranking: readonly Survivor[]): string[] {
   const left = ranking.filter(({ problem }) => problem === null).map(({ nodeId }) => nodeId);
   const sets = isJoint(membership) ? [membership.voters, membership.outgoing] : [membership.voters];

@@ -57,7 +57,7 @@ export async function refuseUnfinishedRecovery(
   );
 }
 
-/** null: there is none. */
+/** null if there is no report. */
 async function reportIn(
   disk: Pick<Disk, 'sizeOf' | 'read'>,
   directory: string,
@@ -89,7 +89,7 @@ function parsedReport(text: string): Report | null {
   }
 }
 
-/** Durable when it resolves. */
+/** The report is durable when this resolves. */
 export function writeReport(
   disk: Disk,
   kind: RecoveryKind,

@@ -33,17 +33,17 @@ export interface Survivor {
   readonly groupId: string;
   readonly nodeId: NodeId;
   readonly storeUuid: string;
-  /** The highest term that it has seen. */
+  /** The highest term that the survivor has seen. */
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   readonly provenCommitIndex: LogIndex;
-  /** The newest in the log; null if the founding membership still applies. */
+  /** The newest membership in the log; null if the founding membership still applies. */
   readonly membership: Membership | null;
-  /** The other members that it has met. */
+  /** The other members that the survivor has met. */
   readonly peersMet: readonly NodeId[];
   readonly traffic: Traffic;
-  /** Why it cannot be started as it is; null: it can. */
+  /** Why the directory cannot be started as it is; null if it can. */
   readonly problem: string | null;
 }
 
@@ -124,7 +124,7 @@ async function trafficOf(
   if (first === undefined || last === undefined) {
     return { lastAtMs: null, provenAtMs: null, messagesPerSecond: 0 };
   }
-  // At least a second, or two messages close together would give an enormous rate.
+  // The span is at least a second, or two messages close together would give an enormous rate.
   const spanMs = Math.max(1_000, last - first);
   const spaces = Math.max(1, times.length - 1);
   const provenAtMs = times[Math.max(0, provenCount - 1)] ?? null;

@@ -14,7 +14,7 @@ export function auditFileName(number: number): string {
   return `${String(number).padStart(DIGITS, '0')}.jsonl`;
 }
 
-/** The oldest one first. */
+/** The audit files among the names, oldest first. */
 export function auditFilesIn(names: readonly string[]): readonly string[] {
   return names.filter((name) => /^\d{8}\.jsonl$/.test(name)).sort();
 }

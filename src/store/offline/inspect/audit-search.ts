@@ -10,7 +10,7 @@ import { readRecord } from '../../../protocol/security/audit-chain.ts';
 import { AUDIT_DIRECTORY, auditFilesIn } from './audit-files.ts';
 import type { ReadDisk } from './read-disk.ts';
 
-/** Scanned in one turn of the event loop; larger than any record. */
+/** Bytes scanned in one turn of the event loop; more than any record has. */
 const CHUNK_SIZE_BYTES = 128 * KIB;
 /** About 10,000 records. */
 const SCANNED_BYTES_MAX = 4 * MIB;

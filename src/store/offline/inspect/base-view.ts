@@ -6,13 +6,13 @@ import type { LogPaths } from '../../log/segments/log-paths.ts';
 import { assessBase, baseEvidence, type FoundBase } from '../../log/startup/found-base.ts';
 import { fileHead, type ReadDisk } from './read-disk.ts';
 
-/** More than two copies with the largest membership there can be. */
+/** Enough for more than two copies with the largest possible membership. */
 const BASE_SIZE_BYTES_MAX = 4 * MEMBERSHIP_SIZE_BYTES_MAX;
 
 export interface BaseView {
   /** null: no such file. */
   readonly sizeBytes: number | null;
-  /** null: damaged. */
+  /** A damaged copy is null. */
   readonly copies: readonly (BaseRecord | null)[];
   readonly found: FoundBase;
   readonly generations: readonly number[];

@@ -20,7 +20,7 @@ export type DamageKind =
   | 'chain'
   | 'payload'
   | 'padding'
-  /** Wrong content with valid checksums: it was written like this. */
+  /** The content is wrong but its checksums are valid, so it was written like this. */
   | 'record'
   | 'membership'
   | 'queueOffset'
@@ -38,7 +38,7 @@ export interface Damage {
   readonly sizeBytes: number | null;
   /** null for damage outside the log. */
   readonly physicalOffset: PhysicalOffset | null;
-  /** The entry, or the first of those concerned. */
+  /** The damaged entry, or the first of several. */
   readonly index: LogIndex | null;
   readonly expected: string;
   readonly found: string;

@@ -9,7 +9,7 @@ import type { ReadDisk } from './read-disk.ts';
 
 export type AppliedView =
   | { readonly kind: 'applied'; readonly index: LogIndex; readonly term: Term }
-  /** The next start builds it from the log. */
+  /** The next start builds the database from the log. */
   | { readonly kind: 'fresh' }
   | { readonly kind: 'unreadable'; readonly why: string };
 
@@ -20,7 +20,7 @@ export interface DerivedView {
   readonly applied: AppliedView;
   /** Databases with lower numbers, which were set aside. */
   readonly setAside: readonly string[];
-  /** Unfinished attempts to open it, caused by a killed start or a damaged file. */
+  /** Unfinished attempts to open the database, caused by a killed start or a damaged file. */
   readonly openAttempts: number;
 }
 
@@ -57,7 +57,7 @@ async function appliedIn(disk: ReadDisk, path: string): Promise<AppliedView> {
     }
     return { kind: 'applied', index: meta.appliedIndex, term: meta.appliedTerm };
   } catch (error) {
-    // A number beyond 2^53, in a file that has no checksums.
+    // The file has no checksums, so damage can produce a number beyond 2^53.
     if (!(error instanceof InvariantError)) throw error;
     return { kind: 'unreadable', why: 'its row of progress makes no sense' };
   }

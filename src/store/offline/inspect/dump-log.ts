@@ -65,7 +65,7 @@ export async function dumpLog(options: DumpOptions): Promise<LogIndex | null> {
   return lastIndex;
 }
 
-/** The last segment that starts at or before the entry; with damaged headers an earlier one. */
+/** The last segment that starts at or before the entry; an earlier one if headers are damaged. */
 async function startFor(
   disk: ReadDisk,
   view: StoreView & { readonly names: LogNames },

@@ -16,7 +16,7 @@ export interface GapPlace {
 
 export interface GapFinding {
   readonly kind: 'zeros' | 'noEntry' | 'unreadable';
-  /** In words. */
+  /** What was found, in words. */
   readonly found: string;
 }
 
@@ -45,7 +45,7 @@ export class Gap {
     this.#stretches.push(stretch);
   }
 
-  /** The log goes on: with entry `next`, or in a segment that starts with it. */
+  /** The damage if the log continues with entry `next`, or in a segment that starts with it. */
   closedBy(next: LogIndex, end: { readonly path: string; readonly position: number }): GapDamage {
     const { path, position, physicalOffset, index } = this.place;
     const sizeBytes = path === end.path ? end.position - position : null;
@@ -79,7 +79,7 @@ function kindOf({ kind }: GapFinding): DamageKind {
   return kind === 'unreadable' ? 'unreadable' : 'entryHeader';
 }
 
-/** `entry 4`, `entries 4 to 9`. */
+/** The range in words: `entry 4`, `entries 4 to 9`. */
 export function entriesText(first: LogIndex, last: LogIndex): string {
   return last <= first ? `entry ${first}` : `entries ${first} to ${last}`;
 }

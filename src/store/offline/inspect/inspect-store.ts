@@ -25,9 +25,9 @@ const MEMBERSHIPS_KEPT_MAX = 64;
 export interface InspectOptions {
   readonly disk: ReadDisk;
   readonly directory: string;
-  /** `records`: also what is inside the payloads, and every byte behind the end. */
+  /** `records` also checks the contents of the payloads, and every byte after the end. */
   readonly depth: 'entries' | 'records';
-  /** A broker writes to it meanwhile. */
+  /** Whether a broker is writing to the store meanwhile. */
   readonly isLive: boolean;
   readonly onDamage: (damage: Damage) => void | Promise<void>;
   readonly onProgress: (progress: InspectProgress) => void;
@@ -52,7 +52,7 @@ export interface Inspection {
   readonly commandCount: number;
   /** The highest commit index that headers and superblock prove. */
   readonly provenCommitIndex: LogIndex;
-  /** The newest ones, in order. */
+  /** The newest memberships, in order. */
   readonly memberships: readonly LoggedMembership[];
   readonly membershipCount: number;
   readonly checkedBytes: number;

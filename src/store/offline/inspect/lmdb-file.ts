@@ -70,7 +70,7 @@ function leafRow(page: Uint8Array, nodes: readonly LmdbNode[], key: Uint8Array):
   const node = nodes.find((each) => Buffer.compare(each.key, key) === 0);
   if (node === undefined) return { kind: 'absent' };
   const valueEnd = node.valueAt + node.valueSizeBytes;
-  // Our row is too small for pages of its own.
+  // The wanted row is too small for overflow pages.
   if (node.kind !== NODE_KIND.plain || valueEnd > page.length) {
     return { kind: 'unreadable', why: 'the row has another form' };
   }

@@ -352,7 +352,7 @@ export class LogInspector {
   }
 }
 
-/** Where the damaged one of two copies differs from what both should be. */
+/** Where the damaged header copy differs from the correct header. */
 function damagedCopy(
   bytes: Uint8Array,
   header: SegmentHeader,

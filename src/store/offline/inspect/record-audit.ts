@@ -27,7 +27,7 @@ import type { WalkedEntry } from './walk-options.ts';
 
 export interface RecordFinding {
   readonly kind: DamageKind & ('record' | 'queueOffset' | 'topic');
-  /** In the payload. */
+  /** Byte position in the payload. */
   readonly at: number;
   readonly sizeBytes: number;
   readonly expected: string;
@@ -35,7 +35,7 @@ export interface RecordFinding {
 }
 
 interface Topic {
-  /** null: not known, since an entry was lost. */
+  /** null if unknown because an entry was lost. */
   queueCount: number | null;
   readonly nextOffsets: Map<number, number>;
 }
@@ -49,7 +49,7 @@ export class RecordAudit {
   /** Whether earlier entries are unknown. */
   #hasLoss = false;
 
-  /** Entries before the next one are lost. */
+  /** Notes that entries before the next one are lost. */
   lose(): void {
     this.#hasLoss = true;
     this.#topics.clear();
@@ -173,7 +173,7 @@ export class RecordAudit {
     }
   }
 
-  /** After a loss the topic may be there already, with more queues. */
+  /** After a loss the topic may already exist, with more queues. */
   #firstCount(queueCount: number): number | null {
     return this.#hasLoss ? null : queueCount;
   }

@@ -30,7 +30,7 @@ export class SegmentSummary {
     return data + noop + config + filler;
   }
 
-  /** @param usedEnd position behind the bytes that were written for it */
+  /** @param usedEnd the position after the bytes written for the entry */
   add({ index, term, type }: EntryDesc, usedEnd: number): void {
     this.firstIndex ??= index;
     this.firstTerm ??= term;

@@ -27,7 +27,7 @@ export type StartupVerdict =
       readonly end: PhysicalOffset;
       /** Torn bytes that are copied to quarantine/ and made zero first; none in the normal case. */
       readonly cut: readonly ByteRange[];
-      /** Written and synced again first: they may be in the page cache only. null: nothing. */
+      /** Bytes from here on are first rewritten and synced, because they may be only in the page cache; null if none are. */
       readonly rewriteFrom: PhysicalOffset | null;
       /** The number of segment headers of which one copy would be rewritten. */
       readonly damagedHeaders: number;

@@ -46,7 +46,7 @@ const DURABLE_NOTE_END = DURABLE_NOTE_LAYOUT.reduce(
 export interface SuperblockView {
   /** null: no such file. */
   readonly sizeBytes: number | null;
-  /** null: damaged. */
+  /** A damaged slot is null. */
   readonly slots: readonly (Superblock | null)[];
   /** The newest valid slot; null if there is none. */
   readonly newest: Superblock | null;
@@ -74,7 +74,7 @@ export interface StoreView {
   readonly ring: RingView;
   /** The newest note, if it applies to this log. */
   readonly note: DurableNote | null;
-  /** In order, from the base on. */
+  /** The segments in order, from the base on. */
   readonly segments: readonly SegmentFile[];
   /** null if neither the superblock nor any segment header can be read. */
   readonly names: LogNames | null;
@@ -171,7 +171,7 @@ function ringSlotIn(file: Uint8Array, slot: number): RingSlot {
   const at = slot * DURABLE_NOTE_SIZE_BYTES;
   const bytes = file.subarray(at, at + DURABLE_NOTE_SIZE_BYTES);
   if (isZero(bytes)) return { kind: 'unused' };
-  // Decoded as a ring that holds only this note.
+  // The note is decoded as a ring that holds only this note.
   const alone = new Uint8Array(DURABLE_RING_SIZE_BYTES);
   alone.set(bytes, at);
   const note = newestNote(alone);
@@ -187,7 +187,7 @@ async function namesIn(disk: ReadDisk, segments: readonly SegmentFile[]): Promis
   return null;
 }
 
-/** null: unused, damaged or not readable. */
+/** null if the header is unused, damaged or unreadable. */
 export async function segmentHeaderIn(
   disk: ReadDisk,
   { path }: SegmentFile,

@@ -26,7 +26,7 @@ export interface WalkSink {
   /** `stop` ends the walk: what follows is not looked at. */
   readonly onEntry: (entry: WalkedEntry) => Step | Promise<Step>;
   readonly onDamage: (damage: Damage) => void | Promise<void>;
-  /** Entries before the next one are lost or cannot be read. */
+  /** Called when entries before the next one are lost or unreadable. */
   readonly onLoss: () => void;
 }
 

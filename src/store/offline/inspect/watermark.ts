@@ -27,7 +27,7 @@ export function lowerOf(a: Watermark, b: Watermark): Watermark {
   };
 }
 
-/** @param index of the entry at the place, or the lowest that it can be */
+/** @param index the index of the entry at the place, or the lowest that it can be */
 export function isBelow(mark: Watermark, place: PhysicalOffset, index: LogIndex): boolean {
   return place < mark.end || index <= mark.index;
 }

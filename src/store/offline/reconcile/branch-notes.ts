@@ -26,7 +26,7 @@ export type MessageName =
   | { readonly topic: string; readonly queueId: number; readonly queueOffset: number }
   | { readonly holdId: number };
 
-/** `round`: it was found in that round of the search before the fork. Without facts it is still wanted. */
+/** `round` is the round of the search before the fork that found the message. A message without `facts` is still wanted. */
 interface Known {
   readonly facts?: MessageFacts;
   readonly round?: number;
@@ -43,7 +43,7 @@ export class BranchNotes {
   readonly #store: KvStore;
   readonly #pending = new Map<string, Uint8Array>();
   #pendingSizeBytes = 0;
-  /** By topic: how often the branch has deleted it so far. Its offsets begin again each time. */
+  /** How often the branch has deleted each topic so far. A topic's offsets begin again each time. */
   readonly #deletions = new Map<string, number>();
 
   /** @param store empty */
@@ -51,7 +51,7 @@ export class BranchNotes {
     this.#store = store;
   }
 
-  /** Call it before each pass, and before the search in the entries before the fork. */
+  /** Call this before each pass, and before searching the entries before the fork. */
   rewind(): void {
     this.#deletions.clear();
   }
@@ -76,7 +76,7 @@ export class BranchNotes {
     this.wantedCount++;
   }
 
-  /** Rounds go back in the log, and each reads forward. So the last find of the first round that has one counts. */
+  /** Rounds go backwards through the log, and each reads forward. So the last match of the first round with a match counts. */
   offer(found: FoundMessage, round: number): void {
     const key = this.#keyOf(nameOf(found));
     const known = this.#get<Known>(key);
@@ -98,7 +98,7 @@ export class BranchNotes {
     return this.#get<string>(`o ${holdId}`);
   }
 
-  /** The lost entries change how the consumer group pulls. Call it in the last pass, so that only earlier ones count. */
+  /** Notes that the lost entries change how the group pulls. Call this in the last pass, so that only earlier entries count. */
   placeChanged(group: string): void {
     this.#put(binaryOf(`g ${group}`), true);
   }
@@ -111,7 +111,7 @@ export class BranchNotes {
     return this.#get<boolean>(printOf(message)) === true;
   }
 
-  /** Call it after each entry. */
+  /** Call this after each entry. */
   async settle(): Promise<void> {
     if (this.#pendingSizeBytes < PENDING_SIZE_BYTES_MAX) return;
     await this.#store.commit(this.#pending);
@@ -141,10 +141,10 @@ function nameOf({ holdId, message }: FoundMessage): MessageName {
   return holdId === null ? message : { holdId };
 }
 
-/** Equal for all messages that a broker may take for repetitions of each other. */
+/** A fingerprint that is equal for all messages that a broker may treat as duplicates of each other. */
 function printOf(message: StoredMessage): string {
   const { body, properties, topic } = message;
-  // Without the node that took it.
+  // The sender, without the node that took the message.
   const sender = properties.get(MESSAGE_PROPERTY.sender)?.split('/')[0];
   const hash = createHash('sha256').update(JSON.stringify([topic, messageIdOf(message), sender]));
   return `p ${hash.update(body).digest('base64')}`;

@@ -7,7 +7,7 @@ export interface EntryRun {
   readonly lastIndex: LogIndex;
 }
 
-/** Up to here the two logs are the same: each has an entry of the same leader at or after it. 0: nothing shows that. */
+/** The two logs are the same up to this index: each has an entry of the same leader at or after it. 0 if nothing proves that. */
 export function agreedIndexOf(a: readonly EntryRun[], b: readonly EntryRun[]): LogIndex {
   const ends = new Map(b.map(({ term, lastIndex }) => [term, lastIndex]));
   const agreed = a.map(({ term, lastIndex }) => Math.min(lastIndex, ends.get(term) ?? 0));

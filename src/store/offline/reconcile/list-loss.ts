@@ -29,7 +29,7 @@ const DECISIONS: readonly string[] = ['committed', 'rolled back', 'recalled'];
 
 export interface ListOptions {
   readonly disk: ReadDisk;
-  /** Emptied first. */
+  /** A scratch store, which is emptied first. */
   readonly scratch: KvStore;
   readonly signal: AbortSignal;
   readonly onItem: (item: LostItem) => Promise<void>;
@@ -38,7 +38,7 @@ export interface ListOptions {
 interface ReadEntry {
   readonly desc: EntryDesc;
   readonly payload: Uint8Array;
-  /** null: they cannot be decoded. */
+  /** null if the records cannot be decoded. */
   readonly records: readonly FoundRecord[] | null;
 }
 
@@ -53,7 +53,7 @@ class Lister {
   readonly #notes: BranchNotes;
   #forkOffset: PhysicalOffset | null = null;
   #lastStoredMs = 0;
-  /** The last message of a client, while no entry since was skipped. */
+  /** The last message from a client, as long as no later entry was skipped. */
   #lastSent: { readonly term: Term; readonly offset: PhysicalOffset } | null = null;
 
   constructor(branch: LostBranch, options: ListOptions) {
@@ -104,7 +104,7 @@ class Lister {
     await notes.settle();
   }
 
-  /** Goes back one segment at a time, so it reads as much as consumers were behind. */
+  /** Goes back one segment at a time, so it reads only as far back as consumers lagged. */
   async #searchBeforeFork(): Promise<void> {
     const notes = this.#notes;
     let round = 0;
@@ -167,8 +167,8 @@ class Lister {
   }
 
   /**
-   * Whether the consumer gets the message again that it has sent back: that is lost too, or the failover rewinds the
-   * consumer to an offset that it saved before. A copy that the member made may be of another broker group's message.
+   * Whether the consumer again gets the message that it sent back: either that message is lost too, or the failover
+   * rewinds the consumer to an earlier saved offset. A copy that the member made may be of another broker group's message.
    */
   #comesAgain(copy: StoredMessage, forkOffset: PhysicalOffset): boolean {
     const descent = copy.properties.get(MESSAGE_PROPERTY.descent);
@@ -226,7 +226,7 @@ class Lister {
   }
 }
 
-/** After it, members may read where the survivors do not send them back to. */
+/** Whether, after the command, members may read at offsets to which the survivors do not rewind them. */
 function movesPulls(
   command: Command,
 ): command is Extract<Command, { kind: 'pullSwitch' | 'queueReset' | 'subscriptionPut' }> {

@@ -20,20 +20,20 @@ export interface LostBranch {
   /** Earlier entries belong to a better branch as well, and are listed there. */
   readonly firstOwnIndex: LogIndex;
   readonly provenCommitIndex: LogIndex;
-  /** Ascending, from the fork on. */
+  /** The pieces, ascending from the fork on. */
   readonly pieces: readonly Piece[];
-  /** Own entries that no directory can read. */
+  /** The branch's own entries that no directory can read. */
   readonly unreadable: readonly EntryRange[];
-  /** The logs that hold its history, each up to an index. */
+  /** The logs that hold the branch's history, each up to an index. */
   readonly sources: readonly { readonly log: OldLog; readonly agreedIndex: LogIndex }[];
 }
 
-/** @returns the best first */
+/** @returns the branches, best first */
 export function lostBranchesOf(
   logs: readonly OldLog[],
   history: SurvivingHistory,
 ): readonly LostBranch[] {
-  // What the survivors lack of the incarnation that still runs was never committed.
+  // In the running incarnation, entries that the survivors lack were never committed.
   const sorted = bestFirst(logs).filter((log) => incarnationOfLog(log) < history.incarnation);
   return sorted.flatMap((log, at) => {
     const sources = [log, ...sorted.filter((each) => each !== log)]
@@ -47,7 +47,7 @@ export function lostBranchesOf(
     const better = sorted.slice(0, at);
     const listedIndex = most((each) => (better.includes(each) ? Infinity : 0));
     const firstOwnIndex = LogIndex(Math.max(sharedIndex, listedIndex) + 1);
-    // Where a better log goes on, it has whatever this one cannot read at its end.
+    // If a better log continues this one, it has the entries that are unreadable at this one's end.
     const isContinued = listedIndex === log.last.lastIndex;
     const durableIndex = isContinued ? 0 : log.durableIndex;
     const lastIndex = Math.min(
@@ -68,8 +68,8 @@ export function lostBranchesOf(
 }
 
 /**
- * The voters whose directories may hold committed entries that these lack.
- * @returns none if every majority includes a given one; null if the voters are not known
+ * The voters whose directories may hold committed entries that these logs lack.
+ * @returns none if every majority includes a given log; null if the voters are not known
  */
 export function missingVotersOf(
   logs: readonly OldLog[],
@@ -103,7 +103,7 @@ function knownOf({ before, runs }: OldLog): readonly EntryRun[] {
 }
 
 /**
- * From here on its entries are the tail of a deposed leader, and nobody was told that they are stored. Only a commit in
+ * The index from which the log's entries are the tail of a deposed leader, never confirmed as stored. Only a commit in
  * the same incarnation proves that: a failover replaces committed entries too.
  */
 function voidFrom(log: OldLog, logs: readonly OldLog[], history: SurvivingHistory): number {

@@ -8,7 +8,7 @@ import type { FoundMessage } from './record-roles.ts';
 export interface LostEntry {
   readonly index: LogIndex;
   readonly term: Term;
-  /** true: its client may rely on it. false: the client may or may not have got an answer. */
+  /** true: the client may rely on the entry. false: the client may or may not have received an answer. */
   readonly isCommitted: boolean;
 }
 
@@ -16,9 +16,9 @@ export interface LostMessage extends LostEntry {
   readonly kind: 'message';
   readonly found: FoundMessage;
   readonly record: Uint8Array;
-  /** How its hold ended in the lost entries; null: it did not, or it was never held. */
+  /** How the message's hold ended in the lost entries; null if it did not end, or the message was never held. */
   readonly outcome: string | null;
-  /** These four as in the request `lostResend`. */
+  /** These four fields are those of the request `lostResend`. */
   readonly forkOffset: PhysicalOffset;
   readonly coveredFrom: PhysicalOffset;
   readonly hasEquals: boolean;
@@ -66,7 +66,7 @@ export type LostItem =
   | LostChange
   | UnreadableEntries;
 
-/** Commands that brokers and consumers write again by themselves. Any other is listed, also one that is added later. */
+/** Commands that brokers and consumers write again by themselves. All others are listed, including any added later. */
 const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'deliver',
   'changeInvisible',
@@ -101,7 +101,7 @@ const SUBJECT_FIELDS: readonly string[] = [
   ...['scope', 'name', 'pattern', 'queueId', 'queueOffset', 'action'],
 ];
 
-/** @returns null if nobody misses the command */
+/** @returns null if the loss of the command does not matter */
 export function changeOf(command: Command): Pick<LostChange, 'change' | 'subject' | 'atMs'> | null {
   if (ROUTINE.has(command.kind)) return null;
   const fields: object = command.kind === 'admin' ? command.line : command;

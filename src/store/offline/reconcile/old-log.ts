@@ -30,12 +30,12 @@ export interface OldLog {
   readonly runs: readonly EntryRun[];
   /** The last entry that is known, intact or `before`. */
   readonly last: EntryRun;
-  /** Entries up to here were durable in it, whether they can be read or not. */
+  /** Entries up to here were durable in this directory, whether they can be read or not. */
   readonly durableIndex: LogIndex;
   readonly provenCommitIndex: LogIndex;
-  /** Its last entry that the survivors have too; null if none of its terms shows that. */
+  /** The last entry that the survivors have too; null if no term of this log proves one. */
   readonly shared: { readonly index: LogIndex; readonly term: Term } | null;
-  /** null: the founding one, which a directory does not hold. */
+  /** null for the founding membership, which a directory does not hold. */
   readonly membership: Membership | null;
 }
 

@@ -16,7 +16,7 @@ const RELEASING: readonly string[] = ['delivered', 'committed'];
 const RETRY_PREFIX = '%RETRY%';
 
 /**
- * `sentBack`: the retry or dead letter that a pulling consumer asked for. `deadLetter`: one that the broker made.
+ * `sentBack`: the retry or dead letter that a pulling consumer asked for. `deadLetter`: a dead letter that the broker made.
  * `copy`: a held message that was carried on or released, or a dead letter that was replayed.
  */
 export type MessageRole = 'sent' | 'imported' | 'sentBack' | 'deadLetter' | 'copy';
@@ -24,7 +24,7 @@ export type MessageRole = 'sent' | 'imported' | 'sentBack' | 'deadLetter' | 'cop
 export interface FoundMessage extends Extract<LogRecord, { readonly kind: 'message' }> {
   role: MessageRole;
   readonly form: 'plain' | 'delayed' | 'half';
-  /** null: it is in a queue. */
+  /** null if the message is in a queue. */
   readonly holdId: PhysicalOffset | null;
   readonly dueMs: number;
 }
@@ -95,7 +95,7 @@ function roleOf({ properties, topic }: StoredMessage): MessageRole {
   return isRetry || properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic) ? 'sentBack' : 'sent';
 }
 
-/** The consumer group that asked for a `sentBack` message. The cause of a dead letter begins with it. */
+/** The consumer group that asked for a `sentBack` message. The cause of a dead letter begins with the group's name. */
 export function groupOfSentBack({ properties, topic }: StoredMessage): string {
   if (topic.startsWith(RETRY_PREFIX)) return topic.slice(RETRY_PREFIX.length);
   return properties.get(MESSAGE_PROPERTY.death)?.split(' ')[0] ?? '';
@@ -110,7 +110,7 @@ function isLetterOf(record: LogRecord | undefined, command: Command | null): boo
   return others.length === 0 && death.startsWith(delivery);
 }
 
-/** Gives the messages that the command follows the role that it shows. */
+/** Gives the messages before the command the role that the command implies. */
 function claim(command: Command, open: readonly FoundMessage[]): void {
   const give = (role: MessageRole, count: number): void => {
     for (const message of open.slice(Math.max(0, open.length - count))) message.role = role;
@@ -121,7 +121,7 @@ function claim(command: Command, open: readonly FoundMessage[]): void {
   else if (isLetterOf(open.at(-1), command)) give('deadLetter', 1);
   else if (command.kind === 'importAdvance') give('imported', command.count);
   else if (command.kind === 'inboundAdvance') {
-    // The broker group that passed them on has forgotten them, even if they are dead letters.
+    // The broker group that passed the messages on has forgotten them, even if they are dead letters.
     give(
       'sent',
       open.length - 1 - open.findLastIndex(({ message }) => message.topic !== command.topic),

@@ -23,7 +23,7 @@ export interface RestoreChoices {
   readonly only: string | null;
   /** The parent of the members' directories. */
   readonly directory: string;
-  /** Deletion is paused in any case. Default: false. */
+  /** Whether timers are paused too; deletion always is. Default: false. */
   readonly pausesTimers?: boolean;
 }
 
@@ -91,7 +91,7 @@ export function rejoins({ clusterId, manifest }: RestorePlan): boolean {
   return clusterNameOf(clusterId) === clusterNameOf(manifest.identity.clusterId);
 }
 
-/** Ids that were members of the old cluster, ever. */
+/** The ids of all nodes that were ever members of the old cluster. */
 export function usedIds({ membership }: Pick<Manifest, 'membership'>): readonly NodeId[] {
   const { members, removed } = membership.membership;
   return [...removed, ...members.map(({ nodeId }) => nodeId)];

@@ -46,7 +46,7 @@ export interface RestoreOptions {
 
 /** A backup, or a moment of an archive. Both verify what they give, and throw CorruptionError. */
 export interface RestoreSource {
-  /** In the order of the log. */
+  /** Passes the pieces in log order. */
   copyLog(onPiece: (piece: WalkedPiece) => Promise<void>): Promise<void>;
   snapshotChunks(): AsyncIterable<Uint8Array>;
   /** Commands to append to the log, the same ones for every member. */
@@ -164,7 +164,7 @@ async function copySnapshot(options: RestoreOptions, { directory }: RestoredMemb
   await disk.publish(partOf(to), to);
 }
 
-/** From here on it is a store. */
+/** After this step, the directory is a store. */
 async function nameStore(
   disk: Disk,
   { manifest, clusterId, term }: RestorePlan,
@@ -179,7 +179,7 @@ async function nameStore(
     identity: { ...identity, clusterId, nodeId, storeUuid },
     hardState: { term, votedFor: null },
     bootCount: 0,
-    // There is no other history of this cluster that could contradict it.
+    // No other history of this cluster can contradict these entries.
     commitHint: LogIndex(tip.index),
     cleanEnd: { index: tip.index, physicalOffset: tip.end },
     bootIds: [],

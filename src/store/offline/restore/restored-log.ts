@@ -21,7 +21,7 @@ import { tipAfter } from '../disaster-recovery/membership-entries.ts';
 export interface RestoredLogOptions {
   readonly disk: Disk;
   readonly paths: LogPaths;
-  /** With the new cluster id. */
+  /** The backup's identity, with the new cluster id. */
   readonly identity: BackupIdentity;
   /** The last entry of the backup. */
   readonly before: Tip;

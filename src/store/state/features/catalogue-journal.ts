@@ -18,7 +18,7 @@ import {
 } from './catalogue/tables.ts';
 import type { Command } from './commands.ts';
 
-/** `enters`: the item is in the catalogue from now on. `changes`: it counts only if the item is in it already. */
+/** `enters`: the item is in the catalogue from now on. `changes`: the touch counts only if the item is already there. */
 interface Touch {
   readonly keys: readonly string[];
   readonly effect: 'enters' | 'changes' | 'leaves';
@@ -81,7 +81,7 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
  * In a copy, a deleted item loses its row in the same entry. So a deletion that is copied again after a failover does
  * not hit a later topic of that name.
  *
- * @param recordCrc of the command, so that two histories have different marks
+ * @param recordCrc the command's checksum, so that two histories have different marks
  */
 export function noteTouch(tables: Tables, { keys, effect }: Touch, recordCrc: number): void {
   let head = catalogueHeadOf(tables);

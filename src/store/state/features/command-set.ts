@@ -50,7 +50,7 @@ export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
     return declaration;
   }
 
-  /** The lowest feature level of a program that reads it as it is meant. */
+  /** The lowest feature level at which a program reads the command correctly. */
   levelOf(command: C): number {
     const { since, shape } = this.rulesOf(command).format;
     return Math.max(since, shape.levelOf(command));
@@ -74,7 +74,7 @@ export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
 
   /**
    * @throws CorruptionError when the bytes at `at` are no command
-   * @throws NewerRecord when they are one that this set does not have
+   * @throws NewerRecord when they are a command that this set does not have
    */
   decode(bytes: Uint8Array, at = 0, view: DataView = viewOf(bytes)): C {
     const record = Buffer.isBuffer(bytes)
@@ -88,7 +88,7 @@ export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
       if (tag % 8 !== SIZED) throw new CorruptionError('Command record: no command');
       throw new NewerRecord(null, `command ${Math.floor(tag / 8)} in the log`);
     }
-    // The shape makes values of its declaration, which is one of C.
+    // The shape produces values of its own declaration, which is a member of C.
     const command = declaration.format.shape.read(reader) as C;
     if (reader.at !== end) throw new NewerRecord(null, 'a command in the log');
     return command;

@@ -33,7 +33,7 @@ export class DatabaseGuard {
   readonly #clock: Pick<Clock, 'wallMs'> | null;
 
   /**
-   * @param directory of the LMDB environment
+   * @param directory the directory of the LMDB environment
    * @param clock null: crash loops are not noticed
    */
   constructor(disk: Disk, directory: string, clock: Pick<Clock, 'wallMs'> | null) {
@@ -50,12 +50,12 @@ export class DatabaseGuard {
     if (damage !== null) return damage;
     const attemptCount = (await this.#disk.sizeOf(this.#markPath)) ?? 0;
     if (attemptCount >= OPEN_ATTEMPTS_MAX) return 'the last attempts to open it did not end';
-    // The count is the size of the file: nothing in it can be misread.
+    // The file's size is the count, so no content can be misread.
     await this.#disk.writeFile(this.#markPath, new Uint8Array(attemptCount + 1));
     return null;
   }
 
-  /** The attempt to open has ended, with or without success. */
+  /** Notes that the attempt to open has ended, with or without success. */
   async end(): Promise<void> {
     await this.#disk.remove(this.#markPath);
   }

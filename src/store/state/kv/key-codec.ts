@@ -91,7 +91,7 @@ export function readInvertedU64Key(key: KvKey, at: number): number {
   return Number.MAX_SAFE_INTEGER - readU64Key(key, at);
 }
 
-/** Every key is in between. */
+/** Every key lies between these two. */
 export const FIRST_KEY: KvKey = '\x01';
 export const END_KEY: KvKey = '\xff';
 

@@ -4,7 +4,7 @@
  */
 import { randomFillSync } from 'node:crypto';
 
-/** One for every two bytes of the longest key. */
+/** One factor for every two bytes of the longest key. */
 const FACTOR_COUNT = 1024;
 /** Clients choose message ids, so they must not be able to predict collisions. */
 const FACTORS = randomFillSync(new Int32Array(FACTOR_COUNT));

@@ -11,14 +11,14 @@ export type KvKey = string;
 
 export interface KvRow {
   readonly key: KvKey;
-  /** Owned by the reader. */
+  /** The reader owns the bytes. */
   readonly value: Uint8Array;
 }
 
-/** null deletes. */
+/** A null value deletes the row. */
 export type KvChange = readonly [KvKey, Uint8Array | null];
 
-/** Each key once. A Map is one. */
+/** Changes in which each key occurs once. A Map satisfies this interface. */
 export interface KvChanges extends Iterable<KvChange> {
   readonly size: number;
   /** Faster than iterating. A key in a builder is valid during its visit only, and a value until the commit resolves. */
@@ -40,9 +40,9 @@ export class ViewRevoked extends Error {
 export interface KvView {
   /** The value, owned by the caller; null when absent. */
   get(key: KvKey): Uint8Array | null;
-  /** Rows with from <= key < to, ascending. Is not kept open beyond the turn it was made in. */
+  /** Rows with from <= key < to, ascending. An iteration must end in the turn in which it began. */
   range(from: KvKey, to: KvKey): Iterable<KvRow>;
-  /** The store keeps what the view sees until then, or until it revokes the view. Idempotent. */
+  /** The store keeps the view's rows until this call, or until it revokes the view. Idempotent. */
   close(): void;
 }
 
@@ -52,16 +52,16 @@ export interface KvStore {
   /** Rows with from <= key < to, ascending. After a commit, an iteration continues in the new rows. */
   range(from: KvKey, to: KvKey): Iterable<KvRow>;
   /**
-   * All or nothing, also across a power cut; not necessarily durable when it resolves, but never
-   * durable out of order. One at a time. The values must not change until it resolves.
+   * Commits atomically, also across a power cut. A commit may not be durable yet when it resolves, but commits become
+   * durable in order. One commit runs at a time, and its values must not change until it resolves.
    */
   commit(changes: KvChanges): Promise<void>;
   /** The last finished commit. */
   view(): KvView;
-  /** Condemns a database that has lost a row. Only a store on a disk has it. @returns what to throw */
+  /** Condemns a database that has lost a row. Only stores on a disk implement this. @returns the error to throw */
   damaged?(details: string): Error;
   /** Removes every row. */
   clear(): Promise<void>;
-  /** Views that are open show nothing any more. Idempotent. */
+  /** Open views become unusable. Idempotent. */
   close(): Promise<void>;
 }

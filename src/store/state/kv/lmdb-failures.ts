@@ -25,7 +25,7 @@ const DAMAGE_PATTERN =
 const FULL_FREE_SIZE_BYTES_MAX = 512 * KIB;
 
 export interface FailureOptions {
-  /** Tells a full disk from an I/O error; left out: it is never full. */
+  /** Distinguishes a full disk from an I/O error. Without this option, the disk never counts as full. */
   readonly disk?: Pick<Disk, 'room'> | null;
   /** Runs once, before the error is thrown: the caller of a read may only log it. */
   readonly onDamage?: (error: FatalError) => void;
@@ -46,7 +46,7 @@ export class LmdbFailures {
     if (this.#final !== null) throw this.#final;
   }
 
-  /** A commit runs on another thread, so a read may be the first to hear that it failed. */
+  /** A commit runs on another thread, so a read may be the first to see its failure. */
   ofRead(error: unknown): unknown {
     if (!(error instanceof Error) || error instanceof FatalError) return error;
     if (error.message.includes(FAILED_FOR_GOOD)) return this.#diskFailed('EIO', error);
@@ -92,7 +92,7 @@ export class LmdbFailures {
       return room !== undefined && room.freeBytes < FULL_FREE_SIZE_BYTES_MAX;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Treat it as an I/O error.
+      // The free space is unknown, so the failure counts as an I/O error.
       return false;
     }
   }

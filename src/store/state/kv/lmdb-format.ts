@@ -29,7 +29,7 @@ const META_UNSYNCED = 0x1000;
 const NO_PAGE = 2n ** 64n - 1n;
 
 export interface Tree {
-  /** null: it is empty. */
+  /** null if the tree is empty. */
   readonly root: number | null;
   readonly depth: number;
   readonly rowCount: number;
@@ -48,16 +48,16 @@ export interface PageHeader {
   readonly number: number;
   readonly txn: number;
   readonly kind: number;
-  /** Both count from the end of the header. The places end at `lower`; the nodes begin at `upper`. */
+  /** Both offsets count from the end of the header. The places end at `lower`; the nodes begin at `upper`. */
   readonly lower: number;
   readonly upper: number;
 }
 
 export interface LmdbNode {
   readonly key: Uint8Array;
-  /** In a branch. */
+  /** The child page; only for a node of a branch. */
   readonly child: number;
-  /** The rest are for a leaf. */
+  /** The remaining fields are only for a node of a leaf. */
   readonly kind: number;
   readonly valueAt: number;
   readonly valueSizeBytes: number;
@@ -101,7 +101,7 @@ export function headerOf(page: Uint8Array): PageHeader {
   };
 }
 
-/** In order of keys; null when a number points outside the part of the page that holds nodes. */
+/** The nodes in key order; null if a number points outside the part of the page that holds nodes. */
 export function nodesOf(page: Uint8Array): readonly LmdbNode[] | null {
   const view = viewOf(page);
   const { lower, upper } = headerOf(page);
@@ -121,7 +121,7 @@ export function nodesOf(page: Uint8Array): readonly LmdbNode[] | null {
   return nodes;
 }
 
-/** Inexact above 2^53, where only damage can put it. */
+/** The result is inexact above 2^53, which only damage can cause. */
 export function wordAt(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }

@@ -57,23 +57,23 @@ const OPTIONS = {
   // The writing thread starts when a batch is complete. By default it starts after five rows, overtakes the event loop
   // and has to be woken again and again.
   txnStartThreshold: 4 * AUTO_FLUSH_CHANGES,
-  // For the owner only, like all that is stored: rows hold keys of messages and sealed secrets.
+  // Only the owner has access, as for all stored files: rows hold message keys and sealed secrets.
   permissionsMode: 0o600,
-  // The directory name may contain a dot, which would make it a file.
+  // Otherwise a dot in the directory name would make LMDB treat it as a file.
   noSubdir: false,
 } as const;
 
 export interface LmdbOptions extends FailureOptions {
   /**
-   * A commit is durable when it resolves. For a database that must be durable as a whole before it is
-   * used; slower by an fsync for each commit.
+   * Whether a commit is durable when it resolves, at the cost of one fsync each. Needed for a database that must be
+   * durable as a whole before it is used.
    */
   readonly durableCommits: boolean;
   /** For tests: production leaves it out. */
   readonly firstMapSizeBytes?: number;
   /** For tests. */
   readonly monotonicMs?: () => number;
-  /** Part of `close`. */
+  /** Runs as part of `close`. */
   readonly afterClose?: () => Promise<void>;
 }
 
@@ -182,7 +182,7 @@ export class LmdbKvStore implements KvStore {
   view(): KvView {
     assert(this.#closing === null, 'a closed database has no view');
     this.#failures.requireNone();
-    // Else it may be the one that reads of this turn began with, older than the last commit.
+    // Without the reset, the view could get the transaction of this turn's earlier reads, which predates the last commit.
     try {
       this.#database.resetReadTxn();
       const endsAtMs = this.#nowMs() + this.#readerLifeMs();
@@ -281,7 +281,7 @@ interface Range {
  * The package ends an iteration without an error at a key of no bytes, which is what a zeroed sector holds. So it
  * is not told where to stop: a range is complete only at a key beyond it, or at the last key of the database.
  *
- * @param open has the cursor while it is open. If the owner closes and removes it, a new one continues after the last row
+ * @param open holds the open cursor. If the owner closes and removes it, a new one continues after the last row
  */
 function* rowsOf(
   database: Database,
@@ -325,7 +325,7 @@ function endsAt(database: Database, { from, within }: Range, previous: KvKey | n
   const [last] = database.getKeys({ ...backwards, ...within, limit: 1 });
   if (last === undefined) return previous === null;
   if (previous === null ? last < from : last <= previous) return true;
-  // The rows that follow may be of a commit that finished meanwhile; then they can be read.
+  // The following rows may belong to a commit that finished meanwhile. In that case they can be read.
   const rest = { start: previous ?? from, exclusiveStart: previous !== null };
   const [next] = database.getKeys({ ...rest, ...within, limit: 1 });
   return next !== undefined;

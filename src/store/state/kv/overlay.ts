@@ -24,10 +24,10 @@ export class Overlay {
   readonly #store: KvStore;
   #active = new PendingChanges();
   #frozen: PendingChanges | null = null;
-  /** Empty; the next `active`. */
+  /** An empty set of changes, which becomes the next `active`. */
   #spare = new PendingChanges();
   readonly #key = new ByteBuilder();
-  /** By first byte of the key. */
+  /** The version of each table, by the first byte of its keys. */
   readonly #versions = new Float64Array(TABLE_COUNT_MAX);
   /** Called for each change during `listenDuring`. */
   #listener: ChangeListener | null = null;
@@ -46,7 +46,7 @@ export class Overlay {
     return pending === undefined ? this.#store.get(key) : pending;
   }
 
-  /** A row that other rows imply is absent, or has another size. LMDB reports no error for some damaged pages. */
+  /** Call this when a row that other rows imply is absent or has the wrong size. LMDB reports no error for some damaged pages. */
   failOnLostRow(what: string): never {
     const details = `${what} is missing or incomplete`;
     throw this.#store.damaged?.(details) ?? fail(details);
@@ -66,13 +66,13 @@ export class Overlay {
     return this.#versions[letter.charCodeAt(0)] ?? 0;
   }
 
-  /** As `get`, for a key that is no string yet. */
+  /** Like `get`, for a key that is not a string yet. */
   getIndexRow(key: ByteBuilder): Uint8Array | null {
     const pending = this.#pending(key);
     return pending === undefined ? this.#store.get(key.toString()) : pending;
   }
 
-  /** As `put` or `delete`, but the listener is not told. */
+  /** Like `put` or `delete`, but does not call the listener. */
   setIndexRow(key: ByteBuilder, value: Uint8Array | null): void {
     this.#active.set(key, keyHash(key.view, key.length), value);
   }
@@ -118,7 +118,7 @@ export class Overlay {
     return this.#frozen;
   }
 
-  /** The database has what was frozen. */
+  /** Called once the database has the frozen changes. */
   thaw(): void {
     assert(this.#frozen !== null, 'only what is frozen can be thawed');
     this.#spare = this.#frozen.size <= REUSED_CHANGES_MAX ? this.#frozen : new PendingChanges();

@@ -77,7 +77,7 @@ export async function checkPages(file: DatabaseFile): Promise<string | null> {
   }
 }
 
-/** The one that `safeRestore` opens. Pages of later commits may be missing after a power cut. */
+/** The meta record that `safeRestore` opens. Pages of later commits may be missing after a power cut. */
 async function syncedMeta({ disk, path }: DatabaseFile): Promise<LmdbMeta | null> {
   const { pageSizeBytes } = metaOf(await disk.read(path, 0, META_SIZE_BYTES));
   demand(PAGE_SIZES_BYTES.includes(pageSizeBytes), 0, 'names no page size');
@@ -139,7 +139,7 @@ async function readPage(
   demand(isInside, number, 'is outside the file');
   const page = await disk.read(path, number * meta.pageSizeBytes, meta.pageSizeBytes);
   const header = headerOf(page);
-  // LMDB takes a page of a later transaction for its own, and writes into the read-only map.
+  // LMDB would take a page of a later transaction for its own, and write into the read-only map.
   const isRight = header.number === number && header.kind === kind && header.txn <= meta.txn;
   demand(isRight, number, 'has a wrong header');
   return page;
@@ -155,7 +155,7 @@ async function overflowStart(walk: Walk, node: LmdbNode, place: Uint8Array): Pro
   return page.subarray(PAGE_HEADER_SIZE_BYTES);
 }
 
-/** A count, and at least so many words. */
+/** A page list is a count, followed by at least that many words. */
 function isPageList({ valueSizeBytes }: LmdbNode, start: Uint8Array): boolean {
   if (valueSizeBytes < WORD_SIZE_BYTES) return false;
   return (1 + wordAt(viewOf(start), 0)) * WORD_SIZE_BYTES <= valueSizeBytes;

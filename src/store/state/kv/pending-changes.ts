@@ -23,12 +23,12 @@ interface SortedRows {
 export class PendingChanges implements KvChanges {
   readonly #keys = new ByteBuilder();
   readonly #visited = new ByteBuilder();
-  /** By row: where its key begins. The next row's begins where it ends. */
+  /** Where each row's key begins. It ends where the next row's key begins. */
   #keyAt = new Int32Array(FIRST_CAPACITY + 1);
   #slots = new Int32Array(2 * SLOT_WORDS * FIRST_CAPACITY);
   readonly #values: (Uint8Array | null)[] = [];
   readonly #arena = new ValueArena();
-  /** By first byte of the key. */
+  /** The sorted rows of each table, by the first byte of its keys. */
   readonly #tables = new Map<number, SortedRows>();
 
   get size(): number {
@@ -144,7 +144,7 @@ function byKey(a: KeyedRow, b: KeyedRow): number {
   return a[0] < b[0] ? -1 : 1;
 }
 
-/** Both are sorted. A few rows are usually added to many, so their places are searched. */
+/** Both lists are sorted. Usually a few rows are added to many, so their places are found by search. */
 function merged(rows: readonly KeyedRow[], added: readonly KeyedRow[]): readonly KeyedRow[] {
   const all: KeyedRow[] = [];
   let at = 0;

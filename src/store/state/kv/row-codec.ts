@@ -19,7 +19,7 @@ export class RowWriter {
   #start = 0;
   #at = 0;
 
-  /** @param fixedSizeBytes of all numbers of the row */
+  /** @param fixedSizeBytes the size of all numbers of the row */
   begin(fixedSizeBytes: number, ...texts: readonly string[]): this {
     let sizeBytesMax = fixedSizeBytes;
     for (const text of texts) sizeBytesMax += 2 + UTF8_BYTES_PER_UNIT_MAX * text.length;

@@ -6,7 +6,7 @@ import { KIB, MIB } from '../../../base/sizes.ts';
 
 /** Smaller values share the blocks of a RowWriter, and are read too often to be copied for each read. */
 export const ARENA_VALUE_SIZE_BYTES_MIN = KIB;
-/** What does not fit stays in its own buffer. Only the part that has been used is resident. */
+/** A value that does not fit stays in its own buffer. Only the used part of the arena is resident. */
 export const ARENA_SIZE_BYTES = 8 * MIB;
 
 export class ValueArena {

@@ -25,9 +25,9 @@ import { readSnapshot } from './read-snapshot.ts';
 import { refuseUnless, type SnapshotHeader } from './snapshot-format.ts';
 
 export interface InstallSource {
-  /** One chunk per item. */
+  /** Yields one chunk per item. */
   chunks(): AsyncIterable<Uint8Array>;
-  /** All entries of the log from one to the other, both included, in order. */
+  /** The entries from `from` to `to`, both included, in order. */
   entries(from: LogIndex, to: LogIndex): AsyncIterable<CommittedEntry>;
 }
 
@@ -107,7 +107,7 @@ export class SnapshotInstaller {
     await commit(this.#overlay, this.#store);
   }
 
-  /** Entries up to this one are lost. Requires that the installer was told what is known of them. */
+  /** Marks the entries up to `to` as lost. Requires that `begin` was given `lost`. */
   lose(to: LogIndex): void {
     this.#indexer.lose();
     this.#next = advance(to, 1);
@@ -148,7 +148,7 @@ async function loadRows(
     }
     for (const { key, value } of part.rows.decode()) {
       const form = tables.of(key);
-      // The chunk is whole: a newer program has a table more.
+      // The chunk is intact, so the unknown table comes from a newer program.
       if (form === null) throw new NewerRecord(null, 'a table in a snapshot');
       refuseUnless(form.snapshot !== 'derived', 'a row of a table that no snapshot has');
       if (key === TABLE.meta) meta = value;

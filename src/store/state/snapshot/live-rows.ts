@@ -25,12 +25,12 @@ import { decodeTopic } from '../tables/topics/topic-table.ts';
 
 const TOPIC_NUMBER_SIZE_BYTES = 4;
 
-/** Table by table; ids in the order of their messages. */
+/** Yields the rows table by table, and ids in the order of their messages. */
 export function* liveRows(view: KvView, tables: TableSet = TABLES): Generator<KvRow> {
   for (const row of visitRows(view, tables)) if (row !== null) yield row;
 }
 
-/** As `liveRows`, with a null for each other row that is read, so that the caller can pause in a long stretch of them. */
+/** Like `liveRows`, but yields null for every other row that it reads, so that the caller can pause in a long run of them. */
 export function* visitRows(view: KvView, tables: TableSet): Generator<KvRow | null> {
   const liveTopics = new Set<number>();
   if (featureLevelIn(view) >= CLUSTER_ROWS.since) liveTopics.add(CLUSTER_ROWS.topicNumber);
@@ -118,7 +118,7 @@ function messageListChunk(view: KvView, number: number): Uint8Array {
   return chunk;
 }
 
-/** In pages: no iteration stays open while the caller does something else. */
+/** Reads in pages, so that no iteration stays open while the caller does something else. */
 export function* tableRows(view: Pick<KvView, 'range'>, table: string): Generator<KvRow> {
   const end = prefixEnd(table);
   for (let from = table; ; ) {

@@ -14,7 +14,7 @@ export type SnapshotPart =
   | { readonly kind: 'rows'; readonly rows: WholeRows };
 
 /**
- * The header first, then rows. What comes is true only if the iteration ends without an error: the last
+ * Yields the header, then rows. They are valid only if the iteration ends without an error: the last
  * chunk tells whether any was missing.
  *
  * @param chunks one chunk per item

@@ -26,7 +26,7 @@ const SNAPSHOTS_KEPT = 2;
 
 export interface SnapshotFilesOptions {
   readonly disk: Disk;
-  /** `snapshots/` is in it. */
+  /** The directory that contains `snapshots/`. */
   readonly replicaDirectory: string;
   readonly onEvent: (event: SnapshotFileEvent) => void;
 }
@@ -46,7 +46,7 @@ export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #onEvent: SnapshotFilesOptions['onEvent'];
-  /** By applied index, ascending. */
+  /** The snapshots, ascending by applied index. */
   #known: readonly SnapshotInfo[] = [];
   /** Number of readers of each snapshot. */
   readonly #held = new Map<LogIndex, number>();
@@ -77,7 +77,7 @@ export class SnapshotFiles {
   }
 
   /**
-   * Chunk by chunk to a file of another name, which is read back before it gets its own. Does not close
+   * Writes chunk by chunk to a temporary file, which is read back before it gets its final name. Does not close
    * the snapshot.
    *
    * @param breathe lets the event loop turn; what it throws ends the writing
@@ -98,14 +98,14 @@ export class SnapshotFiles {
     return this.#publish(staging, path);
   }
 
-  /** @throws CorruptionError unless it is that chunk, whole */
+  /** @throws CorruptionError unless the stored bytes are the chunk with this number, intact */
   async readChunk(appliedIndex: LogIndex, number: number): Promise<Uint8Array> {
     const bytes = await readChunkAt(this.#disk, this.#pathOf(appliedIndex), number);
     checkedChunk(bytes, number);
     return bytes;
   }
 
-  /** One chunk per item. */
+  /** Yields one chunk per item. */
   async *chunks(appliedIndex: LogIndex): AsyncGenerator<Uint8Array> {
     const info = this.at(appliedIndex);
     assert(info !== null, 'a snapshot that is read is there', () => ({ appliedIndex }));
@@ -143,15 +143,15 @@ export class SnapshotFiles {
     return info.chunkCount;
   }
 
-  /** @throws CorruptionError unless it is that chunk, whole; DiskError */
+  /** @throws CorruptionError unless the bytes are the chunk with this number, intact; DiskError */
   async writePart(info: SnapshotInfo, number: number, chunk: Uint8Array): Promise<void> {
     checkedChunk(chunk, number);
     await this.#disk.writeAt(this.#partOf(info), number * SNAPSHOT_CHUNK_SIZE_BYTES, chunk);
   }
 
   /**
-   * All chunks are here: durable, verified, and one of the snapshots from now on.
-   * @throws CorruptionError when they are not what was announced; nothing of them is left then
+   * Called when all chunks have arrived. Makes the file durable, verifies it, and adds it to the snapshots.
+   * @throws CorruptionError if the chunks are not the announced snapshot; they are then removed
    */
   async finishPart(info: SnapshotInfo): Promise<void> {
     const part = this.#partOf(info);

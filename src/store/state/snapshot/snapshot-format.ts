@@ -150,7 +150,7 @@ export class ChunkWriter {
   }
 }
 
-/** As the header says, whose magic alone is looked at; null when the bytes begin with no chunk. */
+/** The size that the chunk header states; only its magic is checked. null if the bytes do not begin with a chunk. */
 export function chunkSizeBytes(head: Uint8Array): number | null {
   if (head.length < CHUNK_HEADER_SIZE_BYTES) return null;
   const view = viewOf(head);
@@ -164,8 +164,8 @@ export type CheckedChunk =
   | { readonly kind: 'end'; readonly rowCount: number; readonly sha256: Uint8Array };
 
 /**
- * One chunk by itself.
- * @throws CorruptionError unless it is the chunk of that number, whole
+ * Checks one chunk by itself.
+ * @throws CorruptionError unless the bytes are the chunk with this number, intact
  */
 export function checkedChunk(bytes: Uint8Array, number: number): CheckedChunk {
   refuseUnless(bytes.length >= CHUNK_HEADER_SIZE_BYTES, `chunk ${number} is cut short`);

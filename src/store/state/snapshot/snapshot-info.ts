@@ -15,11 +15,11 @@ export interface SnapshotInfo {
   /** S: the state after this entry. Every replica produces the same snapshot for one S. */
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
-  /** Entries from here to S are needed beside it. */
+  /** The entries from here to S are needed in addition to the snapshot. */
   readonly logStart: LogStart;
   /** SHA-256 of the stream in hex digits, as the last chunk records it. */
   readonly sha256: string;
-  /** The last one included. */
+  /** The number of chunks, including the last one. */
   readonly chunkCount: number;
 }
 
@@ -35,7 +35,7 @@ export function isSameSnapshot(one: SnapshotInfo, other: SnapshotInfo): boolean 
 }
 
 /**
- * From the first chunk and the last: the others may be damaged.
+ * Reads only the first and the last chunk; the others may be damaged.
  * @throws CorruptionError
  */
 export async function readSnapshotInfo(

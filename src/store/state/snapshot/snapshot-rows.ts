@@ -1,6 +1,6 @@
 /**
- * A row in the stream of a snapshot: u16 key length, u32 value length, key, value. Rows do not care
- * where chunks end.
+ * A row in the stream of a snapshot: u16 key length, u32 value length, key, value. A row may
+ * cross the end of a chunk.
  */
 import { concatBytes, viewOf } from '../../../base/bytes.ts';
 import type { KvRow } from '../kv/kv-store.ts';
@@ -21,7 +21,7 @@ export function encodeRow({ key, value }: KvRow): Uint8Array {
 
 export interface WholeRows {
   readonly count: number;
-  /** Takes ten milliseconds or more for a chunk of small rows, which a verification does not need. */
+  /** Decoding takes ten milliseconds or more for a chunk of small rows, and a verification does not need it. */
   readonly decode: () => readonly KvRow[];
 }
 

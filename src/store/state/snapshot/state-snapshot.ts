@@ -30,7 +30,7 @@ export interface StateSnapshot {
   readonly appliedTerm: Term;
   readonly logStart: LogStart;
   readonly digest: string;
-  /** One chunk per item; they belong to the caller. */
+  /** Yields one chunk per item. The chunks belong to the caller. */
   chunks(options: ExportOptions): AsyncGenerator<Uint8Array>;
   /** Idempotent. */
   close(): void;

@@ -8,7 +8,7 @@ import {
 
 export interface CommandFormat<Kind extends string, F extends Fields> {
   readonly kind: Kind;
-  /** Its field number in the body of a record. Never reused. */
+  /** The command's field number in the body of a record. Never reused. */
   readonly number: number;
   readonly since: number;
   readonly fields: F;

@@ -17,7 +17,7 @@ import type { RowReader, RowWriter } from '../kv/row-codec.ts';
 export const CLUSTER_ROWS = { topicNumber: 0, since: 4 } as const;
 
 export interface TableForm {
-  /** First byte of its keys. Never reused. */
+  /** First byte of the table's keys. Never reused. */
   readonly letter: string;
   readonly name: string;
   readonly since: number;
@@ -25,17 +25,17 @@ export interface TableForm {
   readonly key: string;
   readonly value: string;
   /**
-   * `state`: rows that nothing but the log before the snapshot tells. `part`: some rows of it, chosen in
+   * `state`: rows that only the log before the snapshot can produce. `part`: snapshots carry some rows, chosen in
    * live-rows.ts. `derived`: made again from the entries that the log still has, or from other tables.
    */
   readonly snapshot: 'state' | 'part' | 'derived';
   /** Whether a row that a record changes counts in the digest of the state. */
   readonly isCompared: boolean;
-  /** Where the key has the number of a topic: its rows are dead with the topic, and purged. null: nowhere. */
+  /** Where the key holds a topic number; null if it has none. The rows of a deleted topic are dead, and are purged. */
   readonly topicAt: 'first' | 'last' | null;
 }
 
-/** Writes and reads one column, in keys so that their order is that of the values. */
+/** Writes and reads one column. In keys, the encoding preserves the order of the values. */
 export interface Column<T> {
   readonly name: string;
   toKey(value: T): string;

@@ -19,7 +19,7 @@ export class DueOrder {
   );
   readonly #byReference = new Map<string, Due>();
 
-  /** The source has something at this time: nothing changes when it is known to have something earlier. */
+  /** Notes that the source has something due at this time. Does nothing if an earlier time is known. */
   expect(reference: string, atMs: number): void {
     const known = this.#byReference.get(reference);
     if (known === undefined || atMs < known.atMs) this.set(reference, atMs);
@@ -41,7 +41,7 @@ export class DueOrder {
     return this.#byTime.first?.atMs ?? null;
   }
 
-  /** Sources that may have something until then, the earliest first. */
+  /** Sources that may have something due by this time, earliest first. */
   until(atMs: number): readonly string[] {
     const found: string[] = [];
     for (const due of this.#byTime) {

@@ -93,7 +93,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
       columns[name] = value;
       at = next;
     }
-    // Each was read by its column.
+    // Each value was read by its column, so it has the column's type.
     return columns as RowOf<Key>;
   }
 
@@ -113,7 +113,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
       for (const [name, column] of this.#valueColumns) columns[name] = column.read(row);
       row.end();
     }
-    // Each was read by its column.
+    // Each value was read by its column, so it has the column's type.
     return into as Into & RowOf<Value>;
   }
 }

@@ -13,7 +13,7 @@ export function compareNames(a: string, b: string): number {
 
 export class SortedList<T> {
   readonly #compare: (a: T, b: T) => number;
-  /** None is empty. */
+  /** No chunk is empty. */
   #chunks: T[][] = [];
   #length = 0;
 
@@ -46,7 +46,7 @@ export class SortedList<T> {
     this.#chunks.splice(number + 1, 0, chunk.splice(CHUNK_LENGTH_MAX / 2));
   }
 
-  /** The member that compares equal. Requires that there is one. */
+  /** Removes the member that compares equal, which must exist. */
   remove(member: T): void {
     const number = this.#chunkOf(member);
     const chunk = this.#chunks[number];
@@ -58,7 +58,7 @@ export class SortedList<T> {
     if (chunk.length === 0) this.#chunks.splice(number, 1);
   }
 
-  /** In order, from the first that is not before the bound. Change nothing meanwhile. */
+  /** Yields the members in order, from the first that is not before the bound. The list must not change meanwhile. */
   *from(bound: T): Generator<T> {
     const number = this.#chunkOf(bound);
     for (let i = number; i < this.#chunks.length; i++) {
@@ -67,7 +67,7 @@ export class SortedList<T> {
     }
   }
 
-  /** In order. Several times faster than iterating. */
+  /** Maps the members in order. Several times faster than iterating. */
   map<Mapped>(convert: (member: T) => Mapped): Mapped[] {
     const mapped: Mapped[] = [];
     for (const chunk of this.#chunks) for (const member of chunk) mapped.push(convert(member));
@@ -78,7 +78,7 @@ export class SortedList<T> {
     for (const chunk of this.#chunks) yield* chunk;
   }
 
-  /** The first whose last member is not before it. */
+  /** The first chunk whose last member is not before this member. */
   #chunkOf(member: T): number {
     const chunks = this.#chunks;
     let low = 0;

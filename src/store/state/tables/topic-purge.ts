@@ -19,7 +19,7 @@ export class Purge {
   readonly #letters: readonly string[];
   /** Topic numbers, first deleted first among those of one run; numbers only grow. */
   readonly #pending: number[];
-  /** By table: the key that was removed last. A range from the topic's start would pass all rows whose removal is not committed. */
+  /** The key last removed from each table. A range from the topic's start would pass all rows whose removal is not committed. */
   readonly #lastKeys = new Map<string, string>();
 
   constructor(overlay: Overlay, consumerOffsets: ConsumerOffsetTable, tables: TableSet) {
@@ -35,11 +35,11 @@ export class Purge {
   add(topicNumber: number): void {
     this.#overlay.put(TABLE.purge + u32Key(topicNumber), PENDING);
     this.#pending.push(topicNumber);
-    // Lowest number first, as after a restart, where the order of deletion is forgotten.
+    // The lowest number comes first, as after a restart, which forgets the order of deletion.
     this.#pending.sort((a, b) => a - b);
   }
 
-  /** Once for every applied entry. */
+  /** Called once for every applied entry. */
   step(): void {
     let budget = PURGE_ROWS_PER_ENTRY;
     while (budget > 0) {

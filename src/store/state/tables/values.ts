@@ -20,7 +20,7 @@ export interface TopicConfig {
   /** Accepted message types, by the protocol's numbers, ascending. Empty: every type. */
   readonly messageTypes: readonly number[];
   readonly createdAtMs: number;
-  /** Its messages are kept at least this long; 0 for no minimum. */
+  /** The topic's messages are kept at least this long; 0 for no minimum. */
   readonly minRetentionMs: number;
   /** Queues reserved for one priority each, ascending. The other queues hold messages without a priority. */
   readonly priorityQueues: readonly PriorityQueue[];
@@ -28,7 +28,7 @@ export interface TopicConfig {
 
 export interface PriorityQueue {
   readonly queueId: number;
-  /** From 1 on; consumers get the highest first. */
+  /** Priorities start at 1; consumers get the highest first. */
   readonly priority: number;
 }
 
@@ -40,13 +40,13 @@ export interface GroupConfig {
   readonly retry: RetryDelays | null;
   /** null: the default, named after the consumer group. */
   readonly deadLetterTopic: string | null;
-  /** Its consumers get no messages. Absent unless true. */
+  /** The group's consumers get no messages. Absent unless true. */
   readonly isPaused?: true;
 }
 
 /** The record of a consumer group that nobody is known to have configured. */
 export interface GroupUse {
-  /** A recent use, its creation, or the start of tracking. The leader renews it rarely. */
+  /** Time of a recent use, of the group's creation, or of the start of tracking. The leader renews it rarely. */
   readonly markedAtMs: number;
   /** false: the group is older than the tracking, so its origin is unknown. */
   readonly isAutomatic: boolean;

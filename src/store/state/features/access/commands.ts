@@ -8,7 +8,7 @@ const userPutFormat = commandFormat(
   110,
   {
     user: field(1, text),
-    /** Everything is allowed. */
+    /** Whether the user may do everything. */
     isSuper: field(2, flag),
     isEnabled: field(3, flag),
     atMs: field(4, u64),
@@ -96,11 +96,11 @@ export const userDelete = defineCommand(userDeleteFormat, {
 
 const ruleFields = {
   user: field(1, text),
-  /** By RESOURCE_NUMBERS of protocol/security/access.ts. */
+  /** A number from RESOURCE_NUMBERS in protocol/security/access.ts. */
   resource: field(2, u32),
   /** A name, `prefix*` or `*`. */
   pattern: field(3, text),
-  /** By ACTION_BITS. */
+  /** A set of ACTION_BITS. */
   actions: field(4, u32),
 };
 
@@ -111,7 +111,7 @@ const accessRulePutFormat = commandFormat(
     ...ruleFields,
     /** false: the actions are allowed. */
     isDenied: field(5, flag),
-    /** Addresses and networks, divided by commas; empty: from everywhere. */
+    /** Addresses and networks, separated by commas; empty means any source. */
     sources: field(6, text),
   },
   { since: 2 },

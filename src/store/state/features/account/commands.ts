@@ -5,7 +5,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
-/** The feature level has become active. What has happened so far is in no term. */
+/** Called when the feature level becomes active. Earlier events count in no term. */
 export function beginCounting(tables: Tables, atMs: number): void {
   tables.holds.settle();
   tables.calendar.begin(atMs);
@@ -22,7 +22,7 @@ const sentBackFormat = commandFormat(
   241,
   {
     group: field(1, text),
-    /** Where the group first got the message. */
+    /** The topic from which the group first got the message. */
     topic: field(2, text),
     isDead: field(3, flag),
     atMs: field(4, u64),

@@ -6,7 +6,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
 
-/** By the names of topics, because losses outlive a deletion. */
+/** Rows are keyed by topic name, because losses outlive a deletion. */
 export const inheritedAccounts = defineTable({
   letter: '.',
   name: 'inherited accounts',
@@ -27,9 +27,9 @@ const accountInheritFormat = commandFormat(
   142,
   {
     brokerGroup: field(1, text),
-    /** Removes what an earlier attempt has left. */
+    /** The first command also removes what an earlier attempt has left. */
     isFirst: field(2, flag),
-    /** `identity` tells the topic or consumer group from a later one of that name; 0: the successor did not have it. */
+    /** `identity` distinguishes the topic or consumer group from a later one of that name; 0 if the successor did not have it. */
     rows: field(3, list({ ...inheritedRow, identity: field(6, u64) })),
   },
   { since: LEVEL_OF.inheritedAccount },

@@ -36,7 +36,7 @@ const TERM_BY_CAUSE = {
   topicDeleted: 'purged',
 } as const satisfies Record<LossCause, keyof OpenAccount>;
 
-/** Also moves the calendar to the time of the command. One that was decided before the counting began may have none. */
+/** Also moves the calendar to the command's time. A command that was decided before the counting began may have no time. */
 export function occasionOf(
   { calendar }: Tables,
   command: { readonly atMs?: number | undefined; readonly actor?: string | undefined },
@@ -71,7 +71,7 @@ export function removeOldest(
   if (tables.topicAccounts.turn(topic.number, messageCount) !== null) {
     const isExpiry = TERM_BY_CAUSE[occasion.cause] === 'expired';
     tables.topicAccounts.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
-    // Their order depends on when this replica started, and losses are numbered.
+    // The order of the queues depends on when this replica started, and losses are numbered.
     const sorted = uncounted.toSorted((a, b) => a.queueId - b.queueId);
     if (sorted.length > 0) countRemoved(tables, topic, sorted, occasion);
   }
@@ -81,7 +81,7 @@ export function removeOldest(
   return { messageCount, deliveryCount };
 }
 
-/** Call it before the topic is deleted. */
+/** Call this before the topic is deleted. */
 export function closeTopicAccounts(tables: Tables, topic: Topic, occasion: Occasion): void {
   const { number: topicNumber } = topic;
   if (tables.topicAccounts.get(topicNumber) === null) return;
@@ -99,7 +99,7 @@ export function closeTopicAccounts(tables: Tables, topic: Topic, occasion: Occas
   tables.topicAccounts.drop(topicNumber);
 }
 
-/** Call it before the group is deleted. Its account stays where its offsets do. */
+/** Call this before the group is deleted. The group keeps its account wherever it keeps its offsets. */
 export function closeGroupAccounts(
   tables: Tables,
   { group, withOffsets }: { readonly group: string; readonly withOffsets: boolean },
@@ -156,7 +156,7 @@ export function recordHeld(
   tables.losses.add({ ...place, messageCount }, occasion);
 }
 
-/** The queues have lost the messages, and the groups still have their deliveries. */
+/** Runs when the queues have lost the messages but the groups still have their deliveries. */
 function countRemoved(
   tables: Tables,
   topic: Topic,
@@ -178,7 +178,7 @@ function countRemoved(
   }
 }
 
-/** For a topic without accounts. Members that broadcast keep their own offsets, so what they miss is not known. */
+/** Who loses messages in a topic without accounts. Broadcasting members keep their own offsets, so their loss is unknown. */
 function unread(tables: Tables, { config }: Topic): readonly string[] {
   return tables.subscribers.groupsOf(config.topic).length === 0 ? [NOBODY] : [];
 }

@@ -8,7 +8,7 @@ export function causeField(number: number) {
   return field(number, optional(word(LOSS_CAUSES)), { since: LEVEL_OF.account });
 }
 
-/** Absent: the broker itself. */
+/** An absent actor means the broker itself. */
 export function actorField(number: number) {
   return field(number, optional(text), { since: LEVEL_OF.account });
 }

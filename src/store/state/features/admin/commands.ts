@@ -25,7 +25,7 @@ const OUTCOME_CODE: Readonly<Record<AdminOutcome, number>> = {
 export interface AdminAppliedResult {
   readonly kind: 'adminApplied';
   readonly outcome: AdminOutcome;
-  /** Sequence number of its line in the audit trail; 0 when nothing was recorded. */
+  /** Sequence number of the action's line in the audit trail; 0 if nothing was recorded. */
   readonly sequence: number;
 }
 

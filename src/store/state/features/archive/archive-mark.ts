@@ -1,4 +1,4 @@
-/** How far the archive of the cluster has this log. Retention stays behind it. */
+/** How much of this log the cluster's archive holds. Retention stays behind that point. */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { archivedEnd } from '../../../../protocol/requests/archive.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
@@ -19,7 +19,7 @@ export const archiveMark = defineTable({
     manifest: textColumn,
     clusterId: textColumn,
     url: textColumn,
-    /** The entry that has recorded it. */
+    /** The entry that recorded the mark. */
     entryIndex: u64Column,
   },
 });

@@ -40,7 +40,7 @@ const catalogueBeginFormat = commandFormat(
   184,
   {
     ...head,
-    /** Topics whose names begin so are never items. */
+    /** Topics whose names begin with one of these prefixes are never items. */
     localPrefixes: field(8, listOf(text)),
     /** A consumer group that a client may have created is no item while it has the default settings. */
     maxAttemptsDefault: field(9, u32),
@@ -105,7 +105,7 @@ const catalogueEnterFormat = commandFormat(
   {
     topic: field(1, text),
     extendedUpTo: field(2, u32),
-    /** The id that the copies know it by, when a restored catalogue takes it from one. */
+    /** The id by which the copies know the topic. Set when a restored catalogue takes the topic from a copy. */
     id: field(3, optional(u64)),
   },
   SINCE,

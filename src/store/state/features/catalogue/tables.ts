@@ -69,15 +69,15 @@ export const catalogueItems = defineTable({
 export type ItemRow = RowOf<typeof catalogueItems.valueColumns>;
 
 export const STANDING = {
-  /** It is as in the catalogue, and follows it. */
+  /** The item matches the catalogue, and follows it. */
   same: 'same',
-  /** It had other settings when the two met, and keeps them. */
+  /** The item had other settings when it was first compared with the catalogue, and keeps them. */
   kept: 'kept',
-  /** A topic that may be another one than the catalogue's. It takes not even the placement. */
+  /** A topic that may not be the catalogue's topic of that name. It does not even take the placement. */
   foreign: 'foreign',
-  /** Only this broker group has it. */
+  /** Only this broker group has the item. */
   own: 'own',
-  /** Only the catalogue has it. */
+  /** Only the catalogue has the item. */
   missing: 'missing',
   /** A requirement that comes into force when every member can comply. */
   wanted: 'wanted',

@@ -10,7 +10,7 @@ const checkpointFormat = commandFormat('checkpoint', 10, { atMs: field(1, u64) }
 
 export interface CheckpointMarkedResult {
   readonly kind: 'checkpointMarked';
-  /** The entry before the checkpoint: the state after it is noted. */
+  /** The entry before the checkpoint. The state after this entry is noted. */
   readonly index: LogIndex;
 }
 
@@ -27,7 +27,7 @@ export const checkpoint = defineCommand(checkpointFormat, {
 export interface CheckpointClaimedResult {
   readonly kind: 'checkpointClaimed';
   readonly index: LogIndex;
-  /** The checkpoint is still among those that are kept. */
+  /** Whether the checkpoint is still kept. */
   readonly isKnown: boolean;
 }
 

@@ -36,7 +36,7 @@ export const deliver = defineCommand(deliverFormat, {
       const topic = topicWithQueue(tables, command.topic, queue.queueId);
       if (topic === null) return queue.deliveries.map(() => false);
       const key = { group: command.group, topicNumber: topic.number, queueId: queue.queueId };
-      // It was decided before the queue went to members that pull.
+      // The delivery was decided before the queue went to members that pull.
       if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
       const range = tables.queues.range(topic.number, queue.queueId);
       const account = tables.groupAccounts.turn(key);
@@ -117,7 +117,7 @@ const offsetSaveFormat = commandFormat('offsetSave', 7, {
   /** Absent: a pulling member has consumed the messages before the offset. */
   cause: causeField(6),
   actor: actorField(7),
-  /** Its deliveries and waiting messages below the offset are forgotten too. */
+  /** Whether the group's deliveries and waiting messages below the offset are forgotten too. */
   isSkipping: field(8, optional(flag), { since: LEVEL_OF.account }),
 });
 

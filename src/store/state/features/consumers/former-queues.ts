@@ -11,7 +11,7 @@ import type { Topic } from '../../tables/topics/topic-table.ts';
 import { brokerGroups } from '../placement/broker-groups.ts';
 import { pulledQueues } from './pulled-queues.ts';
 
-/** LOG. Rows of one group: most deleted topics never come back. Those of the oldest topics go first. */
+/** LOG. Rows kept per group: most deleted topics never come back. The rows of the oldest topics are removed first. */
 const PER_GROUP_MAX = 4_096;
 
 export const formerQueues = defineTable({
@@ -23,7 +23,7 @@ export const formerQueues = defineTable({
   valueColumns: { formerTopicNumber: u32Column },
 });
 
-/** The topic is about to be deleted. @param groups absent: all */
+/** Called before the topic is deleted. @param groups all groups if absent */
 export function keepFormerQueues(tables: Tables, deleted: Topic, groups?: readonly string[]): void {
   const {
     config: { topic },
@@ -53,8 +53,9 @@ export function keepFormerQueues(tables: Tables, deleted: Topic, groups?: readon
 }
 
 /**
- * With several broker groups, the next topic may have a queue here that members have pulled in another one. They are
- * known here as subscribers (broker/group/spans/subscription-teller.ts). Left out are groups that only receive here.
+ * With several broker groups, the next topic may have a queue here that members have pulled in another broker group. Their
+ * consumer groups are known here as subscribers (broker/group/spans/subscription-teller.ts). Groups that only receive here
+ * are left out.
  */
 function pulledElsewhere(
   tables: Tables,

@@ -42,7 +42,7 @@ export function awaitsRewind(tables: Pick<Tables, 'of'>, key: Key): boolean {
   return count > 0 && countAt(tables, key) < count;
 }
 
-/** A member has arrived where it was sent, or the queue is pulled only from now on. */
+/** Called when a member has reached its rewind offset, or when pulling of the queue begins. */
 export function endRewind(tables: Tables, key: Key): void {
   if (!awaitsRewind(tables, key)) return;
   tables.of(pullRewinds).put({ ...key, count: countAt(tables, keyOfTopic(key.topicNumber)) });

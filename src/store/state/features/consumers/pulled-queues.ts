@@ -25,7 +25,7 @@ const pullSwitchFormat = commandFormat(
     group: field(1, text),
     topic: field(2, text),
     queueIds: field(3, u32List),
-    /** false: to members that receive message by message. */
+    /** false gives the queue to members that receive message by message. */
     isPulled: field(4, flag),
     atMs: field(5, u64),
   },

@@ -25,7 +25,7 @@ const queueLockFormat = commandFormat(
     queueIds: field(3, u32List),
     clientId: field(4, text),
     atMs: field(5, u64),
-    /** 0: unlock. */
+    /** When the lock expires; 0 unlocks. */
     untilMs: field(6, u64),
   },
   { since: 2 },

@@ -33,7 +33,7 @@ const queueResetFormat = commandFormat(
     group: field(1, text),
     topic: field(2, text),
     queues: field(3, list({ queueId: field(1, u32), queueOffset: field(2, queueOffset) })),
-    /** A member has pulled from the new offset. */
+    /** Whether a member has pulled from the new offset. */
     isDone: field(4, flag),
   },
   { since: 2 },

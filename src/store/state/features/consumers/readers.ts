@@ -1,5 +1,5 @@
 /**
- * Since when each reader consumes a topic. A reader is a consumer group, or one member of a broadcasting group. It gets
+ * When each reader began to consume a topic. A reader is a consumer group, or one member of a broadcasting group. It gets
  * every message that was stored after that time, also in queues that it learns of later.
  *
  * The rows outlive the topic, as the offsets in a client's memory or file do.
@@ -12,19 +12,19 @@ import { defineCommand } from '../define-command.ts';
 
 /** Bits of `traits`. Stored in the log, so they must never change. */
 export const TRAIT = {
-  /** It has locked a queue, so it may rely on the order of a queue selector's keys. */
+  /** The reader has locked a queue, so it may rely on the order of a queue selector's keys. */
   orderly: 1,
-  /** It has pulled with gRPC. */
+  /** The reader has pulled with gRPC. */
   grpcPull: 2,
-  /** It has pulled with a classic client that does not send the broker name. */
+  /** The reader has pulled with a classic client that does not send the broker name. */
   namelessPull: 4,
   /** `sinceMs` is from the clock of another broker group. */
   told: 8,
-  /** Pop consumers have taken the queues of its pull members, which may only pause. */
+  /** Pop consumers have taken the queues of the reader's pull members, which may only be pausing. */
   formerPull: 16,
-  /** An operator has confirmed that its `grpcPull` programs have ended, or may skip messages. */
+  /** An operator has confirmed that the reader's `grpcPull` programs have ended, or may skip messages. */
   skipsAtConversion: 32,
-  /** The same for `namelessPull`. */
+  /** An operator has confirmed the same for the `namelessPull` programs. */
   skipsAtRetirement: 64,
 } as const;
 

@@ -20,7 +20,7 @@ import { rewindPulls } from './pull-rewinds.ts';
 /** The actions of the audit lines that are appended offline. Stored in the log, so they must never change. */
 export const OFFLINE_ACTION = { restore: 'restore', recover: 'recover' } as const;
 
-/** That of the line with which an operator lets unknown consumers start where they like again. Likewise stored. */
+/** The action of the audit line by which an operator lets unknown consumers start anywhere again. Also stored in the log. */
 export const END_REWINDS_ACTION = 'end rewinds';
 
 /**
@@ -51,7 +51,7 @@ export function keyOfQueue(topicNumber: number, queueId: number) {
 /** No topic has this number. */
 export const KEY_OF_LOG = keyOfQueue(0, 0);
 
-/** Call it for every audit line that is applied. */
+/** Call this for every audit line that is applied. */
 export function noteRestore(tables: Tables, action: string): void {
   if (action === END_REWINDS_ACTION) endRewinds(tables);
   if (action !== OFFLINE_ACTION.restore && action !== OFFLINE_ACTION.recover) return;
@@ -89,7 +89,7 @@ const broadcastRewindFormat = commandFormat(
     clientId: field(3, text),
     queueId: field(4, u32),
     offset: field(5, u64),
-    /** The member has pulled from an offset that skips nothing. */
+    /** Whether the member has pulled from an offset that skips nothing. */
     isBack: field(6, flag),
   },
   { since: LEVEL_OF.restorePoints },

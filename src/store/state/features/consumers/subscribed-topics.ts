@@ -1,5 +1,5 @@
 /**
- * Topics that a group has asked for. It has a lag there, and retention by size waits for it, before it has an offset.
+ * Topics that a group has asked for. Even before it has an offset there, it has a lag, and retention by size waits for it.
  * A group that broadcasts has neither: each member keeps its own offsets, and the group's never move.
  */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';

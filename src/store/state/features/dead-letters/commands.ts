@@ -33,7 +33,7 @@ const redeliverFormat = commandFormat(
     topic: field(7, text),
     queueId: field(8, u32),
     queueOffset: field(9, queueOffset),
-    /** Tells the message from one of a later topic of the name. */
+    /** Distinguishes the message from one in a later topic of the same name. */
     physicalOffset: field(10, physicalOffset),
     /** Deliveries to pulling members so far. Above 0, the message was sent back and is not a replayed dead letter. */
     attempts: field(11, u32),

@@ -11,7 +11,7 @@ export const replays = defineTable({
   valueColumns: { atMs: u64Column, runId: textColumn },
 });
 
-/** LOG. Rows of dead letters that retention has taken, removed with each replay: more than it adds. */
+/** LOG. Each replay removes up to this many rows of dead letters that retention has taken, which is more than it adds. */
 const REMOVED_PER_REPLAY_MAX = 16;
 
 export interface Replay {

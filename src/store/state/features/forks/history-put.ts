@@ -34,7 +34,7 @@ export const historyPut = defineCommand(historyPutFormat, {
     const known = [...rows.rows({ brokerGroup })]
       .map((row) => ({ ...row, ...partsOf(row.clusterId) }))
       .filter((row) => clusterNameOf(row.id) === name);
-    // Ids have no order, but one that is known has been replaced by every other that counts now.
+    // Ids have no order, but an id that is already known has been replaced by any other id that counts now.
     const isKnownId = known.some((row) => row.id === id);
     const isFormer = known.some(
       (row) => !row.isFormer && (row.id === id ? row.incarnation > incarnation : isKnownId),
@@ -50,7 +50,7 @@ export const historyPut = defineCommand(historyPutFormat, {
 });
 
 /**
- * A member that has gone on to a span here would never meet the rewind in an earlier span of a group that has failed
+ * A member that has moved on to a span here would never see the rewind in an earlier span of a group that has failed
  * over. A rewind here makes its next pull look at the whole chain (cluster/queue-pulls.ts).
  */
 function rewindMovedQueues(tables: Tables, failedOver: string): void {

@@ -2,17 +2,17 @@
 
 export interface RunEnd {
   readonly incarnation: number;
-  /** One past the last offset that it stored. */
+  /** One past the last offset that the incarnation stored. */
   readonly end: number;
 }
 
 export class Runs {
-  /** Has stored everything after the last end. */
+  /** The incarnation that has stored everything after the last end. */
   readonly current: number;
   readonly #ends: readonly RunEnd[];
   readonly #step: number;
 
-  /** @param ends by incarnation @param step how far a shown offset jumps for each incarnation */
+  /** @param ends ordered by incarnation @param step how far a shown offset jumps for each incarnation */
   constructor(ends: readonly RunEnd[], current: number, step: number) {
     this.#ends = ends;
     this.current = current;

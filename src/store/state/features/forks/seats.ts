@@ -21,7 +21,7 @@ export const seats = defineTable({
   valueColumns: { nodeId: textColumn },
 });
 
-/** @param payload of a config entry */
+/** @param payload the payload of a config entry */
 export function recordSeats(tables: Tables, payload: Uint8Array): void {
   const decoded = decodeMembership(payload);
   if (decoded.kind !== 'membership') return;
@@ -31,7 +31,7 @@ export function recordSeats(tables: Tables, payload: Uint8Array): void {
   }
 }
 
-/** By node id. For a membership that is not applied yet: the seats that it will give. */
+/** The seats by node id. For a membership that is not applied yet, these are the seats that it will assign. */
 export function seatsOf(tables: Tables, { members }: Membership): ReadonlyMap<string, number> {
   const ids: readonly string[] = members.flatMap(({ nodeId, region }) => (region ? nodeId : []));
   const rows = [...tables.of(seats).rows()];

@@ -17,7 +17,7 @@ import type { Runs } from './runs.ts';
 
 type SpanOffsets = Pick<OwnSpan, 'first' | 'localFirst' | 'localEnd'>;
 
-/** A queue of a spread topic. */
+/** The only span of a queue of a spread topic. */
 export const WHOLE_QUEUE: SpanOffsets = { first: 0, localFirst: 0, localEnd: OPEN };
 
 /** Valid until the next entry is applied. */
@@ -26,7 +26,7 @@ export class ShownQueue {
   readonly #runs: Runs;
   readonly #next: number;
 
-  /** @param own by epoch @param next the local offset that the next message gets */
+  /** @param own the spans, ordered by epoch @param next the local offset that the next message gets */
   constructor(own: readonly SpanOffsets[], runs: Runs, next: number) {
     this.#spans = own;
     this.#runs = runs;
@@ -43,7 +43,7 @@ export class ShownQueue {
     return this.localBefore(shown, 0);
   }
 
-  /** So many places earlier, but in the same span. */
+  /** The local offset `count` places before the shown one, but within the same span. */
   localBefore(shown: number, count: number): QueueOffset {
     const span =
       this.#spans.findLast(({ first }) => first <= shown) ?? this.#spans[0] ?? WHOLE_QUEUE;
@@ -75,7 +75,7 @@ export class ShownQueue {
     return QueueOffset(Math.max(localFirst, Math.min(local, localEnd)));
   }
 
-  /** Where the span after a sealed one begins: above all that a failover may have cut off this one. */
+  /** Where the span after a sealed span begins: above every offset that a failover may have cut off the sealed one. */
   firstAfter({ first, localFirst, localEnd }: SpanOffsets): QueueOffset {
     return shownOf(first, localEnd - localFirst, this.#runs.current);
   }

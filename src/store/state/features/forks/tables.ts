@@ -22,7 +22,7 @@ export const incarnationEnds = defineTable({
   },
 });
 
-/** A queue that had no message by then has no row. */
+/** A queue that had no message when the incarnation ended has no row. */
 export const queueEnds = defineTable({
   letter: ')',
   name: 'queue ends of incarnations',

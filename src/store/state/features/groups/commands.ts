@@ -112,7 +112,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     tables.of(readers).clear({ group });
     const [anyRelease] = tables.of(spanReleases).rows();
     for (const topicNumber of tables.consumerOffsets.topicNumbersOf(group)) {
-      // Also where the offsets stay: an earlier owner of the queue may have dropped its own, and deliver again.
+      // Releases are cleared even if the offsets stay: an earlier owner of the queue may have dropped its own, and deliver again.
       if (anyRelease !== undefined) tables.of(spanReleases).clear({ topicNumber, group });
       if (withOffsets) forgetOffsets(tables, { topicNumber, group });
     }

@@ -26,9 +26,9 @@ const holdFormat = commandFormat(
   21,
   {
     topic: field(1, text),
-    /** HOLD_KIND. */
+    /** A value of HOLD_KIND. */
     holdKind: field(2, u32),
-    /** When the leader must act on it. */
+    /** When the leader must act on the hold. */
     dueMs: field(3, u64),
     /** Size of the message record that follows. */
     sizeBytes: field(4, u32),
@@ -91,7 +91,7 @@ const holdPostponeFormat = commandFormat(
 
 export interface HoldPostponedResult {
   readonly kind: 'holdPostponed';
-  /** How often it was postponed, including this time. 0: the hold has ended. */
+  /** How often the hold was postponed, including this time; 0 if it has ended. */
   readonly rounds: number;
 }
 
@@ -149,12 +149,12 @@ const holdEndFormat = commandFormat(
   {
     topic: field(1, text),
     holds: field(2, list({ holdId: field(1, physicalOffset) })),
-    /** Chosen by the service, and returned to a repeated request. */
+    /** The service chooses the outcome, and a repeated request gets it back. */
     outcome: field(3, text),
     /** Until when the outcome is kept; 0: not at all. */
     knownUntilMs: field(4, u64),
     atMs: accountTimeField(5),
-    /** Set where the messages are discarded. */
+    /** Set if the messages are discarded. */
     cause: causeField(6),
     actor: actorField(7),
   },
@@ -163,7 +163,7 @@ const holdEndFormat = commandFormat(
 
 export interface HoldsEndedResult {
   readonly kind: 'holdsEnded';
-  /** For each hold: null when this command has ended it, else its outcome before; empty: there is none. */
+  /** For each hold: null if this command ended it, else its earlier outcome; empty if there is no such hold. */
   readonly before: readonly (string | null)[];
 }
 

@@ -14,7 +14,7 @@ export class HoldsView {
     this.#tables = tables;
   }
 
-  /** null: there never was one, or it is forgotten. */
+  /** null if the hold never existed, or is forgotten. */
   get(topic: string, holdId: PhysicalOffset): Hold | null {
     const { topics, holds } = this.#tables;
     const number = topics.get(topic)?.number;
@@ -45,18 +45,18 @@ export class HoldsView {
     return number === undefined ? null : holds.nextDueMs(number, kind);
   }
 
-  /** Nothing of any topic is due earlier; null: nothing waits. */
+  /** No hold of any topic is due before this time; null if none waits. */
   earliestMs(kind: HoldKind): number | null {
     return this.#tables.holds.earliestMs(kind);
   }
 
-  /** Topics in which one is due at this moment or before. */
+  /** Topics with a hold that is due at or before this time. */
   topicsDue(kind: HoldKind, atMs: number): readonly string[] {
     const numbers = this.#tables.holds.topicsDue(kind, atMs);
     return numbers.flatMap((number) => this.#topicOf(number) ?? []);
   }
 
-  /** The earliest first; with `after`, those behind that place. */
+  /** The due holds, earliest first; with `after`, only those after that place. */
   due(
     topic: string,
     kind: HoldKind,

@@ -15,7 +15,7 @@ import type { HeldResult } from './commands.ts';
 
 /** The outcome of an outbound hold. Stored in the log, so it must never change. */
 export const PASSED_ON = 'passed on';
-/** Tells the name of a broker group from every outcome. */
+/** This prefix distinguishes the name of a broker group from every outcome. */
 const TO = 'to ';
 
 const holdOutboundFormat = commandFormat(
@@ -37,7 +37,7 @@ export const holdOutbound = defineCommand(holdOutboundFormat, {
   apply: (tables, { topic: name, queueId, brokerGroup, epoch, sizeBytes }, { end }): HeldResult => {
     const topic = tables.topics.get(name);
     assert(topic !== null, 'a held message has a topic', () => ({ topic: name, end }));
-    // The queue id as due time makes it due at once, and orders the holds by queue, then by age.
+    // Using the queue id as the due time makes the hold due at once, and orders the holds by queue, then by age.
     const address = { dueMs: queueId, rounds: epoch, outcome: TO + brokerGroup };
     const place = { holdId: end, physicalOffset: end, sizeBytes };
     tables.holds.add(topic.number, { ...place, holdKind: HOLD_KIND.outbound, ...address });

@@ -59,7 +59,7 @@ export const importAdvance = defineCommand(importAdvanceFormat, {
     const first = next - count;
     const known = rows.get(key);
     if (known === null) {
-      // What lay there before was never at RocketMQ: no group has consumed it.
+      // Messages that were already in the queue were never in RocketMQ, so no group has consumed them.
       const unevenFrom = first > min ? min : isGap(command) ? first : EVEN;
       rows.put({ ...key, queueId, sourceFirst: sourceFrom, sourceNext, first, next, unevenFrom });
       return { kind: 'importAdvanced' };

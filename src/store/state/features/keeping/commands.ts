@@ -48,7 +48,7 @@ function put(tables: Tables, key: { readonly topicNumber: number }, keeps: boole
   else table.delete(key);
 }
 
-/** LOG. Rows of messages that are gone, removed with each new row: more than it adds. */
+/** LOG. Each new row removes up to this many rows of messages that are gone, so removal keeps up. */
 const REMOVED_PER_LETTER_MAX = 16;
 
 const originalNoteFormat = commandFormat(

@@ -40,7 +40,10 @@ export class Needs {
     this.keepsAny = row !== undefined;
   }
 
-  /** By its own setting, or because it has lite topics, retries or dead letters of a topic with that setting. */
+  /**
+   * Whether the topic keeps unconsumed messages: by its own setting, or because it has lite topics, retries or dead
+   * letters of a topic with that setting.
+   */
   keeps(topic: string): boolean {
     if (!this.keepsAny) return false;
     if (this.#isSet(topic)) return true;
@@ -73,13 +76,13 @@ export class Needs {
     return existing.filter((group) => this.isReader(group, topic));
   }
 
-  /** For a group of the topic. */
+  /** Whether a group of the topic counts as a reader. */
   isReader(group: string, { config: { topic } }: Topic): boolean {
     const tables = this.#tables;
     return tables.groups.get(group) !== null && !tables.subscribers.isBroadcasting(group, topic);
   }
 
-  /** The first message of the queue that the reader has not finished; its end if there is none. */
+  /** The first message of the queue that the reader has not finished; the queue's end if there is none. */
   firstOf(group: Reader, topicNumber: number, queueId: number): QueueOffset {
     const { consumerOffsets, queues, topics } = this.#tables;
     const { min, next } = queues.range(topicNumber, queueId);
@@ -95,7 +98,7 @@ export class Needs {
 
   /**
    * Physical offsets of the messages that the topic keeps. The lowest is among them if it lies before `beforeOffset`. Yields after each
-   * look, if only infinity, so that the caller can pause.
+   * lookup, even if only infinity, so that the caller can pause.
    */
   *keptOffsetsIn(topic: Topic, beforeOffset: number, ids = EVERY_QUEUE): Generator<number> {
     const { queues } = this.#tables;
@@ -124,7 +127,9 @@ export class Needs {
     return false;
   }
 
-  /** Whether the floors show it, so that no group need be asked. They say nothing about a reader that is still to come. */
+  /**
+   * Whether the floors prove that all groups have finished, so that none need be asked. Floors say nothing about future readers.
+   */
   #isFinishedByAll({ number }: Topic, queueId: number, beforeOffset: number): boolean {
     const { floors, groupAccounts, groups, queues } = this.#tables;
     const floor = QueueOffset(floors.finishedBefore(number, queueId));
@@ -182,7 +187,7 @@ export function isAnyKeptBefore(tables: Tables, beforeOffset: number): boolean {
   );
 }
 
-/** For the deletion of a consumer group, before its offsets and subscriptions go. */
+/** Called when a consumer group is deleted, before its offsets and subscriptions are removed. */
 export function abandonTopicsOf(tables: Tables, group: string, abandonedBefore: number): void {
   if (!new Needs(tables).keepsAny) return;
   for (const topic of topicsReadBy(tables, group)) abandonTopic(tables, topic, abandonedBefore);
@@ -195,7 +200,7 @@ export function abandonTopic(tables: Tables, topic: string, abandonedBefore: num
     table.put({ topicNumber, abandonedBefore });
 }
 
-/** A topic may be there twice. */
+/** The result may name a topic twice. */
 function topicsReadBy(tables: Tables, group: string): readonly string[] {
   const { consumerOffsets, topics } = tables;
   const subscribed = [...tables.of(subscribedTopics).rows({ group })];

@@ -15,7 +15,7 @@ export const keepingTopics = defineTable({
   valueColumns: { abandonedBefore: u64Column },
 });
 
-/** A replay gives the original to its group again. Written for every topic, since any may begin to keep later. */
+/** A replay gives the original to its group again. Rows are written for every topic, since any may get the setting later. */
 export const deadOriginals = defineTable({
   letter: ':',
   name: 'originals of dead letters',

@@ -100,7 +100,7 @@ const liteMoveFormat = commandFormat(
 
 export interface LiteMovedResult {
   readonly kind: 'liteMoved';
-  /** Messages that the group is to get now, of those that it had passed. */
+  /** Messages that the group had passed and will now get. */
   readonly waitingCount: number;
 }
 

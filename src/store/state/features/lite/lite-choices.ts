@@ -14,7 +14,7 @@ export const exclusiveGroups = defineTable({
   valueColumns: {},
 });
 
-/** By the topic that producers name. */
+/** Rows are keyed by the topic that producers name. */
 export const liteExpiries = defineTable({
   letter: 't',
   name: 'lite expiries',

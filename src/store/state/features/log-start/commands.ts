@@ -28,8 +28,8 @@ const advanceLogStartFormat = commandFormat('advanceLogStart', 8, {
 export interface LogStartAdvancedResult {
   readonly kind: 'logStartAdvanced';
   /**
-   * False when it did not move the start forward, or beyond the command itself; or when a held message would be
-   * lost, which has to be carried forward first; or an unconsumed message of a topic that keeps those.
+   * False if the new start is not after the old one, or lies beyond the command itself. Also false if a held message
+   * (which must be carried forward first) or an unconsumed message of a topic that keeps those would be lost.
    */
   readonly advanced: boolean;
   /** Messages that are gone from the queues of topics. */

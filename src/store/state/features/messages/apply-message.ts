@@ -23,7 +23,7 @@ export interface MessageStoredResult {
   readonly storeTimestampMs: number;
 }
 
-/** In the log and in no queue: the command before it says why (holds/commands.ts). */
+/** The message is in the log but in no queue; the command before it says why (holds/commands.ts). */
 export interface MessageHeldResult {
   readonly kind: 'messageHeld';
   readonly topic: string;

@@ -22,11 +22,11 @@ const brokerGroupPutFormat = commandFormat(
   183,
   {
     brokerGroup: field(1, text),
-    /** From 1. Physical offsets that classic clients see carry it. */
+    /** Numbers start at 1. The physical offsets that classic clients see carry this number. */
     number: field(2, u32),
-    /** It is being retired, or has been: nothing new is placed there. */
+    /** Whether the broker group is retiring or retired. Nothing new is placed there. */
     isLeaving: field(3, flag),
-    /** Set when it is retired: the broker group whose nodes answer to its name. */
+    /** The broker group whose nodes answer to this one's name; set on retirement. */
     heir: field(4, text),
   },
   { since: LEVEL_OF.placement },
@@ -67,7 +67,7 @@ export interface ListedGroup {
   readonly heir: string;
 }
 
-/** By name or by number. */
+/** Finds a broker group by name or by number. */
 export function listedGroup(tables: Tables, key: string | number): ListedGroup | null {
   const rows = tables.of(brokerGroups);
   if (typeof key === 'number') return [...rows.rows()].find(({ number }) => number === key) ?? null;

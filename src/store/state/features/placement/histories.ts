@@ -65,7 +65,7 @@ export function isReplaced(tables: Tables, brokerGroup: string, history: string)
   return tables.of(histories).get({ brokerGroup, clusterId: history })?.isFormer === true;
 }
 
-/** Whether a later incarnation with the same cluster id counts. Any text may be asked about. */
+/** Whether a later incarnation with the same cluster id counts. The arguments may be any text. */
 export function hasFailedOver(tables: Tables, brokerGroup: string, history: string): boolean {
   const rows = tables.of(histories);
   if (!NODE_ID.test(brokerGroup)) return false;

@@ -7,7 +7,7 @@ import type { Span, TopicPlacement } from '../../../../protocol/requests/placeme
 import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
 import { OPEN } from './own-spans.ts';
 
-/** Whatever the catalogue writes about a fixed topic keeps its identity, and takes no queue back to an earlier epoch. */
+/** Asserts that a catalogue change keeps a fixed topic's identity, and takes no queue back to an earlier epoch. */
 export function assertEpochsRise(before: TopicPlacement | null, after: TopicPlacement): void {
   if (before === null || before.fixedCount === 0) return;
   const details = () => ({ before, after });

@@ -38,7 +38,7 @@ export const ownSpans = defineTable({
 
 export type { OwnSpan };
 
-/** By epoch. */
+/** The queue's spans, ordered by epoch. */
 export function ownSpansOf(tables: Tables, topic: string, queueId: number): readonly OwnSpan[] {
   const topicNumber = tables.topics.get(topic)?.number ?? 0;
   return [...tables.of(ownSpans).rows({ topicNumber, queueId })];
@@ -129,7 +129,7 @@ const queueAdoptFormat = commandFormat(
     from: field(3, text),
     atMs: field(4, optional(u64)),
     topicNumber: topicNumberField(5),
-    /** The history of `from` that sealed the spans. Its successor may take them for open. */
+    /** The history of `from` that sealed the spans. A successor of that history may consider them open. */
     history: field(6, optional(text)),
   },
   { since: LEVEL_OF.placement },

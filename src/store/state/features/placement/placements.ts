@@ -1,5 +1,5 @@
 /**
- * The catalogue's word on where a topic's queues are. A broker group's copy can be behind, so it only finds a queue's
+ * The catalogue's record of where a topic's queues are. A broker group's copy can be behind, so it only finds a queue's
  * owner. The right to write comes from own-spans.ts.
  */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';

@@ -36,7 +36,7 @@ export const formerlyOpen = defineTable({
   valueColumns: {},
 });
 
-/** It counts while the broker group is leaving. */
+/** A row counts only while its broker group is leaving. */
 export const retirements = defineTable({
   letter: '%',
   name: 'retirements',

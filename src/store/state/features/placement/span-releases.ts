@@ -32,7 +32,7 @@ export interface SpanRelease {
   readonly resetId: number;
   /** That reset covers the spans up to this epoch. */
   readonly resetEpoch: number;
-  /** Its target, a cluster offset. */
+  /** The reset's target, a cluster offset. */
   readonly resetTo: number;
 }
 

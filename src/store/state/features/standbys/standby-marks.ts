@@ -7,7 +7,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
 
-/** By store, because a restored group may use a node id again. */
+/** Rows are keyed by store, because a restored group may use a node id again. */
 export const standbyMarks = defineTable({
   letter: '~',
   name: 'standby marks',

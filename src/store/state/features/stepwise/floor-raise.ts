@@ -28,10 +28,10 @@ const floorRaiseFormat = commandFormat(
   {
     topic: field(1, text),
     beforeOffset: field(2, physicalOffset),
-    /** As in `topicPurge`. */
+    /** The range of queues has the same meaning as in `topicPurge`. */
     fromQueueId: field(3, u32),
     toQueueId: field(4, u32),
-    /** The command ends with the first group at which it has done this much. */
+    /** The command ends with the first group at which it has done this much work. */
     workMax: field(5, u32),
     cause: field(6, word(LOSS_CAUSES)),
     atMs: field(7, u64),
@@ -44,7 +44,7 @@ export interface FloorRaisedResult {
   readonly kind: 'floorRaised';
   /** The queue with which the next command goes on; `toQueueId` if none is left. */
   readonly nextQueueId: number;
-  /** It has stopped at a group that still needs a message, which the topic keeps. */
+  /** Whether the command stopped at a group that still needs a message which the topic keeps. */
   readonly isKept: boolean;
   /** Unacknowledged deliveries that are gone. */
   readonly deliveryCount: number;
@@ -123,7 +123,7 @@ class Raise {
   #visitGroups(row: QueueFloor, min: QueueOffset): boolean {
     const { floors, groupAccounts } = this.#tables;
     const countMax = Math.max(1, Math.ceil(this.workLeft / WORK.group));
-    // One more, so that the last one is never reached unless no other follows.
+    // One extra group is read, so that the loop visits the last one only if no other follows.
     const groups = groupAccounts.groupsOf(row.topicNumber, row.nextGroup, countMax + 1);
     for (const [at, group] of groups.entries()) {
       if (at > 0 && (this.workLeft <= 0 || at === countMax)) return this.#stopAt(row, group);

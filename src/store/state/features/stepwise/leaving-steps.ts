@@ -1,5 +1,5 @@
 /**
- * Before a topic with many consumer groups is deleted, or a group with many topics, these commands part them a few pairs at
+ * Before a topic with many consumer groups is deleted, or a group with many topics, these commands detach a few pairs at
  * a time (ADR-30). The deletion itself deals with whatever is left or has come back.
  */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';

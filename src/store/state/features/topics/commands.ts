@@ -16,7 +16,7 @@ import { defineCommand } from '../define-command.ts';
 
 /**
  * Queues that a topic has for priorities: one for each that was ever sent, added with its first message. So a priority is
- * any number, and what has none stays in the queues that were there.
+ * any number, and messages without one stay in the original queues.
  */
 const priorityBeginFormat = commandFormat(
   'priorityBegin',

@@ -1,5 +1,5 @@
 /**
- * Topics with messages in order, each with the queues that its message groups have. It is fixed before the first such
+ * Topics with messages in order, each with the queues that its message groups have. That set is fixed before the first such
  * message: queues that come later get none of them, so a message group never has messages in two queues.
  */
 import { field, text } from '../../../../protocol/wire/record-fields.ts';

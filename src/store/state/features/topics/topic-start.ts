@@ -21,7 +21,7 @@ const topicPurgeFormat = commandFormat(
     fromQueueId: field(4, optional(u32), { since: LEVEL_OF.partialPurge }),
     /** This queue and those with a higher id keep their messages. */
     toQueueId: field(5, optional(u32), { since: LEVEL_OF.partialPurge }),
-    /** Absent: `purge`. With any other, the command does nothing if the topic keeps one of the messages. */
+    /** An absent cause means `purge`. With any other cause, the command does nothing if the topic keeps one of the messages. */
     cause: causeField(6),
     actor: actorField(7),
   },

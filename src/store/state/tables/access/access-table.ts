@@ -16,17 +16,17 @@ type UserRow = RowOf<typeof users.keyColumns & typeof users.valueColumns>;
 
 export interface User extends UserRow {
   readonly rules: readonly AccessRule[];
-  /** The oldest first; some may have expired. Left out: there are none. */
+  /** Replaced secrets, oldest first; some may have expired. Absent if there are none. */
   readonly oldSecrets?: readonly OldSecret[];
 }
 
 export interface AccessView {
   user(name: string): User | null;
-  /** By name. */
+  /** The users, sorted by name. */
   users(): readonly User[];
 }
 
-/** The rules of a resource, or with an empty pattern those of all. */
+/** Selects the rules of one resource, or of all resources if the pattern is empty. */
 export interface RuleChoice {
   readonly user: string;
   readonly resource: number;
@@ -61,13 +61,13 @@ export class AccessTable implements AccessView {
     this.#keep(row);
   }
 
-  /** No other secret stays valid. */
+  /** Sets the secret. No old secret stays valid. */
   putSecret(user: User, sealedSecret: string): void {
     this.#oldSecrets.clear({ user: user.user });
     this.put({ ...user, sealedSecret });
   }
 
-  /** The present secret becomes an old one, and those that have expired go. */
+  /** The present secret becomes an old one, and expired secrets are removed. */
   rotateSecret(user: User, sealedSecret: string, atMs: number, validUntilMs: number): void {
     const { oldSecrets: before = [] } = user;
     for (const old of before) if (old.validUntilMs <= atMs) this.#oldSecrets.delete(old);
@@ -81,7 +81,7 @@ export class AccessTable implements AccessView {
     this.put({ ...user, sealedSecret });
   }
 
-  /** With the rules. @returns whether the user was there */
+  /** Deletes the user and its rules. @returns whether the user existed */
   delete(name: string): boolean {
     const user = this.user(name);
     if (user === null) return false;

@@ -24,7 +24,7 @@ const DAY_MAX = 0xffff_ffff;
 
 export class Calendar {
   readonly #rows: RowTable<typeof periods.keyColumns, typeof periods.valueColumns>;
-  /** Ascending; the present one is the last. */
+  /** The kept periods, ascending; the last is the present one. */
   readonly #kept: Period[];
   readonly #ruleRows: RowTable<typeof dayRules.keyColumns, typeof dayRules.valueColumns>;
   #rules: readonly DayRule[];
@@ -42,7 +42,7 @@ export class Calendar {
     if (last !== undefined) this.#enter(last);
   }
 
-  /** Its number is 0 while nothing is counted. */
+  /** The present period. Its number is 0 while nothing is counted. */
   get present(): Period {
     return this.#present;
   }
@@ -67,7 +67,7 @@ export class Calendar {
     return (day - 1) * DAY_MS + this.ruleOf(day).startMs;
   }
 
-  /** Never before the present period, which a clock that was ahead may have begun. */
+  /** The day of this time, but never before the present period, which a clock that was ahead may have begun. */
   todayAt(atMs: number): number {
     return Math.max(this.#dayOf(atMs), this.#present.day);
   }
@@ -84,8 +84,8 @@ export class Calendar {
   }
 
   /**
-   * For a time that may be stale, or left over from a clock that was ahead: the store times of a queue never fall. So it
-   * leads neither back, nor to a day that was left.
+   * Advances to a time that may be stale, or left over from a clock that was ahead (a queue's store times never fall). So
+   * this never goes back, and never returns to a day that was left.
    */
   pass(atMs: number): void {
     if (atMs < this.#dayEndMs) return;
@@ -93,7 +93,7 @@ export class Calendar {
     if (!this.#kept.some((each) => each.day === day)) this.#open(atMs);
   }
 
-  /** For the leader's present time. It leads back if the clocks were ahead by more than a day. */
+  /** Moves to the leader's present time. This goes back if the clocks were ahead by more than a day. */
   set(atMs: number): void {
     const isSame = atMs < this.#dayEndMs && atMs >= this.#dayEndMs - 2 * DAY_MS;
     if (!isSame && this.#present.period > 0) this.#open(atMs);
@@ -101,7 +101,7 @@ export class Calendar {
 
   /**
    * The period that begins when the day ends; above the present one if none has begun since.
-   * @returns null if it is no longer kept
+   * @returns null if that period is no longer kept
    */
   periodAfter(day: number): number | null {
     const last = this.#kept.findLast((each) => each.day <= day);

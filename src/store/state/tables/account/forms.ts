@@ -48,7 +48,7 @@ export const dayRules = defineTable({
   valueColumns: { startMs: u32Column, timeZone: textColumn },
 });
 export type DayRule = RowOf<typeof dayRules.keyColumns> & RowOf<typeof dayRules.valueColumns>;
-/** In force before the first rule. */
+/** The rule that applies before the first stored one. */
 export const UTC_DAYS: DayRule = { fromDay: 0, startMs: DAY_MS, timeZone: 'UTC' };
 
 export const topicAccounts = defineTable({

@@ -25,14 +25,14 @@ export interface AccountKey {
   readonly group: string;
 }
 
-/** May be changed until the end of the record. */
+/** An account that may be changed until the end of the record. */
 export type OpenAccount = { -readonly [Name in keyof GroupAccountRow]: GroupAccountRow[Name] };
 
 interface Kept extends AccountKey {
   readonly account: OpenAccount;
-  /** Changed since the last commit. */
+  /** Whether the account has changed since the last commit. */
   isDirty: boolean;
-  /** Changed by the current entry. */
+  /** Whether the current entry has changed the account. */
   isTouched: boolean;
   touchedBefore: Kept | null;
 }
@@ -65,10 +65,10 @@ export class GroupAccountTable {
   readonly #overlay: Overlay;
   readonly #rows: RowTable<typeof groupAccounts.keyColumns, typeof groupAccounts.valueColumns>;
   readonly #sources: GroupSources;
-  /** By topic number, then group. */
+  /** The accounts in memory, by topic number, then group. */
   readonly #kept = new Map<number, Map<string, Kept>>();
   #keptCount = 0;
-  /** By number of a topic with many accounts. */
+  /** The group names of topics with many accounts, by topic number. */
   readonly #names = new Map<number, Set<string>>();
   #dirty: Kept[] = [];
   /** The accounts that the current entry has changed, as a chain: an array would be allocated for each entry. */
@@ -93,7 +93,7 @@ export class GroupAccountTable {
     return groups;
   }
 
-  /** The same in no particular order. A long list is read only once. */
+  /** The groups that have an account, in no particular order. A long list is read only once. */
   namesOf(topicNumber: number): Iterable<string> {
     const known = this.#names.get(topicNumber);
     if (known !== undefined) return known;
@@ -108,8 +108,8 @@ export class GroupAccountTable {
   }
 
   /**
-   * As it was when the period began; as it is now for a period that has not. A group without an account is shown as if it
-   * began now.
+   * The account as it was when the period began, or as it is now if the period has not begun. A group without an account
+   * is shown as if it began now.
    * @returns null if the group began later
    */
   at(key: AccountKey, first: number): GroupAccountRow | null {
@@ -122,14 +122,14 @@ export class GroupAccountTable {
     return { ...account, ...this.#measure(key, NONE_GONE) };
   }
 
-  /** Call it before the group gets its first offset in the topic, and with `isOlder` when the counting begins. */
+  /** Call this before the group gets its first offset in the topic, and with `isOlder` when the counting begins. */
   open(key: AccountKey, isOlder = false): void {
     const { calendar, topicAccounts } = this.#sources;
     if (topicAccounts.get(key.topicNumber) === null || this.#find(key) !== null) return;
     const { topicNumber, group } = key;
     const account = this.#newAccount(key, isOlder ? 0 : calendar.present.period);
     if (isOlder) this.#rows.put({ topicNumber, slot: slotOf(account.period), group, ...account });
-    // At once, because `groupsOf` reads the rows.
+    // The row is written at once, because `groupsOf` reads the rows.
     this.#rows.put({ topicNumber, slot: PRESENT_SLOT, group, ...account });
     this.#names.get(topicNumber)?.add(group);
     topicAccounts.add(topicNumber, 'groupCount', 1);
@@ -137,7 +137,7 @@ export class GroupAccountTable {
   }
 
   /**
-   * Call it before the group's offsets or deliveries change.
+   * Call this before the group's offsets or deliveries change.
    * @returns null if the group has no account
    */
   turn(key: AccountKey, gone = NONE_GONE): OpenAccount | null {
@@ -179,7 +179,7 @@ export class GroupAccountTable {
     this.#sources.topicAccounts.add(topicNumber, 'groupCount', -1);
   }
 
-  /** The topic is deleted; its rows are purged like all others. */
+  /** Called when the topic is deleted. Its rows are purged like all others. */
   drop(topicNumber: number): void {
     for (const kept of this.#kept.get(topicNumber)?.values() ?? []) this.#write(kept);
     this.#kept.delete(topicNumber);
@@ -197,7 +197,7 @@ export class GroupAccountTable {
     }
   }
 
-  /** Puts what is only in memory into the overlay; before every flush. */
+  /** Puts what is only in memory into the overlay. Called before every flush. */
   writeDirty(): void {
     for (const kept of this.#dirty) this.#write(kept);
     this.#dirty = [];
@@ -207,7 +207,7 @@ export class GroupAccountTable {
     this.#keptCount = 0;
   }
 
-  /** At most so many rows are put by `writeDirty`. */
+  /** The most rows that `writeDirty` will put. */
   get dirtyRowCount(): number {
     return this.#dirty.length;
   }

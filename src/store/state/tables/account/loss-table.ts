@@ -82,7 +82,7 @@ export class LossTable {
     this.#calendar.noteLosses(number, this.#drop(number - ACCOUNT_LIMITS.keptLossCount));
   }
 
-  /** null: it is no longer kept, or never was. */
+  /** null if the loss is no longer kept, or never existed. */
   keyOf(number: number): RowOf<typeof losses.keyColumns> | null {
     const place = this.#numbers.get({ number });
     if (place === null) return null;

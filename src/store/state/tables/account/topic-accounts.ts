@@ -22,7 +22,7 @@ const NOTHING = { groupCount: 0, purged: 0, expired: 0, rolledBack: 0, recalled:
 export class TopicAccountTable {
   readonly #rows: RowTable<typeof topicAccounts.keyColumns, typeof topicAccounts.valueColumns>;
   readonly #sources: TopicSources;
-  /** By number of a topic that exists. */
+  /** The accounts of existing topics, by topic number. */
   readonly #known = new Map<number, TopicAccountRow>();
 
   constructor(overlay: Overlay, rows: RowWriter, sources: TopicSources) {
@@ -40,7 +40,7 @@ export class TopicAccountTable {
     return account;
   }
 
-  /** As it was when the period began; as it is now for a period that has not. */
+  /** The account as it was when the period began, or as it is now if the period has not begun. */
   at(topicNumber: number, first: number): TopicAccountRow | null {
     const account = this.get(topicNumber);
     if (account === null) return null;
@@ -61,7 +61,7 @@ export class TopicAccountTable {
   }
 
   /**
-   * Call it before the topic's queues or holds change. Counts of holds change only at the end of the entry.
+   * Call this before the topic's queues or holds change. Counts of holds change only at the end of the entry.
    * @param goneCount messages that the current record has removed already
    */
   turn(topicNumber: number, goneCount = 0): TopicAccountRow | null {
@@ -100,7 +100,7 @@ export class TopicAccountTable {
     };
   }
 
-  /** The topic is deleted; its rows are purged like all others. */
+  /** Called when the topic is deleted. Its rows are purged like all others. */
   drop(topicNumber: number): void {
     this.#known.delete(topicNumber);
   }

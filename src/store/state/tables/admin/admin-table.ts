@@ -188,7 +188,7 @@ export class AdminTable implements AdminView {
   }
 
   #issueToken({ nodeId, tokenHash, expiresAtMs }: Extract<AdminOperation, { kind: 'issueToken' }>) {
-    // When there are too many, the one that ends first goes; of several, the first by name.
+    // With too many tokens, the one that expires first is dropped; ties are broken by node id.
     if (!this.#tokens.has(nodeId) && this.#tokens.size >= JOIN_TOKENS_MAX) {
       const [oldest] = [...this.#tokens.values()].sort(
         (a, b) => a.expiresAtMs - b.expiresAtMs || (a.nodeId < b.nodeId ? -1 : 1),
@@ -216,7 +216,7 @@ export class AdminTable implements AdminView {
 
   #retire({ nodeId, storeUuid, raftAddress }: Extract<AdminOperation, { kind: 'retire' }>) {
     if (this.#tokens.has(nodeId)) this.#dropToken(nodeId);
-    // The membership takes no more either: it refuses before this bound is reached.
+    // The membership has the same bound, and refuses a change before this one is reached.
     const key = retiredKey(nodeId, storeUuid);
     if (!this.#retired.has(key) && this.#retired.size >= RETIRED_NODES_MAX) return 'done' as const;
     this.#retired.set(key, { nodeId, storeUuid, raftAddress });
@@ -358,7 +358,7 @@ export function featureLevelIn(view: KvView): number {
   return row === null ? 0 : new RowReader(row).u32();
 }
 
-/** null: it is another row. */
+/** null if the row does not hold the requirement. */
 export function requirementIn({ key, value }: KvRow): Requirement | null {
   return key === ROW.required ? requirementOf(new RowReader(value)) : null;
 }

@@ -6,9 +6,9 @@ import type { Requirement } from '../../../../protocol/requests/security.ts';
 import type { AuditLine } from './formats.ts';
 
 /**
- * `lockHeld`: by another operation. `lockLost`: by another, or nobody. `noToken`: the node has none, or
- * another. `tokenUsed`: by another store. `storeRetired`: it belonged to a node that left. `levelLower`: a
- * feature level never falls.
+ * `lockHeld`: another operation holds the lock. `lockLost`: another operation holds it, or none does. `noToken`: the node
+ * has no token, or a different one. `tokenUsed`: another store has used the token. `storeRetired`: the store belonged to a
+ * node that left. `levelLower`: a feature level never falls.
  */
 export type AdminOutcome =
   | 'done'
@@ -32,7 +32,7 @@ export interface JoinToken {
   /** SHA-256. */
   readonly tokenHash: Uint8Array;
   readonly expiresAtMs: number;
-  /** The store that has used it; empty: none. */
+  /** The store that has used the token; empty if none has. */
   readonly usedBy: string;
 }
 
@@ -43,7 +43,7 @@ export interface RetiredNode {
 }
 
 export interface AuditEvent extends AuditLine {
-  /** 1, 2, ... without gaps. */
+  /** Sequence numbers start at 1 and have no gaps. */
   readonly sequence: number;
   readonly logIndex: LogIndex;
 }
@@ -60,6 +60,6 @@ export interface AdminView {
   readonly required: Requirement | null;
   readonly lastSequence: number;
   tokenOf(nodeId: NodeId): JoinToken | null;
-  /** Ascending, the oldest of those that are kept first. */
+  /** The kept events after this sequence number, oldest first. */
   eventsAfter(sequence: number, countMax: number): readonly AuditEvent[];
 }

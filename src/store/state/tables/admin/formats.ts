@@ -26,7 +26,7 @@ export const adminFormat = commandFormat('admin', 20, {
       /** Clock of the leader. */
       atMs: field(1, u64),
       actor: field(2, text),
-      /** `replace n3 n4`. */
+      /** The action in words, such as `replace n3 n4`. */
       action: field(3, text),
       phase: field(4, text),
       planHash: field(5, text),
@@ -37,9 +37,9 @@ export const adminFormat = commandFormat('admin', 20, {
     }),
   ),
   deed: oneOf({
-    /** Only the line. */
+    /** Records only the audit line. */
     note: variant(10, {}),
-    /** One operation at a time; its own id keeps it, `steal` takes it from another. */
+    /** One operation holds the lock at a time. The holder's id keeps the lock; `steal` takes it from another operation. */
     takeLock: variant(11, { operationId: field(1, text), steal: field(2, flag) }),
     releaseLock: variant(12, { operationId: field(1, text) }),
     drain: variant(13, { nodeId: field(1, nodeId) }),

@@ -60,7 +60,7 @@ export interface OffsetsContext {
 }
 
 const OFFSET_ROW_SIZE_BYTES = 8;
-/** At the end of the key of a row in flight. */
+/** Size of the queue offset that ends the key of an in-flight row. */
 const QUEUE_OFFSET_SIZE_BYTES = 8;
 const PRESENT = Uint8Array.of(1);
 
@@ -68,7 +68,7 @@ export class ConsumerOffsetTable {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #cache = new LruCache<string, State>(PROGRESS_CACHE_MAX);
-  /** By suffix: when a delivery may end, or earlier. */
+  /** For each key suffix, a time at or before the first deadline of its deliveries. */
   readonly #due = new DueOrder();
   readonly #open: OpenQueues;
   readonly #messages: MessageOrder;
@@ -98,7 +98,7 @@ export class ConsumerOffsetTable {
     return published(this.#stateOf(key), this.#minOf(key, queueMin));
   }
 
-  /** The same without a copy. */
+  /** Like `progress`, without a copy. */
   inFlight(key: ProgressKey, queueMin: QueueOffset): InFlightMessages {
     const state = this.#stateOf(key);
     return {
@@ -152,7 +152,7 @@ export class ConsumerOffsetTable {
     return this.#overlay.get(TABLE.subscription + textKey(group) + u32Key(topicNumber)) !== null;
   }
 
-  /** Counts those of all groups. */
+  /** Counts the deliveries in flight of all groups. */
   inFlightCountOf(topicNumber: number): number {
     return this.#open.deliveryCountOf(topicNumber);
   }
@@ -228,7 +228,7 @@ export class ConsumerOffsetTable {
    * Puts a message that the consumer group has finished in flight again, and due at once. Its deliveries are counted on from
    * `attempts`.
    *
-   * @returns false when the group has it, or is still to get it
+   * @returns false if the group has the message, or will still get it
    */
   giveAgain(
     key: ProgressKey,
@@ -318,9 +318,9 @@ export class ConsumerOffsetTable {
   }
 
   /**
-   * The group goes on with one message group at its first message from the offset on, of those that it has passed.
+   * Moves the consumer group within one message group, to the first passed message at or after the offset.
    *
-   * @returns also how many it is to get now
+   * @returns also how many messages the consumer group will now get
    */
   moveOrder(
     key: ProgressKey,
@@ -362,7 +362,7 @@ export class ConsumerOffsetTable {
     return goneCount;
   }
 
-  /** The same for one group. */
+  /** Like `advanceMin`, for one group. */
   dropBefore(key: ProgressKey, min: QueueOffset): number {
     if (!this.#open.has(suffixOf(key))) return 0;
     const state = this.#stateOf(key);
@@ -379,7 +379,7 @@ export class ConsumerOffsetTable {
     return gone.length;
   }
 
-  /** The group is gone, with all that it has consumed of the topic. */
+  /** Forgets the group's progress in the topic. */
   forgetGroup(group: string, topicNumber: number): void {
     const prefix = TABLE.progress + u32Key(topicNumber) + textKey(group);
     const keys = [...this.#overlay.range(prefix, prefixEnd(prefix))].map(({ key }) => key);

@@ -7,9 +7,9 @@ import type { InFlight } from '../values.ts';
 export interface DeliveriesView extends Iterable<InFlight> {
   readonly length: number;
   at(queueOffset: QueueOffset): InFlight | null;
-  /** Deliveries whose invisible time ends at this moment or before, by that time. */
+  /** Deliveries whose invisible time ends at or before this time, earliest first. */
   dueUntil(atMs: number): Iterable<InFlight>;
-  /** When the next one after this moment ends; null: none does. */
+  /** The first deadline after this time; null if there is none. */
   nextDueAfter(atMs: number): number | null;
 }
 
@@ -24,7 +24,7 @@ export interface GivenAgain {
   readonly atMs: number;
 }
 
-/** Id of a delivery that no consumer has: those of consumers have a dot. */
+/** Id of a delivery that no consumer has. The ids of consumers' deliveries contain a dot. */
 const NOBODY = 'replay';
 
 /** A delivery that is due at once, for whichever consumer asks next. */
@@ -59,7 +59,7 @@ export class Deliveries implements DeliveriesView {
     return this.#offsets.first;
   }
 
-  /** When the first of all ends. */
+  /** The earliest deadline. */
   get firstDueMs(): number | null {
     return this.#byDeadline.first?.invisibleUntilMs ?? null;
   }
@@ -83,7 +83,7 @@ export class Deliveries implements DeliveriesView {
     this.#byDeadline.remove(delivery);
   }
 
-  /** Offsets from the first to the last, that one not included. */
+  /** The deliveries with from <= offset < to. */
   between(from: QueueOffset, to: number): readonly InFlight[] {
     const found: InFlight[] = [];
     for (const queueOffset of this.#offsets.from(from)) {

@@ -10,12 +10,12 @@ import { waitingMessages } from './waiting-messages.ts';
 const ORDER_KEY_SIZE_BYTES = 4;
 
 export class OpenQueues {
-  /** By topic number: suffixes of progress keys. */
+  /** Suffixes of progress keys, by topic number. */
   readonly #topics = new Map<number, Set<string>>();
-  /** By topic number. The leader plans by it, and `apply` never reads it. */
+  /** Deliveries in flight, by topic number. The leader plans by these counts, and `apply` never reads them. */
   readonly #deliveryCounts = new Map<number, number>();
 
-  /** Finds those with waiting messages. The owner adds those with deliveries, whose rows it reads anyway. */
+  /** Finds the queues with waiting messages. The owner adds the queues with deliveries, whose rows it reads anyway. */
   constructor(overlay: Overlay) {
     const { letter } = waitingMessages;
     for (const { key } of overlay.range(letter, prefixEnd(letter))) {
@@ -51,7 +51,7 @@ export class OpenQueues {
     return this.#topics.get(readU32Key(suffix, 0))?.has(suffix) === true;
   }
 
-  /** In the order of their rows, because the digest covers the order of changes. */
+  /** Returns the suffixes in row order, because the digest covers the order of changes. */
   among(topicNumber: number, queueIds: Pick<ReadonlySet<number>, 'has'>): readonly string[] {
     return [...(this.#topics.get(topicNumber) ?? [])]
       .filter((suffix) => queueIds.has(readU32Key(suffix, suffix.length - QUEUE_ID_SIZE_BYTES)))

@@ -9,11 +9,11 @@ export interface ProgressKey {
 }
 
 export const QUEUE_ID_SIZE_BYTES = 4;
-/** Behind the topic number and the length of the group. */
+/** The group's name follows the topic number and the name's length. */
 const GROUP_AT = 4 + 2;
 
 const RECENT_COUNT = 16;
-/** By queue id. Acknowledgements take turns among a few queues, and each new string would have to be hashed again. */
+/** Recent keys by queue id. Acknowledgements alternate among a few queues, and each new string would have to be hashed again. */
 const recent = new Array<(ProgressKey & { readonly suffix: string }) | null>(RECENT_COUNT).fill(
   null,
 );

@@ -48,9 +48,9 @@ export interface Delivered {
 
 /** What a move of a consumer group did. */
 export interface Moved {
-  /** Unfinished messages that it will not get. */
+  /** Unfinished messages that the group will not get. */
   readonly passed: LocalRange;
-  /** Finished messages that it will get again. */
+  /** Finished messages that the group will get again. */
   readonly rewoundCount: number;
 }
 
@@ -153,7 +153,7 @@ export function openCountBefore(messages: MessageOrder, state: State, end: Queue
 }
 
 /**
- * A message group had these messages in flight and waiting, and now has all from `end` on waiting.
+ * The effect of moving a message group that had `inFlight` and `before` open, and now has all from `end` on waiting.
  * @param inFlight ascending
  */
 export function movedOrder(

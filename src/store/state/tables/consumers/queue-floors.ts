@@ -28,7 +28,7 @@ export type QueueFloor = RowOf<typeof queueFloors.keyColumns & typeof queueFloor
 
 export class QueueFloors {
   readonly #rows: RowTable<typeof queueFloors.keyColumns, typeof queueFloors.valueColumns>;
-  /** All rows, by topic number and queue id, because every delivery asks. */
+  /** All rows, by topic number and queue id. They are in memory because every delivery reads them. */
   readonly #topics = new Map<number, Map<number, QueueFloor>>();
 
   constructor(overlay: Overlay, rows: RowWriter) {
@@ -58,7 +58,7 @@ export class QueueFloors {
     this.#remember(row);
   }
 
-  /** The queue itself begins here now. */
+  /** Called when the queue itself begins at `queueMin`. */
   follow(topicNumber: number, queueId: number, queueMin: QueueOffset): void {
     const [queues, row] = [this.#topics.get(topicNumber), this.get(topicNumber, queueId)];
     if (queues === undefined || row === null || queueMin < row.end) return;
@@ -67,7 +67,7 @@ export class QueueFloors {
     if (queues.size === 0) this.#topics.delete(topicNumber);
   }
 
-  /** The topic is deleted; its rows are purged like all others. */
+  /** Called when the topic is deleted. Its rows are purged like all others. */
   drop(topicNumber: number): void {
     this.#topics.delete(topicNumber);
   }

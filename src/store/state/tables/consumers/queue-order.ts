@@ -27,7 +27,7 @@ export class QueueOrder implements QueueOrderView {
   readonly #keyByOffset = new Map<QueueOffset, number>();
   readonly #inFlight = new Map<number, QueueOffset[]>();
   readonly #waiting = new Map<number, WaitingMessages>();
-  /** Two never have the same first offset: it is that of one message. */
+  /** No two ranges have the same first offset, because a message is in only one of them. */
   readonly ready = new SortedList<WaitingMessages>((a, b) => a.firstOffset - b.firstOffset);
   #waitingCount = 0;
 
@@ -61,7 +61,7 @@ export class QueueOrder implements QueueOrderView {
     return featureLevel < LEVEL_OF.sortedQueues ? all : all.sort((a, b) => a.orderKey - b.orderKey);
   }
 
-  /** Those whose first message is before the offset, in no particular order. */
+  /** The waiting ranges whose first message is before the offset, in no particular order. */
   before(end: QueueOffset): readonly WaitingMessages[] {
     return [...this.#waiting.values()].filter(({ firstOffset }) => firstOffset < end);
   }

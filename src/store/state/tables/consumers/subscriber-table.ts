@@ -23,7 +23,7 @@ export class SubscriberTable {
     typeof subscribedTopics.keyColumns,
     typeof subscribedTopics.valueColumns
   >;
-  /** By topic and consumer group: whether it broadcasts. Read at the start, because later it would hold up requests. */
+  /** Whether a group broadcasts, by topic and consumer group. Loaded at the start, because loading later would delay requests. */
   readonly #index = new Map<string, Map<string, boolean>>();
 
   constructor(overlay: Overlay, rows: RowWriter) {
@@ -31,7 +31,7 @@ export class SubscriberTable {
     for (const row of this.#rows.rows()) this.#addToIndex(row);
   }
 
-  /** In no particular order. */
+  /** The topic's subscribers, in no particular order. */
   groupsOf(topic: string): readonly string[] {
     return [...(this.#index.get(topic)?.keys() ?? [])];
   }
@@ -50,7 +50,7 @@ export class SubscriberTable {
     for (const { topic } of [...this.#rows.rows({ group })]) this.delete(group, topic);
   }
 
-  /** In the order of the rows, because the digest covers it. That of the index depends on when this replica started. */
+  /** Deletes in row order, because the digest covers the order. The index's order depends on when this replica started. */
   deleteTopic(topic: string): void {
     for (const key of this.groupsOf(topic).map(textColumn.toKey).sort()) {
       this.delete(textColumn.fromKey(key, 0).value, topic);

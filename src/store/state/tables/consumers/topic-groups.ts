@@ -8,7 +8,7 @@ interface Sources {
   readonly subscribers: { groupsOf(topic: string): readonly string[] };
 }
 
-/** Those with an offset in the topic or a subscription to it, in no particular order. A deleted one may have kept its offsets. */
+/** The groups with an offset in the topic or a subscription to it, unordered. A deleted group may have kept its offsets. */
 export function groupsOfTopic(tables: Sources, { number, config }: Topic): Set<string> {
   // A group has one account, but a row of progress for each queue.
   const isCounted = tables.topicAccounts.get(number) !== null;

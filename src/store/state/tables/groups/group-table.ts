@@ -52,10 +52,10 @@ export const groupPolicyPutFormat = commandFormat(
   31,
   {
     group: field(1, text),
-    /** Before the second delivery; doubled before each next one, up to the last. 0: RocketMQ's own delays. */
+    /** The delay before the second delivery; it doubles for each later one, up to the last delay. 0: RocketMQ's own delays. */
     firstDelayMs: field(2, u64),
     lastDelayMs: field(3, u64),
-    /** Empty: the group's own. */
+    /** Empty means the group's own dead-letter topic. */
     deadLetterTopic: field(4, text),
   },
   { since: 2 },
@@ -108,12 +108,12 @@ export class GroupTable {
     return this.#uses.get(name) ?? null;
   }
 
-  /** By name. */
+  /** The groups, sorted by name. */
   all(): readonly GroupConfig[] {
     return this.#names.map((name) => this.#byName.get(name)!); // both have the same names
   }
 
-  /** The groups that have chosen this topic for their dead letters. A default is no choice. */
+  /** Counts the groups that have chosen this topic for their dead letters. A default does not count. */
   countWithDeadLetterTopic(topic: string): number {
     return this.#choiceCounts.get(topic) ?? 0;
   }

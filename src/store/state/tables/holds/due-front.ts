@@ -31,7 +31,7 @@ export class DueFront {
     this.#from = first ?? LAST_PLACE;
   }
 
-  /** @param holds the first ones, which are about to be removed */
+  /** @param holds the earliest holds, which are about to be removed */
   onBatchFound(holds: readonly Hold[]): void {
     this.#batch.clear();
     for (const hold of holds) this.#batch.set(hold.holdId, hold);

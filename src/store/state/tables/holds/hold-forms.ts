@@ -11,7 +11,7 @@ import {
   u64Column,
 } from '../define-table.ts';
 
-/** By the place of the message: retention asks for the first ones. */
+/** Rows are keyed by the message's place, because retention asks for the first ones. */
 export const heldMessages = defineTable({
   letter: 'H',
   name: 'held messages',
@@ -53,7 +53,7 @@ export const holdsByTime = defineTable({
   valueColumns: {},
 });
 
-/** Only of messages that were carried forward: the others lie where their id says. */
+/** Only messages that were carried forward have a row. The others lie at their hold id. */
 export const movedHolds = defineTable({
   letter: 'O',
   name: 'moved holds',

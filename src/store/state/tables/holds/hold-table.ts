@@ -28,15 +28,15 @@ import {
 
 /** What a hold waits for. The numbers are stored in the log and never change. */
 export const HOLD_KIND = {
-  /** Its time, when it is delivered. */
+  /** The hold waits for its delivery time. */
   delivery: 1,
-  /** The decision of its producer, who is asked at given times. */
+  /** The hold waits for the decision of its producer, who is asked at given times. */
   transaction: 2,
-  /** Its removal. Until then its outcome answers repeated requests. */
+  /** The hold waits for its removal. Until then its outcome answers repeated requests. */
   ended: 3,
-  /** The decision of its producer or of an operator. The producer is no longer asked. */
+  /** The hold waits for the decision of its producer or of an operator. The producer is no longer asked. */
   parked: 4,
-  /** The broker group that owns its queue (features/holds/outbound.ts). */
+  /** The hold waits for the broker group that owns its queue (features/holds/outbound.ts). */
   outbound: 5,
 } as const;
 export type HoldKind = (typeof HOLD_KIND)[keyof typeof HOLD_KIND];
@@ -46,7 +46,7 @@ export type { DuePlace, Hold };
 /** Where the searches in one topic start. */
 interface Fronts {
   readonly byKind: Map<number, DueFront>;
-  /** No open hold lies before it. New and moved holds lie at the end of the log. */
+  /** No open hold lies before this offset. New and moved holds lie at the end of the log. */
   openFrom: PhysicalOffset;
 }
 
@@ -61,11 +61,11 @@ export class HoldTable {
   readonly #byTime: RowTable<typeof holdsByTime.keyColumns, typeof holdsByTime.valueColumns>;
   readonly #moved: RowTable<typeof movedHolds.keyColumns, typeof movedHolds.valueColumns>;
   readonly #counts: RowTable<typeof holdCounts.keyColumns, typeof holdCounts.valueColumns>;
-  /** By kind; the references are numbers of topics. */
+  /** The next due times, by kind. The references are topic numbers. */
   readonly #next = new Map<number, DueOrder>();
-  /** By kind; without deleted topics. */
+  /** The number of holds by kind, without those of deleted topics. */
   readonly #totals = new Map<number, number>();
-  /** By number of the topic. */
+  /** The fronts by topic number. */
   readonly #fronts = new Map<number, Fronts>();
   /** Changes by the entry that is being applied, until `settle` writes them. */
   #countChanges: CountChange[] = [];
@@ -85,7 +85,7 @@ export class HoldTable {
   get(topicNumber: number, holdId: PhysicalOffset): Hold | null {
     const listed = this.#knownFront(topicNumber, HOLD_KIND.delivery)?.get(holdId);
     if (listed !== undefined) return listed;
-    // What lies there may be another message, which was carried there.
+    // The row at the hold id may belong to another message, which was carried there.
     const first = this.#held.get({ topicNumber, physicalOffset: holdId });
     if (first?.holdId === holdId) return holdOf(first, holdId);
     const physicalOffset = this.#moved.get({ topicNumber, holdId })?.physicalOffset;
@@ -99,7 +99,7 @@ export class HoldTable {
     return this.#held.get({ topicNumber, physicalOffset })?.holdId ?? null;
   }
 
-  /** Numbers of topics that have any, also of deleted ones. */
+  /** Numbers of the topics that have holds, including deleted topics. */
   topicNumbers(): readonly number[] {
     this.settle();
     return [...new Set([...this.#counts.rows()].map(({ topicNumber }) => topicNumber))];
@@ -122,7 +122,7 @@ export class HoldTable {
     this.#orderOf(holdKind).expect(String(topicNumber), dueMs);
   }
 
-  /** The message was written again, and lies there from now on. */
+  /** Notes that the message was written again, and now lies at `physicalOffset`. */
   move(topicNumber: number, hold: Hold, physicalOffset: PhysicalOffset): void {
     this.#held.delete({ topicNumber, physicalOffset: hold.physicalOffset });
     this.#held.put({ topicNumber, ...hold, physicalOffset });
@@ -130,7 +130,7 @@ export class HoldTable {
     this.#knownFront(topicNumber, hold.holdKind)?.onMoved(holdOf(hold, physicalOffset));
   }
 
-  /** It waits for something else, or for another time. */
+  /** Makes the hold wait for something else, or for another time. */
   change(topicNumber: number, hold: Hold, changes: Partial<Omit<Hold, 'holdId'>>): void {
     this.#leave(topicNumber, hold);
     this.add(topicNumber, { ...hold, ...changes });
@@ -150,12 +150,12 @@ export class HoldTable {
     return first?.dueMs ?? null;
   }
 
-  /** Nothing of any topic is due earlier; null: nothing waits. */
+  /** No hold of any topic is due before this time; null if none waits. */
   earliestMs(holdKind: HoldKind): number | null {
     return this.#orderOf(holdKind).firstMs;
   }
 
-  /** Numbers of topics, also of deleted ones, in which one is due at this moment or before. */
+  /** Numbers of the topics, including deleted ones, with a hold that is due at or before this time. */
   topicsDue(holdKind: HoldKind, atMs: number): readonly number[] {
     const order = this.#orderOf(holdKind);
     return order.until(atMs).flatMap((reference) => {
@@ -165,7 +165,7 @@ export class HoldTable {
     });
   }
 
-  /** The earliest first; with `after`, those behind that place. */
+  /** The due holds, earliest first; with `after`, only those after that place. */
   due(
     topicNumber: number,
     holdKind: HoldKind,
@@ -206,12 +206,12 @@ export class HoldTable {
     return found;
   }
 
-  /** In the order of the log, the first that needs its message. */
+  /** The first hold in log order that still needs its message. */
   first(topicNumber: number): Hold | null {
     return this.before(topicNumber, Number.MAX_SAFE_INTEGER, 1)[0] ?? null;
   }
 
-  /** The topic is deleted; its rows are purged like all others. */
+  /** Called when the topic is deleted. Its rows are purged like all others. */
   drop(topicNumber: number): void {
     this.settle();
     this.#fronts.delete(topicNumber);
@@ -221,7 +221,7 @@ export class HoldTable {
     }
   }
 
-  /** Writes the counts that have changed; at the end of each entry. */
+  /** Writes the counts that have changed. Called at the end of each entry. */
   settle(): void {
     if (this.#countChanges.length === 0) return;
     for (const { topicNumber, holdKind, change } of this.#countChanges) {

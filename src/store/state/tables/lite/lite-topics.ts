@@ -11,9 +11,9 @@ import type { RowWriter } from '../../kv/row-codec.ts';
 import { defineTable, textColumn, u32Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 
-/** The queue in which they are. */
+/** The queue that holds the messages of all lite topics. */
 export const LITE_QUEUE_ID = 0;
-/** Above it a number would be read as something else (messages/queue-unit.ts). */
+/** A higher number would be read as something else (messages/queue-unit.ts). */
 export const LITE_ORDER_KEY_MAX = 0xffff_fffe;
 
 export const liteTopics = defineTable({
@@ -52,7 +52,7 @@ export const liteSubscriptions = defineTable({
   valueColumns: {},
 });
 
-/** Groups that have had consumers of lite topics. Others that receive from this topic want everything in it. */
+/** Groups that have had consumers of lite topics. Other groups that receive from the topic get all its messages. */
 export const liteGroups = defineTable({
   letter: 'k',
   name: 'lite groups',
@@ -62,7 +62,7 @@ export const liteGroups = defineTable({
   valueColumns: {},
 });
 
-/** The only subscriber of its group, where that is chosen. Others that subscribed before are no subscribers any more. */
+/** The only subscriber of a lite topic in an exclusive group. Earlier subscribers no longer count. */
 export const liteOwners = defineTable({
   letter: 'e',
   name: 'lite owners',
@@ -109,17 +109,17 @@ export class LiteTopicTable {
     this.#subscriptions = new RowTable(liteSubscriptions, overlay, rows);
   }
 
-  /** null: nobody has sent to it or subscribed to it, or it was forgotten. */
+  /** null if the lite topic was never sent to or subscribed to, or was forgotten. */
   find(topicNumber: number, liteTopic: string): number | null {
     return this.#topics.get({ topicNumber, liteTopic })?.orderKey ?? null;
   }
 
-  /** Before its first message, or with its first subscriber. Does nothing to one that is there. */
+  /** Creates the lite topic before its first message, or with its first subscriber. Does nothing if it exists. */
   begin(topicNumber: number, liteTopic: string): void {
     this.#beginning(topicNumber, liteTopic);
   }
 
-  /** @returns false when it was known before */
+  /** @returns false if the subscriber was already known */
   enter(subscriber: LiteSubscriber): boolean {
     if (this.#clients.get(subscriber) !== null) return false;
     this.#clients.put({ ...subscriber, subscriptionCount: 0 });
@@ -127,7 +127,7 @@ export class LiteTopicTable {
     return true;
   }
 
-  /** Removes the subscriber with its subscriptions. @returns their count; null: it was not known */
+  /** Removes the subscriber with its subscriptions. @returns their count; null if the subscriber was unknown */
   leave(subscriber: LiteSubscriber): number | null {
     const client = this.#clients.get(subscriber);
     if (client === null) return null;
@@ -174,7 +174,7 @@ export class LiteTopicTable {
     return true;
   }
 
-  /** Requires that the log has no message of it. @returns false when somebody subscribes to it */
+  /** Requires that the log has no message of the lite topic. @returns false if the lite topic has a subscriber */
   forget(topicNumber: number, liteTopic: string): boolean {
     if (this.#topics.get({ topicNumber, liteTopic })?.subscriberCount !== 0) return false;
     this.#topics.delete({ topicNumber, liteTopic });

@@ -30,7 +30,7 @@ import {
 export interface AdvancedQueue {
   readonly queueId: number;
   readonly min: QueueOffset;
-  /** How many messages it lost. */
+  /** How many messages the queue lost. */
   readonly messageCount: number;
 }
 
@@ -56,7 +56,7 @@ interface QueueName {
   readonly queueId: number;
 }
 
-/** A queue that ends before the offset at which it should. */
+/** A queue that ends before its expected offset. */
 export interface QueueShortage extends QueueName {
   readonly next: QueueOffset;
   readonly wanted: QueueOffset;
@@ -71,7 +71,7 @@ interface Queue extends QueueName {
   tail: Tail | null;
   /** The key of the stored chunk that was read last: readers ask for each of its units in turn. */
   lastRead: { readonly chunkNumber: number; readonly key: string } | null;
-  /** Its last chunk has changed since the last flush. */
+  /** Whether the last chunk has changed since the last flush. */
   dirty: boolean;
 }
 
@@ -83,9 +83,9 @@ const QUEUE_ID_AT = TOPIC_NUMBER_AT + 4;
 export class ConsumeQueues {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
-  /** By topic number, then queue id; only queues that ever had a message. */
+  /** The queues that ever had a message, by topic number, then queue id. */
   readonly #topics = new Map<number, Map<number, Queue>>();
-  /** By topic number: none of its messages lies before this physical offset. Later messages lie later. */
+  /** For each topic number, a physical offset before which the topic has no message. New messages lie after it. */
   readonly #keptFrom = new Map<number, number>();
   readonly #dirty = new Set<Queue>();
   readonly #readChunks = new LruCache<string, Uint8Array>(CHUNK_CACHE_MAX);
@@ -152,7 +152,7 @@ export class ConsumeQueues {
     return 2 * this.#dirty.size;
   }
 
-  /** Puts what is only in memory into the overlay; before every flush. */
+  /** Puts what is only in memory into the overlay. Called before every flush. */
   writeDirty(): void {
     for (const queue of this.#dirty) this.#write(queue);
     this.#dirty.clear();
@@ -198,14 +198,14 @@ export class ConsumeQueues {
     return advanced;
   }
 
-  /** The message is dead, and with it its chunk, if it is the last one there. */
+  /** Removes the chunk of a dead message, if the message is the last one in it. */
   removeChunkEndingWith(unit: QueueName & { readonly queueOffset: QueueOffset }): void {
     if (unit.queueOffset % UNITS_PER_CHUNK !== UNITS_PER_CHUNK - 1) return;
     this.#overlay.delete(chunkKey(unit, Math.floor(unit.queueOffset / UNITS_PER_CHUNK)));
   }
 
   /**
-   * Back to the first offset of every queue, to append all units again.
+   * Resets every queue to its first offset, to append all units again.
    * @returns which queues are not where they were before
    */
   rewind(): () => readonly QueueShortage[] {
@@ -255,7 +255,7 @@ export class ConsumeQueues {
     const goneBytes = (min % UNITS_PER_CHUNK) * QUEUE_UNIT_SIZE_BYTES;
     if (goneBytes === 0) return;
     const chunkNumber = Math.floor(min / UNITS_PER_CHUNK);
-    // Copies: what was there may be on its way into the database.
+    // The chunk is copied, because a commit may still be reading the old bytes.
     if (chunkNumber === Math.floor(queue.next / UNITS_PER_CHUNK)) {
       const bytes = this.#tailOf(queue).bytes.slice().fill(0, 0, goneBytes);
       this.#setTail(queue, { bytes, view: viewOf(bytes) });
@@ -337,7 +337,7 @@ export class ConsumeQueues {
     const unitCount = Math.min(UNITS_PER_CHUNK, queue.next - chunkNumber * UNITS_PER_CHUNK);
     const sizeBytes = unitCount * QUEUE_UNIT_SIZE_BYTES;
     const cached = this.#readChunks.get(key);
-    // A shorter one was read before the last append.
+    // A shorter cached chunk was read before the last append.
     if (cached?.length === sizeBytes) return cached;
     const chunk = this.#overlay.get(key);
     if (chunk?.length !== sizeBytes) return this.#overlay.failOnLostRow('a chunk of a queue');

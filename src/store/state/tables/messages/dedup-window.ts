@@ -63,14 +63,14 @@ export class DedupWindow {
     return this.#head;
   }
 
-  /** Messages from here on are in the window; infinite when it is empty. */
+  /** Messages from this offset on are in the window; infinite if the window is empty. */
   get startOffset(): number {
     if (this.#head >= this.#messageList.next) return Number.POSITIVE_INFINITY;
     this.#startOffset ??= this.#messageList.physicalOffset(this.#head);
     return this.#startOffset;
   }
 
-  /** After a message was appended to the message list. */
+  /** Call this after each append to the message list. */
   follow(): void {
     const { countMin, countMax, ageMsMax } = this.#bounds;
     const { next, newestStoreTimestampMs } = this.#messageList;
@@ -90,7 +90,7 @@ export class DedupWindow {
     return this.#earliestMs < ms;
   }
 
-  /** Puts what is only in memory into the overlay; before every flush. */
+  /** Puts what is only in memory into the overlay. Called before every flush. */
   writeDirty(): void {
     if (!this.#dirty) return;
     this.#dirty = false;

@@ -45,7 +45,7 @@ export class HashIndex {
   #tail: ByteBuilder | null = null;
   /** Runs that end at or before this block have no rows. */
   #trimmedBlocks = 0;
-  /** By level: the key at which trimming goes on. A range from the start would pass all rows whose removal is not committed. */
+  /** The key at which trimming continues, by level. A range from the start would pass all rows whose removal is not committed. */
   readonly #trimFrom = new Map<number, string>();
 
   constructor(overlay: Overlay, rows: RowWriter, messageList: MessageList, shape = RUN_SHAPE) {
@@ -69,7 +69,7 @@ export class HashIndex {
     this.#fromRow.put({ number: this.#from });
   }
 
-  /** Call it after each append to the message list. */
+  /** Call this after each append to the message list. */
   follow(topicNumber: number, terms: IndexTerms): void {
     const { next } = this.#messageList;
     if (next <= this.#from) return;
@@ -177,7 +177,7 @@ export class HashIndex {
     const lists = new Map<number, ByteBuilder>();
     for (let at = 0; at < length; at += ENTRY_SIZE_BYTES) {
       if (view.getUint32(at + MESSAGE_AT) < firstMessage) continue;
-      // Signed, because V8 would compile this loop for small integers, and start over at each larger one.
+      // The hash is read signed, because V8 would compile this loop for small integers, and start over at each larger one.
       const hash = view.getInt32(at);
       const isRare = tally[hash & mask]! <= this.#shape.entriesPerHashMax; // by the mask
       const target = isRare ? row : (lists.get(hash) ?? new ByteBuilder());
@@ -199,7 +199,7 @@ export class HashIndex {
     }
   }
 
-  /** @param bucket at the level below */
+  /** @param bucket a bucket of the level below */
   #merge(level: number, run: number, bucket: number): void {
     const shape = this.#shape;
     const fanOut = 2 ** shape.fanOutBits;

@@ -57,7 +57,7 @@ export const RUN_SHAPE: RunShape = {
 
 export const ENTRY_SIZE_BYTES = 8;
 export const MESSAGE_AT = 4;
-/** Set in the message of an entry that stands for a list. The rest is the start of the list's block. */
+/** This bit is set in the message field of an entry that stands for a list. The other bits are the start of the list's block. */
 export const LIST_FLAG = 2 ** 31;
 /** The level in the keys of lists. Their run is a block, and their bucket is the whole hash. */
 export const LIST_LEVEL = 0xff;

@@ -27,11 +27,11 @@ export function termSizeBytesAt(view: DataView, at: number): number {
 
 export class IndexTerms {
   readonly encoded = new ByteBuilder();
-  /** 0 without an id. The keys follow it. */
+  /** Size of the id's term; 0 without an id. The keys follow the id. */
   idSizeBytes = 0;
   keyCount = 0;
 
-  /** @param bytes in which the message's record lies */
+  /** @param bytes the buffer that holds the message's record */
   read(bytes: Buffer, view: DataView, message: MessageIndexFields): this {
     const { id, keys, orderKey } = message;
     this.encoded.clear();
@@ -101,7 +101,7 @@ export class IndexTerms {
   }
 }
 
-/** For tables in memory only: it differs from process to process. */
+/** The hash differs from process to process, so it is only for tables in memory. */
 export function idHashOf({ encoded, idSizeBytes }: IndexTerms): number {
   return keyHash(encoded.view, idSizeBytes);
 }

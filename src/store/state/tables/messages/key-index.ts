@@ -28,7 +28,7 @@ const PHYSICAL_OFFSET_AT = QUEUE_OFFSET_AT + 8; // u64
 const STORE_TIMESTAMP_AT = PHYSICAL_OFFSET_AT + 8; // u64
 const OUTCOME_SIZE_BYTES = STORE_TIMESTAMP_AT + 8;
 
-/** Presence is all a row of the key table says. */
+/** Only the presence of a row in the key table matters. */
 const PRESENT = Uint8Array.of(1);
 
 export class KeyIndex {
@@ -52,7 +52,7 @@ export class KeyIndex {
    * appended, and here the message has its offset already. The first outcome stays, because that is
    * what the producer of the id was told.
    *
-   * @param window of de-duplication; null: the index is being rebuilt, and the rows of
+   * @param window the de-duplication window; null: the index is being rebuilt, and the rows of
    * repeats say what the window was
    */
   add(
@@ -85,7 +85,7 @@ export class KeyIndex {
     if (known !== null && known >= logStart) this.#addEntry(topicNumber, view, 0, known);
   }
 
-  /** Newest first, from the start of the log up to `before`, exclusive. */
+  /** Finds messages from the start of the log up to `before`, exclusive, newest first. */
   find(
     topicNumber: number,
     key: string,
@@ -103,7 +103,7 @@ export class KeyIndex {
     const from = prefix + u64Key(Number.MAX_SAFE_INTEGER - end + 1);
     for (const row of this.#overlay.range(before === null ? prefix : from, prefixEnd(prefix))) {
       const offset = readInvertedU64Key(row.key, prefix.length);
-      // One more than asked for: the id's own message may be older than all of them.
+      // One more message than requested is read, because the id's own message may be older than all of them.
       if (found.size - hashedCount > countMax || offset < logStart) break;
       found.add(offset);
     }
@@ -120,8 +120,8 @@ export class KeyIndex {
   }
 
   /**
-   * The message is before the start of the log, and before the window.
-   * @returns whether it stood for its id
+   * Requires a message that is before the start of the log, and before the window.
+   * @returns whether the message stood for its id
    */
   removeId({ number, topicNumber, physicalOffset }: MessageListHead, terms: IndexTerms): boolean {
     if (terms.idSizeBytes === 0 || number >= this.#hashes.from) return false;
@@ -137,7 +137,7 @@ export class KeyIndex {
   }
 
   /**
-   * The message is before the start of the log.
+   * Requires a message that is before the start of the log.
    * @param stoodForId true if known: its id then has no row among the keys
    */
   removeKeys(
@@ -205,7 +205,7 @@ export function idKey(topicNumber: number, id: string): string {
   return TABLE.uniqueKey + u32Key(topicNumber) + id;
 }
 
-/** Where the message lies that a row of ids names. */
+/** The offset of the message that an id row names. */
 export function outcomeOffset(row: Uint8Array): number {
   return u64At(row, PHYSICAL_OFFSET_AT);
 }

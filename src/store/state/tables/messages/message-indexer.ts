@@ -43,7 +43,7 @@ export interface LostMessages {
   readonly newestStoreTimestampMs: number;
 }
 
-/** Offsets of a queue, the last one not included. */
+/** A range of a queue's offsets; the end is exclusive. */
 export interface LostOffsets {
   readonly topicNumber: number;
   readonly queueId: number;
@@ -69,7 +69,7 @@ export class MessageIndexer {
   readonly #lostOffsets: LostOffsets[] = [];
   /** Where the newest lost messages lay, at the latest; null: none were lost so far. */
   #lostAt: PhysicalOffset | null = null;
-  /** Messages are lost before the next entry. */
+  /** Whether messages are lost before the next entry. */
   #isBehindLoss = false;
 
   constructor(overlay: Overlay, logStart: PhysicalOffset, lost: LostMessages | null) {
@@ -112,7 +112,7 @@ export class MessageIndexer {
     if (!this.#isBehindLoss || this.#lost === null) return;
     this.#isBehindLoss = false;
     const isFirst = this.#lostAt === null;
-    // Before the header of whatever follows, which may be where a log begins.
+    // The lost messages are placed before the next entry's header, which may be where a log begins.
     const physicalOffset = PhysicalOffset(payloadOffset - ENTRY_HEADER_SIZE_BYTES - 1);
     this.#lostAt = physicalOffset;
     if (!isFirst) return;

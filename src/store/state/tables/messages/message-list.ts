@@ -23,7 +23,7 @@ import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
 /** What the message list keeps of a message, beside its keys. The id is as `indexedKey` makes it. */
 export interface MessageListUnit {
   readonly physicalOffset: PhysicalOffset;
-  /** The highest so far. */
+  /** The highest store time up to this message. */
   readonly storeTimestampMs: number;
   readonly topicNumber: number;
   readonly queueId: number;
@@ -54,7 +54,7 @@ interface Chunk {
   readonly number: number;
   bytes: Uint8Array;
   view: DataView;
-  /** Where its units begin, and, last, where they end. */
+  /** The start of each unit, followed by the end of the last one. */
   readonly unitAt: number[];
 }
 
@@ -147,7 +147,7 @@ export class MessageList {
     return this.#next === 0 ? null : this.#newestStoreTimestampMs;
   }
 
-  /** The log begins at the offset from now on. */
+  /** Called when the start of the log moves to the offset. */
   advanceFirst(offset: PhysicalOffset): void {
     const first = this.numberAt(offset);
     if (first === this.#first) return;
@@ -156,7 +156,7 @@ export class MessageList {
     this.#dirty = true;
   }
 
-  /** Puts what is only in memory into the overlay; before every flush. */
+  /** Puts what is only in memory into the overlay. Called before every flush. */
   writeDirty(): void {
     if (!this.#dirty) return;
     this.#dirty = false;
@@ -171,14 +171,14 @@ export class MessageList {
     if (this.#next % MESSAGE_LIST_UNITS_PER_CHUNK !== 0) this.#putTail(this.#tailChunk());
   }
 
-  /** All messages of the chunk are dead. */
+  /** Requires that all messages of the chunk are dead. */
   deleteChunk(chunkNumber: number): void {
     this.#overlay.delete(messageListChunkKey(chunkNumber));
   }
 
   /**
-   * Back to before the first message that the log still has, to append all of them again.
-   * @returns what must be there in the end
+   * Resets the list to before the first message that the log still has, to append them all again.
+   * @returns the values that the list must reach again
    */
   rewind(): { readonly next: number; readonly newestStoreTimestampMs: number } {
     const wanted = { next: this.#next, newestStoreTimestampMs: this.#newestStoreTimestampMs };
@@ -218,7 +218,7 @@ export class MessageList {
     if (this.#tail !== null) this.#chunks.set(this.#tail.number, this.#tail);
     this.#tail = emptyChunk(number);
     if (this.#next % MESSAGE_LIST_UNITS_PER_CHUNK === 0) return this.#tail;
-    // Appends need bytes of their own.
+    // The stored bytes are copied, because appends need a buffer of their own.
     const { bytes, unitAt } = this.#load(number);
     makeRoom(this.#tail, 0, bytes.length);
     this.#tail.bytes.set(bytes);
@@ -249,7 +249,7 @@ export function messageListChunkKey(chunkNumber: number): string {
   return TABLE.messageListChunk + u64Key(chunkNumber);
 }
 
-/** Where the units of a chunk begin, and, last, where they end. */
+/** The start of each unit of a chunk, followed by the end of the last one. */
 export function unitPlaces(chunk: Uint8Array): number[] {
   const view = viewOf(chunk);
   const places = [0];

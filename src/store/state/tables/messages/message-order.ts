@@ -7,7 +7,7 @@ import { indexedKey, prefixEnd, readU64Key, TABLE, u32Key, u64Key } from '../../
 import type { Overlay } from '../../kv/overlay.ts';
 import type { ConsumeQueues } from './consume-queues.ts';
 
-/** No word of KEYS begins with it: it ends a property. */
+/** No word of KEYS begins with this byte, because the byte ends a property. */
 export const ORDER_MARK_BYTE = 2;
 const MARK = String.fromCharCode(ORDER_MARK_BYTE);
 
@@ -36,12 +36,12 @@ export class MessageOrder {
     this.#queues = queues;
   }
 
-  /** 0 without a message group, and outside the queue. */
+  /** The message's order key; 0 without a message group, and outside the queue. */
   keyAt({ topicNumber, queueId }: QueueName, at: QueueOffset): number {
     return this.#queues.orderKey(topicNumber, queueId, at);
   }
 
-  /** Messages with the order key from one offset to another, that one not included. */
+  /** The offsets in a range of the messages with the order key. The range's end is exclusive. */
   *offsets(
     { topicNumber, queueId }: QueueName,
     orderKey: number,

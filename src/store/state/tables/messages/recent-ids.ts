@@ -11,7 +11,7 @@ import { IndexTerms, idHashOf } from './index-terms.ts';
 import type { MessageList, MessageListHead } from './message-list.ts';
 
 const FIRST_CAPACITY = 1024;
-/** Far above the size of the window. A chain that is older still leads to messages that fail the comparison. */
+/** The mask is far above the size of the window. An even older chain leads to messages that fail the comparison. */
 const DISTANCE_MASK = 2 ** 30 - 1;
 /** Nearly each link misses the processor's cache. In a tight loop those misses overlap. */
 const UNLINKED_MAX = 512;
@@ -24,7 +24,7 @@ export class RecentIds {
   readonly #candidate = new IndexTerms();
   /** Number of the next message. */
   #next: number;
-  /** Messages below are in their chains. */
+  /** Messages below this number are linked into their chains. */
   #linkedEnd = 0;
   #mask = 0;
   /** Two words for each message: its hash, and how far back the next one of its chain is; 0 ends the chain. */
@@ -44,7 +44,7 @@ export class RecentIds {
     this.#link(this.#next);
   }
 
-  /** Call it after the window has followed an append to the message list. */
+  /** Call this after the window has followed an append to the message list. */
   follow(topicNumber: number, terms: IndexTerms): void {
     if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
     this.#ring[hashAt(this.#next++, this.#mask)] = hashOf(topicNumber, terms);
@@ -141,7 +141,7 @@ export class RecentIds {
     this.#linkedEnd = end;
   }
 
-  /** From a message back to the newest one in the chain of the hash; 0 if the chain is empty. */
+  /** The distance from a message back to the newest one in the chain of the hash; 0 if the chain is empty. */
   #distanceTo(hash: number, from: number): number {
     const newest = this.#newest[hash & this.#mask]!;
     return newest === 0 ? 0 : (from + 1 - newest) & DISTANCE_MASK;

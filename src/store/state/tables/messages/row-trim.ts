@@ -35,9 +35,9 @@ export class RowTrim {
   readonly #rows: RowWriter;
   readonly #tables: TrimmedTables;
   readonly #terms = new IndexTerms();
-  /** Ids of messages below are gone, and whole chunks of the message list. */
+  /** Below this message number, ids and whole chunks of the message list are removed. */
   #idCursor = 0;
-  /** Keys and units of messages below are gone. */
+  /** Below this message number, keys and units are removed. */
   #keyCursor = 0;
   #dirty = false;
 
@@ -53,7 +53,7 @@ export class RowTrim {
     row.end();
   }
 
-  /** @param messageCount of the entry that was applied */
+  /** @param messageCount the number of messages in the applied entry */
   step(messageCount: number): void {
     const { messageList, window, keys } = this.#tables;
     const countMax = TRIMMED_MESSAGES_PER_ENTRY + TRIMMED_MESSAGES_PER_MESSAGE * messageCount;
@@ -74,7 +74,7 @@ export class RowTrim {
     this.#dirty = true;
   }
 
-  /** Nothing dead is there: the tables were just made. */
+  /** Called when the tables were just made, and so have no dead rows. */
   startClean(): void {
     const { messageList, window } = this.#tables;
     this.#idCursor = Math.min(window.head, messageList.first);
@@ -82,7 +82,7 @@ export class RowTrim {
     this.#dirty = this.#keyCursor > 0;
   }
 
-  /** Puts what is only in memory into the overlay; before every flush. */
+  /** Puts what is only in memory into the overlay. Called before every flush. */
   writeDirty(): void {
     if (!this.#dirty) return;
     this.#dirty = false;

@@ -28,7 +28,7 @@ export interface QuotaView {
   readonly count: number;
   /** The limit that is set for exactly this name. */
   limitOf(key: QuotaKey): number | undefined;
-  /** By scope, name and measure. */
+  /** The quotas, sorted by scope, name and measure. */
   all(): readonly Quota[];
 }
 

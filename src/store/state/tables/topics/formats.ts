@@ -9,7 +9,7 @@ export const topicPutFormat = commandFormat('topicPut', 1, {
   queueCount: field(2, u32),
   /** RocketMQ's bits: 4 read, 2 write. */
   permission: field(3, u32),
-  /** NORMAL alone, and without a meaning: what a topic accepts is in `topicTypesPut`. */
+  /** Always just NORMAL, and unused: `topicTypesPut` says what a topic accepts. */
   messageTypes: field(4, u32List),
   atMs: field(5, u64),
 });
@@ -29,7 +29,7 @@ export const topicTypesPutFormat = commandFormat(
   30,
   {
     topic: field(1, text),
-    /** By the protocol's numbers; empty: every type. */
+    /** The accepted types, by the protocol's numbers; empty accepts every type. */
     messageTypes: field(2, u32List),
     /** Classic producers may send every type all the same. */
     isClassicExempt: field(3, optional(flag), { since: 3 }),

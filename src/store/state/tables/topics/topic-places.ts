@@ -9,7 +9,7 @@ import { decodeDeletedTopic, decodeTopic } from './topic-table.ts';
 
 export interface TopicPlace {
   readonly number: number;
-  /** Not deleted since. */
+  /** Whether the topic still exists. */
   readonly isLive: boolean;
 }
 

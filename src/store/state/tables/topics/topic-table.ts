@@ -29,8 +29,8 @@ export const topicTypes = defineTable({
 });
 
 /**
- * No type, but a row beside them, from feature level 3 on: they do not bind classic producers. In RocketMQ only the proxy
- * checks a type.
+ * A pseudo-type, stored beside a topic's types from feature level 3 on: the types then do not bind classic producers. In
+ * RocketMQ only the proxy checks a type.
  */
 export const CLASSIC_EXEMPTION = 0xffff_ffff;
 
@@ -46,13 +46,13 @@ export const priorityQueues = defineTable({
 export interface Topic {
   readonly number: number;
   readonly config: TopicConfig;
-  /** Physical offset of the command that created it. */
+  /** Physical offset of the command that created the topic. */
   readonly createdOffset: number;
   /** The types in `topicPut`: stored in the row, but never used. */
   readonly firstTypes: readonly number[];
 }
 
-/** A topic that is gone; messages of the name in [createdOffset, deletedOffset) are its. */
+/** A deleted topic. Messages with its name in [createdOffset, deletedOffset) belong to it. */
 export interface DeletedTopic {
   readonly number: number;
   readonly topic: string;
@@ -111,7 +111,7 @@ export class TopicTable {
     return this.#byNumber.get(number) ?? null;
   }
 
-  /** By name. */
+  /** The topics, sorted by name. */
   all(): readonly Topic[] {
     return this.#names.map((name) => this.#byName.get(name)!); // both have the same names
   }
@@ -161,7 +161,7 @@ export class TopicTable {
     return true;
   }
 
-  /** Adds a queue for a new one. @returns null without the topic */
+  /** The priority's queue; a new priority adds one. @returns null if the topic does not exist */
   queueOfPriority(name: string, priority: number): number | null {
     const topic = this.get(name);
     if (topic === null) return null;
@@ -203,7 +203,7 @@ export class TopicTable {
     this.#overlay.put(TABLE.topic + textKey(topic.config.topic), this.#encode(topic));
   }
 
-  /** Ascending, each once. */
+  /** The topic's types, ascending and distinct. */
   #typesOf(topicNumber: number): readonly number[] {
     const types = [...this.#types.rows({ topicNumber })].map(({ messageType }) => messageType);
     return types.filter((type) => type !== CLASSIC_EXEMPTION);
@@ -238,7 +238,7 @@ export class TopicTable {
   }
 }
 
-/** As its row says it: types that were chosen later, and queues of priorities, have rows of their own. */
+/** The topic as its row holds it. Types that were chosen later, and queues of priorities, have rows of their own. */
 export function decodeTopic(value: Uint8Array): Topic {
   const row = new RowReader(value);
   const number = row.u32();
