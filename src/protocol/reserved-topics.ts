@@ -22,7 +22,7 @@ export function retryTopicOf(group: string): string {
   return RETRY_PREFIX + group;
 }
 
-/** null: it is no retry topic. */
+/** @returns null if the topic is not a retry topic */
 export function groupOfRetryTopic(topic: string): string | null {
   return topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
 }
@@ -47,7 +47,7 @@ export function topicOfLiteHome(topic: string): string | null {
   return isLiteHome(topic) ? topic.slice(LITE_PREFIX.length) : null;
 }
 
-/** Made by the broker itself, never by a client's first send. */
+/** Whether only the broker creates the topic, and never a client's first send. */
 export function isReservedKind(topic: string): boolean {
   return RESERVED_PREFIXES.some((prefix) => topic.startsWith(prefix));
 }

@@ -1,4 +1,4 @@
-/** What one broker group knows about the place of a topic's queues: the catalogue's word, and its own spans (ADR-23). */
+/** What one broker group knows about where a topic's queues are: the catalogue's placement, and its own spans (ADR-23). */
 import { crc32 } from '../base/crc32.ts';
 import { queueOfGroup } from './message/message-group.ts';
 import type { Span, TopicPlacement } from './requests/placement.ts';
@@ -13,14 +13,14 @@ export interface OwnSpan {
   /** The broker groups of the spans before and after it. Empty: there is none. */
   readonly from: string;
   readonly to: string;
-  /** When it was adopted; 0: it was not, or the time is unknown. */
+  /** When the span was adopted; 0 if it was not, or the time is unknown. */
   readonly adoptedAtMs: number;
 }
 
 export interface QueueLayout {
-  /** From the catalogue, which may be behind. By epoch. */
+  /** The spans in the catalogue, which may be behind, sorted by epoch. */
   readonly spans: readonly Span[];
-  /** By epoch. */
+  /** This broker group's spans, sorted by epoch. */
   readonly own: readonly OwnSpan[];
   /** The last of `own`, if it is open: this broker group owns the queue. */
   readonly open: OwnSpan | null;
@@ -30,10 +30,10 @@ export interface QueueLayout {
   readonly owner: string;
 }
 
-/** Never changes: a change of the topic's placement or spans makes a new one. */
+/** A layout is immutable: a change of the topic's placement or spans makes a new one. */
 export interface TopicLayout {
   readonly placement: TopicPlacement;
-  /** By queue id. Empty for a spread topic. */
+  /** The queues, indexed by id. Empty for a spread topic. */
   readonly queues: readonly QueueLayout[];
 }
 
@@ -45,7 +45,7 @@ export function isFixed(layout: TopicLayout | null): layout is FixedLayout {
   return layout !== null && layout.queues.length > 0;
 }
 
-/** What decides the queue of a send; the last two are those of its first message. */
+/** The values that decide the queue of a send. The last two come from its first message. */
 export interface QueueKeys {
   /** The producer's choice. */
   readonly queueId: number | undefined;
@@ -53,7 +53,7 @@ export interface QueueKeys {
   readonly messageId: string;
 }
 
-/** The same on every node and for every retry, so that a retry meets its first attempt. */
+/** The result is the same on every node and for every retry, so a retry goes to the queue of its first attempt. */
 export function fixedQueueOf({ placement }: TopicLayout, keys: QueueKeys): number {
   const { fixedCount, orderedCount } = placement;
   if (keys.queueId !== undefined) return keys.queueId % fixedCount;

@@ -1,4 +1,4 @@
-/** Which dead letters still need somebody. */
+/** Counts the dead letters that have not been replayed. */
 import type { GroupDescription } from './broker-api.ts';
 
 export function unreplayedOf({ deadLetters }: Pick<GroupDescription, 'deadLetters'>): number {

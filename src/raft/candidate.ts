@@ -32,8 +32,8 @@ export function onElectionTick(state: CoreState): void {
 }
 
 /**
- * The connection to the leader broke, as that of a dead process does at once: it counts as silent for most of an
- * election timeout. If it lives, we hear it before the rest is over. If others hear it, they refuse us.
+ * The connection to the leader broke, which happens at once when a process dies. The leader now counts as silent for
+ * most of an election timeout. If it is alive, we hear it before the timeout ends. If others hear it, they refuse us.
  */
 export function onLeaderUnreachable(state: CoreState): void {
   const silentTicks = state.config.electionTimeoutTicksMin - RECONNECT_TICKS;
@@ -65,7 +65,7 @@ export function onPreVoteReply(state: CoreState, from: NodeId, reply: PreVoteRep
     return;
   }
   if (role.kind !== 'preCandidate') return;
-  // A grant of an earlier question names another term. A refusal cannot be told apart from an
+  // A grant of an earlier request names another term. A refusal cannot be told apart from an
   // earlier one; believing it costs at most this round.
   if (reply.granted && reply.term !== state.term + 1) return;
   if (role.votes.get(from) !== true) role.votes.set(from, reply.granted);
@@ -123,7 +123,7 @@ function askForPreVotes(state: CoreState): void {
   decidePreVotes(state, role);
 }
 
-/** @param isTransfer the leader of our present term asked for it */
+/** @param isTransfer whether the leader of our current term asked for the campaign */
 function campaign(state: CoreState, isTransfer: boolean): void {
   state.enterTerm(advance(state.term, 1), state.self);
   state.role = { kind: 'candidate', votes: new Map() };
@@ -153,8 +153,8 @@ function decidePreVotes(state: CoreState, role: PreCandidateState): void {
 
 /**
  * After a power cut of the whole group the first majority must not decide alone: a node lost a tail
- * of unknown fate, and another log may still have it. Nothing acknowledged depends on it, for that
- * is on a majority; but what was nearly acknowledged is kept where it can be (H30).
+ * of unknown fate, and another log may still have it. Acknowledged entries are safe on a majority;
+ * the poll also keeps nearly acknowledged ones where possible (H30).
  */
 function isPollingExtents(state: CoreState, role: PreCandidateState): boolean {
   const isSoonAfterStart = state.nowTicks < state.config.extentPollTicks;

@@ -1,6 +1,6 @@
 /**
  * The state of one replica of the group and the few transitions that every role shares. The files of the
- * roles decide; nothing here knows a message.
+ * roles make the decisions; this file handles no messages.
  *
  * Invariants (checked in invariants.ts after every step):
  *   appliedIndex <= applyingIndex <= min(commitIndex, durableIndex) <= lastIndex
@@ -62,7 +62,7 @@ export class CoreState {
   hasKnownLeader = false;
   isDiskStalled = false;
   supersededBy: Supersession | null = null;
-  /** Each waits for the write of the step that made it, whose token is known when the step ends. */
+  /** Each notice waits for the write of the step that made it. The write's token is known when the step ends. */
   readonly #undurable: { readonly notice: FailOverResult; token: number | null }[] = [];
 
   constructor(config: CoreConfig, start: CoreStart, random: RandomSource, rules: SafetyRules) {
@@ -76,7 +76,7 @@ export class CoreState {
     this.#hardState = start.hardState;
     this.#appliedIndex = start.appliedIndex;
     this.#applyingIndex = start.appliedIndex;
-    // Only what is committed is ever applied, so derived state is a proof as well.
+    // Only committed entries are applied, so the applied index also proves a commit.
     this.#commitIndex = LogIndex(Math.max(start.commitIndex, start.appliedIndex));
     const { baseIndex, lastIndex, lastTerm } = this.log;
     assert(start.appliedIndex >= baseIndex, 'what is not in the log any more was applied', () => ({
@@ -119,12 +119,12 @@ export class CoreState {
     return this.#appliedIndex;
   }
 
-  /** In force, whether committed or not (G1). */
+  /** The membership in force, whether committed or not (G1). */
   get membership(): LoggedMembership {
     return this.memberships.current;
   }
 
-  /** Each of them decides by its own majority. */
+  /** Each set decides by its own majority. */
   get decidingSets(): readonly (readonly NodeId[])[] {
     return this.rules.decidingSets(this.membership.membership);
   }
@@ -141,7 +141,7 @@ export class CoreState {
 
   /**
    * Whether this node may campaign. That includes a node removed by a change that is not known to be committed: it may be the
-   * only one that holds the change, and then nobody else can win, for its log is the longest
+   * only one that holds the change, and then no other node can win, because its log is the longest
    * (thesis 4.2.2, figure 4.6). It does not count itself. After a restart the commit index may lie
    * several changes back, so any membership from there on will do.
    */
@@ -183,7 +183,7 @@ export class CoreState {
     return this.nowTicks - this.leaderHeardAtTicks < this.config.electionTimeoutTicksMin;
   }
 
-  /** The newest committed entry is of our term: then everything before is known to be (5.4.2). */
+  /** Whether the newest committed entry is of our term. All earlier entries are then known to be committed (5.4.2). */
   get hasCommittedInOwnTerm(): boolean {
     return this.log.termAt(this.#commitIndex) === this.term;
   }
@@ -279,7 +279,7 @@ export class CoreState {
 
   onApplied(index: LogIndex): void {
     if (index < this.#appliedIndex) {
-      // A snapshot went past what was being applied when it came.
+      // A snapshot arrived while these entries were being applied, and covers them.
       assert(index <= this.log.baseIndex, 'applying goes forward', () => ({ index }));
       return;
     }
@@ -350,7 +350,7 @@ export class CoreState {
     return token;
   }
 
-  /** Each range once, contiguous, without waiting for the one before. */
+  /** Hands out each range once and contiguously, without waiting for the previous one to be applied. */
   #applyCommitted(): Effect[] {
     // What is between the old log and the snapshot is applied by the install itself.
     if (this.#install !== null) return [];
@@ -377,7 +377,7 @@ export class CoreState {
   }
 }
 
-/** Raft 5.4.1. */
+/** Compares the ends of two logs (Raft 5.4.1). */
 export function isBehind(one: EntryId, other: EntryId): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index);
 }

@@ -11,14 +11,14 @@ export interface CoreConfig {
   /** A drawn election timeout is in [min, max). */
   readonly electionTimeoutTicksMin: number;
   readonly electionTimeoutTicksMax: number;
-  /** Entries of one append message, headers included; one larger entry travels alone. */
+  /** The size of the entries of one append message, headers included. A larger entry is sent alone. */
   readonly appendSizeBytesMax: number;
   readonly inflightSizeBytesMax: number;
   readonly inflightCountMax: number;
   readonly uncommittedSizeBytesMax: number;
   /** Committed entries keep their descriptors for this many bytes of log; older ones are asked of the driver. */
   readonly recentSizeBytes: number;
-  /** Size and CRC of the payload of a config entry: its encoding is not the business of consensus. */
+  /** Returns the size and CRC of a config entry's payload, so that the core need not know the encoding. */
   readonly describeMembership: (membership: Membership) => MembershipPayload;
   /** A leader steps down when no majority has accepted its entries for this long (L8). */
   readonly progressTimeoutTicks: number;
@@ -38,7 +38,7 @@ export interface MembershipPayload {
 /** What recovery found. Everything in it is durable. */
 export interface CoreStart {
   readonly hardState: HardState;
-  /** What the log stands on: a snapshot, or the founding of the group. */
+  /** The base of the log: a snapshot, or the founding of the group. */
   readonly base: SnapshotDesc;
   /** The old entries after the base, if there are any. `commitIndex` covers them. */
   readonly outline?: LogOutline;
@@ -46,18 +46,18 @@ export interface CoreStart {
   readonly entries: readonly EntryDesc[];
   /** The memberships in the config entries after the base. */
   readonly memberships: readonly LoggedMembership[];
-  /** Proven committed; the true commit index may be higher. */
+  /** The highest index proven committed; the true commit index may be higher. */
   readonly commitIndex: LogIndex;
-  /** What derived state has finished; implies that it was committed. */
+  /** The last entry that derived state has applied, which implies that it was committed. */
   readonly appliedIndex: LogIndex;
   /** Recovery cut a tail that may or may not have been replicated (log-extent poll). */
   readonly hasTornTail: boolean;
 }
 
 /**
- * The term at an index. `compacted`: was in the log, committed, and its prefix is gone: counts as a
- * match. `absent`: never was, or was cut: counts as a mismatch. Mixing them up has deleted committed
- * logs elsewhere (hazard H16), so they are two words and not one zero.
+ * The term at an index. `compacted`: the entry was committed and then removed, which counts as a match.
+ * `absent`: it never existed or was cut, which counts as a mismatch. Confusing the two has deleted
+ * committed logs elsewhere (hazard H16), so they are separate values and not both zero.
  */
 export type TermLookup = Term | 'compacted' | 'absent';
 
@@ -72,10 +72,10 @@ export interface PeerProgress {
   readonly state: ProgressState;
   /** Log bytes above `matchIndex`; an estimate if that entry is old. */
   readonly lagBytes: number;
-  /** Where entry `matchIndex` ends; only for a standby, and unless that entry is old. */
+  /** Where entry `matchIndex` ends. It is set only for a standby, and only if that entry is recent. */
   readonly matchEndOffset?: PhysicalOffset;
   readonly isLearner: boolean;
-  /** Answered within the last election timeout. */
+  /** The peer has answered within the last election timeout. */
   readonly isActive: boolean;
   readonly isDiskStalled: boolean;
 }
@@ -97,9 +97,9 @@ export interface CoreStatus {
   readonly appliedIndex: LogIndex;
   /** One past the last byte of the last entry; 0 for an empty log. */
   readonly endOffset: PhysicalOffset;
-  /** In force, committed or not. */
+  /** The membership in force, committed or not. */
   readonly membership: LoggedMembership;
-  /** Leader only: whom it is handing over to. */
+  /** Leader only: the target of the current transfer. */
   readonly transferTo: NodeId | null;
   readonly isDiskStalled: boolean;
   /** Leader only: a majority follows, but the two-site rule keeps entries from committing. */

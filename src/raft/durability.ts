@@ -39,7 +39,7 @@ export interface QueuedWrite {
 
 export class Durability {
   readonly #durableAfter: SafetyRules['durableAfter'];
-  /** Oldest first. Bounded by the windows of those who send us work. */
+  /** The queued writes, oldest first. The senders' windows bound their number. */
   readonly #queued: QueuedWrite[] = [];
   #nextToken = 1;
   #durableIndex: LogIndex;

@@ -27,7 +27,7 @@ export type Input =
   /** Tokens complete in the order in which their effects were emitted. */
   | { readonly kind: 'persisted'; readonly token: number }
   | { readonly kind: 'applied'; readonly index: LogIndex }
-  /** The way to the peer broke: stop pipelining and probe. */
+  /** The connection to the peer broke: stop pipelining and probe. */
   | { readonly kind: 'peerUnreachable'; readonly peer: NodeId }
   /**
    * The process did not run for longer than half an election timeout. What happened meanwhile still
@@ -41,7 +41,7 @@ export type Input =
   /** Asks for a read index: the state at that index includes everything acknowledged before (6.4). */
   | { readonly kind: 'read'; readonly tag: number }
   | { readonly kind: 'transfer'; readonly tag: number; readonly to: NodeId }
-  /** Compare and set: holds only for the membership of `ifMembershipIndex`. */
+  /** Compare and set: the change applies only to the membership at `ifMembershipIndex`. */
   | {
       readonly kind: 'changeMembership';
       readonly tag: number;
@@ -51,7 +51,7 @@ export type Input =
   /** Enters the first term of a later incarnation, and so refuses every leader of the ones before (fail-over.ts). */
   | { readonly kind: 'fence'; readonly tag: number; readonly number: number }
   | ({ readonly kind: 'force'; readonly tag: number } & Force)
-  /** A durable snapshot covers everything up to `through`: it may be forgotten. */
+  /** A durable snapshot covers the entries up to `through`, so they may be dropped. */
   | { readonly kind: 'compacted'; readonly through: LogIndex }
   /** Answers `readEntries`, in any term; without entries if they could not be read. */
   | { readonly kind: 'entriesRead'; readonly peer: NodeId; readonly entries: readonly EntryDesc[] }
@@ -87,11 +87,11 @@ export type Effect =
   | TransferResult
   | ChangeResult
   | FailOverResult
-  /** A later incarnation has gone on without this node. Until it is fenced, it ignores messages and never campaigns. */
+  /** A later incarnation has gone on without this node. Until the node is fenced, it ignores messages and never campaigns. */
   | { readonly kind: 'superseded'; readonly by: NodeId; readonly term: Term }
   /**
-   * The peer's log ends before ours begins: bring it a snapshot, then say how it went, in bounded
-   * time: until then the peer counts as making progress (L8).
+   * The peer's log ends before ours begins. The driver sends it a snapshot and reports the outcome in
+   * bounded time. Until then the peer counts as making progress (L8).
    */
   | { readonly kind: 'sendSnapshot'; readonly to: NodeId }
   /** The membership in force changed: by an append, a cut or a snapshot. */
@@ -111,7 +111,7 @@ export interface ReadEntriesEffect {
   readonly kind: 'readEntries';
   readonly peer: NodeId;
   readonly from: LogIndex;
-  /** Committed and durable here. */
+  /** The entries up to here are committed and durable on this node. */
   readonly to: LogIndex;
   readonly sizeBytesMax: number;
 }
@@ -125,11 +125,11 @@ export interface PersistEffect {
   readonly snapshot: SnapshotDesc | null;
   /** null: no cut. Else entries from here on are void, and `entries` start here. */
   readonly truncateFrom: LogIndex | null;
-  /** Contiguous. Fillers among them have no payload. */
+  /** The entries are contiguous. Fillers have no payload. */
   readonly entries: readonly EntryDesc[];
-  /** What the config entries among `entries` say: their payload is the encoded membership. */
+  /** The memberships in the config entries among `entries`. Their payload is the encoded membership. */
   readonly memberships: readonly LoggedMembership[];
-  /** May be sent only when this persist and all before it are durable. */
+  /** These messages may be sent only when this persist and all earlier ones are durable. */
   readonly after: readonly Envelope[];
 }
 
@@ -198,7 +198,7 @@ export type TransferRefusal =
   | 'behind'
   | 'diskStalled';
 
-/** `accepted`: in the log and in force; committed when the membership at `index` is. */
+/** `accepted`: the change is in the log and in force. It is committed when the membership at `index` is. */
 export type ChangeResult =
   | {
       readonly kind: 'changeResult';

@@ -13,7 +13,7 @@ import type { EntryDesc, EntryType } from './entry.ts';
 /** 21 KiB per chunk. */
 const CHUNK_ENTRY_COUNT = 1024;
 
-/** Position in this list is the number kept in memory; it is written nowhere. */
+/** A type's position in this list is the number kept in memory. That number is never stored. */
 const ENTRY_TYPES: readonly EntryType[] = ['data', 'noop', 'config', 'filler'];
 
 interface Chunk {
@@ -87,7 +87,7 @@ export class EntryColumns {
     this.#firstRow = firstRow;
   }
 
-  /** Requires a row between the first and the end, as do the others. */
+  /** Requires a row between the first and the end, as do the other accessors. */
   at(row: number): EntryColumn {
     const chunk = this.#chunkOf(row);
     const slot = row % CHUNK_ENTRY_COUNT; // below the length of every array

@@ -35,7 +35,7 @@ export interface EntryDesc {
 }
 
 /**
- * Stands for all entries up to `last`: they were committed and are summed up in a snapshot of derived
+ * Replaces all entries up to `last`: they were committed and are summarized in a snapshot of derived
  * state. The log goes on at `endOffset` as if they were there.
  */
 export interface SnapshotDesc {
@@ -66,7 +66,7 @@ export const ENTRY_HEADER_SIZE_BYTES = 64;
 export const SEGMENT_HEADER_SIZE_BYTES = 4 * KIB;
 const ENTRY_ALIGNMENT_BYTES = 8;
 
-/** Where a log begins from which nothing was ever removed. */
+/** The start of a log from which nothing was ever removed. */
 export function logOrigin(membership: Membership): SnapshotDesc {
   return {
     last: { term: Term(0), index: LogIndex(0) },
@@ -81,8 +81,8 @@ export function entrySizeBytes(payloadSizeBytes: number): number {
 }
 
 /**
- * Largest payload. In an empty segment its entry leaves room for one more header: an entry that left
- * less could not be followed by a filler, and an empty segment has no better place to offer.
+ * The largest payload. Its entry leaves room for one more header in an empty segment. With less room, no
+ * filler could follow the entry, and no other segment would fit it better.
  */
 export function payloadSizeBytesMax(segmentSizeBytes: number): number {
   return segmentSizeBytes - SEGMENT_HEADER_SIZE_BYTES - 2 * ENTRY_HEADER_SIZE_BYTES;

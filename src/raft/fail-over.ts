@@ -50,7 +50,7 @@ export function onForce(state: CoreState, input: ForceInput): void {
   }
   const payload = state.config.describeMembership(membership);
   placeOwnEntry(state, { type: 'config', ...payload }, membership);
-  // No other survivor can campaign, so the next tick may.
+  // No other survivor can campaign, so this node may campaign at the next tick.
   state.electionElapsedTicks = state.electionTimeoutTicks;
   const outcome = { kind: 'forced', membership: state.membership } as const;
   state.notifyWhenDurable({ kind: 'forceResult', tag, outcome });
@@ -89,7 +89,7 @@ function refusalOf(state: CoreState, { number, survivors }: ForceInput): ForceRe
   return successor?.nodeId === state.self && isOurLog ? null : 'notHeir';
 }
 
-/** The policy is dropped: it speaks of sites and standbys that the group no longer has. */
+/** The policy is dropped, because it refers to sites and standbys that the group no longer has. */
 function forcedMembership(state: CoreState, input: ForceInput): Membership | ForceRefusal {
   const { members, removed } = state.membership.membership;
   const stays = (id: NodeId): boolean =>

@@ -35,7 +35,7 @@ export function onAppendRequest(state: CoreState, from: NodeId, request: AppendR
   acknowledge(state, from, matchIndex);
 }
 
-/** Everything in a snapshot is committed, so of two that cross only the newer one does anything. */
+/** Everything in a snapshot is committed, so when two snapshots cross, only the newer one has an effect. */
 export function onInstallSnapshot(
   state: CoreState,
   from: NodeId,
@@ -44,7 +44,7 @@ export function onInstallSnapshot(
   followLeader(state, from);
   const { last } = snapshot;
   if (state.rules.snapshotReplacesLog(last.index, state.commitIndex)) {
-    // We have the entry and with it all before: the rest of our log is worth keeping (Raft 7).
+    // If we have the entry, we have all before it, and keep the rest of our log (Raft 7).
     if (state.log.termAt(last.index) === last.term) state.commitTo(last.index);
     else state.install(snapshot);
   }
@@ -62,9 +62,9 @@ export function onHeartbeat(state: CoreState, from: NodeId, heartbeat: Heartbeat
 }
 
 /**
- * Also the answer to a leader of an older term: our term makes it step down.
+ * Also answers a leader of an older term, which steps down when it sees our term.
  *
- * @param round of the heartbeat that is answered, 0 for anything else
+ * @param round the round of the heartbeat that is answered, 0 for anything else
  */
 export function reportLog(state: CoreState, to: NodeId, round: number): void {
   state.outbox.send(to, {

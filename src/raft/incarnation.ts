@@ -8,7 +8,7 @@
 import { type NodeId, Term } from '../base/units.ts';
 import type { EntryId } from './entry.ts';
 
-/** At one election a second, 31 years. */
+/** At one election a second, the terms last for 31 years. */
 export const TERMS_PER_INCARNATION = 1_000_000_000;
 /** Keeps every term a safe integer. */
 export const INCARNATION_MAX = 9_000_000;
@@ -19,7 +19,7 @@ export const SURVIVOR_TERMS_MAX = 64;
 export interface Survivor {
   readonly nodeId: NodeId;
   readonly last: EntryId;
-  /** The newest entry that it knows to be committed. */
+  /** The newest entry that the node knows to be committed. */
   readonly committed: EntryId;
   /** The last entry of each term from that of `committed` on, oldest first. */
   readonly termEnds: readonly EntryId[];
@@ -56,7 +56,7 @@ export function successorOf(survivors: readonly Survivor[]): Survivor | null {
   return ranked.find((one) => one === proof || one.termEnds.some(holds)) ?? proof;
 }
 
-/** Whether a node in this term belongs to an earlier incarnation. One in term 0 is new, and belongs to none yet. */
+/** Whether a node in this term belongs to an earlier incarnation. A node in term 0 is new, and belongs to none yet. */
 export function isBefore(term: Term, incarnation: number): boolean {
   return term > 0 && incarnationOf(term) < incarnation;
 }

@@ -13,7 +13,7 @@ import type { Message } from './messages.ts';
 import type { LeaderState } from './role-state.ts';
 import { weakensRule } from './sites.ts';
 
-/** What a step may only move forward. */
+/** The values that a step may only increase. */
 export interface Before {
   readonly term: Term;
   readonly votedFor: NodeId | null;
@@ -43,7 +43,7 @@ export function assertAfterStep(
   }
 }
 
-/** N1. */
+/** Checks N1. */
 function assertTermAndVote(state: CoreState, before: Before): void {
   assert(state.term >= before.term, 'the term never decreases (N1)', () => before);
   if (state.term === before.term && before.votedFor !== null) {
@@ -51,7 +51,7 @@ function assertTermAndVote(state: CoreState, before: Before): void {
   }
 }
 
-/** N2, N4. Entries are checked one by one where they are appended: log-view.ts. */
+/** Checks N2 and N4. Entries are checked one by one where they are appended: log-view.ts. */
 function assertIndices(state: CoreState, before: Before): void {
   const { commitIndex, applyingIndex, appliedIndex, log } = state;
   const { durableIndex } = state.durability;
@@ -65,7 +65,7 @@ function assertIndices(state: CoreState, before: Before): void {
   assert(log.lastTerm <= state.term, 'no entry is newer than our term (N4)');
 }
 
-/** L1, L5, L7, and a leader only appends (I2). */
+/** Checks L1, L5, L7, and that a leader only appends (I2). */
 function assertLeader(state: CoreState, leader: LeaderState, before: Before): void {
   const { log, config } = state;
   assert(state.leader === config.self, 'a leader follows nobody');
@@ -87,8 +87,8 @@ function assertLeader(state: CoreState, leader: LeaderState, before: Before): vo
 }
 
 /**
- * L7, for changes of our own making. Inherited ones may be many: we may be far behind in what is
- * committed, and learn it only with the commit of our no-op. A lifting of the two-site rule may follow any.
+ * Checks L7 for the changes of our own term. Many inherited ones may look open, because our commit index
+ * may lag until our no-op commits. A lifting of the two-site rule may follow any change.
  */
 function assertOneChange({ memberships, commitIndex, log, term }: CoreState): void {
   const open = memberships
@@ -100,7 +100,7 @@ function assertOneChange({ memberships, commitIndex, log, term }: CoreState): vo
   assert(open.length <= 1, 'one change of membership at a time (L7)', () => ({ open }));
 }
 
-/** N5, N7. */
+/** Checks N5 and N7. */
 function assertMessage(state: CoreState, message: Message, acceptableIndex: LogIndex): void {
   const isPreVote = message.kind === 'preVoteRequest' || message.kind === 'preVoteReply';
   if (!isPreVote) assert(message.term === state.term, 'we speak in our term (N7)', () => message);

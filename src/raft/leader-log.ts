@@ -49,7 +49,7 @@ export function placeOwnEntry(
   return entry;
 }
 
-/** Puts a membership in force, here and now (Raft 6), and starts to bring it to everybody. */
+/** Puts a membership in force on this node at once (Raft 6), and starts to replicate it. */
 export function appendMembership(
   state: CoreState,
   leader: LeaderState,
@@ -62,7 +62,7 @@ export function appendMembership(
   return index;
 }
 
-/** Before the append, never after: what is in the log can only be waited for. */
+/** Call this before the append: once an entry is in the log, it cannot be refused. */
 export function hasRoomFor(
   state: CoreState,
   leader: LeaderState,

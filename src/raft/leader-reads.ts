@@ -1,4 +1,4 @@
-/** Reads on a leader: when they start, who confirms them (Raft thesis 6.4, read-rounds.ts). */
+/** Starts and confirms reads on a leader (Raft thesis 6.4, read-rounds.ts). */
 import type { CoreState } from './core-state.ts';
 import { agreedNumber } from './quorum.ts';
 import { sendHeartbeats } from './replication.ts';
@@ -28,7 +28,7 @@ export function startRead(state: CoreState, leader: LeaderState, tag: number): v
 }
 
 /**
- * After an answer, and at every tick: a membership that comes into force can complete a round without
+ * Runs after each answer, and at every tick: a membership that comes into force can complete a round without
  * any answer, when the remaining voters have already answered.
  */
 export function confirmReads(state: CoreState, leader: LeaderState): void {

@@ -5,7 +5,7 @@
  *   committed (Raft 5.4.2, 8).
  * - An entry is committed when it is of our term and durable on a majority, ourselves counted by our
  *   own disk like everybody else (L2, L3).
- * - Under the two-site rule it must also be durable in two sites. A leader that lacks only those goes on leading:
+ * - Under the two-site rule it must also be durable in two sites. A leader that lacks only a second site stays:
  *   nobody else could do better, and it takes a leader to lift the rule.
  * - A leader that has not heard a majority for an election timeout stops leading (CheckQuorum), and
  *   so does one that is heard but whose entries no majority takes over (L8).
@@ -200,8 +200,8 @@ function hearsMajority(state: CoreState, leader: LeaderState): boolean {
 }
 
 /**
- * Heartbeats are answered, and for long no majority has taken over what we appended: the way for large
- * messages is cut, or disks hang, ours counted like the others (L8, H27).
+ * Whether heartbeats are answered, but no majority has stored our entries for a long time. Either large
+ * messages do not get through, or disks hang. Our disk counts like the others (L8, H27).
  */
 function isStuck(state: CoreState, leader: LeaderState): boolean {
   const { nowTicks, log, durability } = state;

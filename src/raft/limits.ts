@@ -8,28 +8,28 @@ export const HEARTBEAT_TICKS = 3;
 export const ELECTION_TIMEOUT_TICKS_MIN = 20;
 /** 2 s: the spread keeps split votes rare (Raft 5.2, 9.3) and the write gap under 3 s. */
 export const ELECTION_TIMEOUT_TICKS_MAX = 40;
-/** The first election timeout after a start is so many times shorter: 250 to 500 ms. */
+/** The first election timeout after a start is shorter by this factor: 250 to 500 ms. */
 export const FIRST_TIMEOUT_DIVISOR = 4;
-/** 250 ms: a leader whose connection broke can be connected again, and heard. */
+/** 250 ms: enough to reconnect to a leader whose connection broke, and to hear from it. */
 export const RECONNECT_TICKS = 5;
-/** One append message. Larger ones delay the heartbeats behind them on the same stream. */
+/** The size of one append message. Larger ones delay the heartbeats behind them on the same stream. */
 export const APPEND_SIZE_BYTES_MAX = 1 * MIB;
-/** Per peer: bandwidth times delay of a fast link, and the most that a lost stream sends again. */
+/** The window per peer: the bandwidth-delay product of a fast link, and the most that is resent after a lost stream. */
 export const INFLIGHT_SIZE_BYTES_MAX = 16 * MIB;
-/** Per peer: bounds the bookkeeping when messages are small. */
+/** Messages in flight per peer. This bounds the bookkeeping when messages are small. */
 export const INFLIGHT_COUNT_MAX = 256;
-/** Memory for entries without an outcome. Above, proposals are refused before they are appended. */
+/** Memory for entries without an outcome. Above this, proposals are refused before they are appended. */
 export const UNCOMMITTED_SIZE_BYTES_MAX = 64 * MIB;
 /**
  * Core and store describe each entry of this much committed log in memory, and a start reads it. It equals a peer's
  * window, so a follower that keeps up needs no older entry.
  */
 export const RECENT_SIZE_BYTES = 16 * MIB;
-/** Leader with open entries and no commit for 3 s: its disk or its quorum's is stuck (L8, H11). */
+/** If a leader has open entries and no commit for 3 s, its disk or its quorum's is stuck (L8, H11). */
 export const PROGRESS_TIMEOUT_TICKS = 60;
 /** 3 s after a start: time for the members of a group that lost power together to come back. */
 export const EXTENT_POLL_TICKS = 60;
-/** A node that lags less catches up in some milliseconds, during which nobody can write. */
+/** A node that lags by less than this catches up in a few milliseconds, during which writes are paused. */
 export const HANDOVER_LAG_BYTES_MAX = 1 * MIB;
 /** 30 s of calm before leadership moves to a preferred node: a move costs a gap in the writes. */
 export const PREFERENCE_TICKS = 600;

@@ -1,11 +1,11 @@
 /**
  * The log as this replica holds it in memory: every entry it has appended, durable or not, above the
- * base. The base is the last entry of what a snapshot stands for: of it we know the term and where it
- * ends, of those before it nothing but that they were committed.
+ * base. The base is the last entry that a snapshot covers. We know its term and where it ends; about
+ * earlier entries we know only that they were committed.
  *
  *   base |---- old ----|---- recent ----| last
  *
- * Only recent entries have descriptors. Of an old one we know the term, and roughly where it ends (ADR-21).
+ * Only recent entries have descriptors. For an old one we know the term, and roughly where it ends (ADR-21).
  *
  * Invariants (N4, H16):
  * - Indices are contiguous from `baseIndex + 1`, terms do not decrease, from the base on.
@@ -40,10 +40,10 @@ export class LogView {
   #base: Landmark;
   /** The ends of the segments between the base and `#lastOld`, ascending. */
   #landmarks: Landmark[];
-  /** The base if no entry is old. */
+  /** The last old entry, or the base if no entry is old. */
   #lastOld: Landmark;
 
-  /** @param entries those after the outline */
+  /** @param entries the entries after the outline */
   constructor(
     segmentSizeBytes: number,
     base: SnapshotDesc,
@@ -65,7 +65,7 @@ export class LogView {
     return this.#base.index;
   }
 
-  /** Entries up to here have no descriptor in memory; at least the base. */
+  /** Entries up to this index have no descriptor in memory. It is never below the base. */
   get lastOldIndex(): LogIndex {
     return this.#lastOld.index;
   }
@@ -89,7 +89,7 @@ export class LogView {
     return { term: this.lastTerm, index: this.lastIndex };
   }
 
-  /** One past the last byte of the last entry; of the base for an empty log. */
+  /** One past the last byte of the last entry, or of the base if the log is empty. */
   get endOffset(): PhysicalOffset {
     return this.endOffsetOf(this.lastIndex);
   }
@@ -151,7 +151,7 @@ export class LogView {
     if (last !== this.#lastOld) this.#dropDescriptors(last);
   }
 
-  /** Replaces the whole log, what lies above the new base as well. */
+  /** Replaces the whole log, including the entries above the new base. */
   resetTo(base: SnapshotDesc): void {
     this.#base = { index: base.last.index, end: base.endOffset };
     this.#landmarks = [];
@@ -195,7 +195,7 @@ export class LogView {
     return PhysicalOffset(left.end + Math.floor(share * (right.end - left.end)));
   }
 
-  /** What the entry counts in a window of entries without an outcome: a filler is never proposed. */
+  /** The entry's size in the window of entries without an outcome. A filler is never proposed, so it does not count. */
   proposedSizeBytesOf(index: LogIndex): number {
     const row = rowOf(index);
     return this.#columns.isFillerAt(row) ? 0 : this.#columns.sizeBytesAt(row);

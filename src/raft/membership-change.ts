@@ -30,7 +30,7 @@ import {
   withPolicy,
 } from './sites.ts';
 
-/** Bounds a node id, an address and a store id each: what is in every config entry stays small. */
+/** The longest node id, address or store id. Every config entry holds them, so they must stay small. */
 export const MEMBER_TEXT_LENGTH_MAX = 256;
 
 export type StepsOutcome =
@@ -85,8 +85,8 @@ export function leaveJoint(membership: Membership): Membership {
 }
 
 /**
- * What is wrong with a membership, as a clause for people; null: nothing. For everything that comes
- * from a disk or a peer: a damaged or foreign membership must not get a say in who leads.
+ * What is wrong with a membership, as a clause for people; null: nothing. Call it for every membership
+ * from a disk or a peer: a damaged or foreign one must not influence who leads.
  */
 export function problemOf(membership: Membership): string | null {
   return (
@@ -345,7 +345,7 @@ function subjectOf(step: MembershipStep): string {
   return 'member' in step ? step.member.nodeId : step.nodeId;
 }
 
-/** One step for each subject, except that a node whose role changes may be described too. */
+/** A change may have one step for each subject, except that a node whose role changes may also be described. */
 function collide(a: MembershipStep, b: MembershipStep): boolean {
   const kinds = [a.kind, b.kind];
   const changesRole = kinds.includes('promote') || kinds.includes('demote');

@@ -1,5 +1,5 @@
 /**
- * The memberships that the log says, in its order. The last one is in force, committed or not (G1,
+ * The memberships in the log, in log order. The last one is in force, committed or not (G1,
  * Raft 6), and when the log is cut the one before is in force again.
  *
  * Invariants: indices ascend strictly from the base on; every membership is sound (`problemOf`).
@@ -15,7 +15,7 @@ const NONE: readonly LoggedMembership[] = [];
 
 export class MembershipLog {
   #base: LoggedMembership;
-  /** Ascending by index, all above the base. */
+  /** The memberships above the base, ascending by index. */
   #logged: LoggedMembership[] = [];
 
   constructor(base: LoggedMembership, logged: readonly LoggedMembership[]) {
@@ -24,7 +24,7 @@ export class MembershipLog {
     for (const one of logged) this.append(one);
   }
 
-  /** In force now. */
+  /** The membership in force now. */
   get current(): LoggedMembership {
     return this.#logged.at(-1) ?? this.#base;
   }
@@ -38,7 +38,7 @@ export class MembershipLog {
     this.#logged.push(logged);
   }
 
-  /** Drops those at `index` and above, never the base. @returns whether another one is in force now. */
+  /** Drops the memberships from `index` on, but never the base. @returns whether another one is in force now. */
   truncateFrom(index: LogIndex): boolean {
     const keptCount = this.#countBelow(index);
     if (keptCount === this.#logged.length) return false;
@@ -61,17 +61,17 @@ export class MembershipLog {
     this.#logged = [];
   }
 
-  /** What the config entries of the log from `from` through `to` say. */
+  /** The memberships in the config entries from `from` through `to`. */
   between(from: LogIndex, to: LogIndex): readonly LoggedMembership[] {
     const last = this.#logged.at(-1);
-    // Asked for every append message, which hardly ever carries one: stays free of a search.
+    // This runs for every append message, which rarely carries a membership, so avoid the search.
     if (last === undefined || last.index < from) return NONE;
     const begin = this.#countBelow(from);
     const end = this.#countThrough(to);
     return begin < end ? this.#logged.slice(begin, end) : NONE;
   }
 
-  /** In force when the log ended at `index`. */
+  /** The membership that was in force when the log ended at `index`. */
   at(index: LogIndex): LoggedMembership {
     assert(index >= this.#base.index, 'what was in force before the base is forgotten', () => ({
       index,
@@ -81,7 +81,7 @@ export class MembershipLog {
     return count === 0 ? this.#base : this.#logged[count - 1]!; // at most all
   }
 
-  /** How many logged ones are below `index`; those asked for are mostly near the end. */
+  /** Counts the logged memberships below `index`, searching from the end, where `index` usually lies. */
   #countBelow(index: LogIndex): number {
     let count = this.#logged.length;
     while (count > 0 && this.#logged[count - 1]!.index >= index) count -= 1; // in range

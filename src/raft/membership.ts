@@ -18,7 +18,7 @@ export interface Member {
   readonly storeUuid: string | null;
   /** `host:port` of its peer service; the core never looks at it. */
   readonly raftAddress: string;
-  /** Higher is preferred as leader, by transfer only, never in a vote. */
+  /** A member with a higher priority is preferred as leader. This affects only transfers, never votes. */
   readonly priority: number;
   readonly region?: string;
   readonly zone?: string;
@@ -33,7 +33,7 @@ export interface SitePolicy {
   readonly survives?: 'node' | SiteKind;
   /** An entry commits when a majority has it, and voters in two such sites do. */
   readonly commitsInTwo?: SiteKind;
-  /** Where the leader should be, best first. */
+  /** The zones where the leader should be, best first. */
   readonly leaderZones?: readonly string[];
   readonly standbyLagMaxMessages?: number;
   /** The lifting of `commitsInTwo`. It is recorded here because no other entry can commit before the lifting. */
@@ -43,11 +43,11 @@ export interface SitePolicy {
 /** The newest forced failover of the group (incarnation.ts). */
 export interface Incarnation {
   readonly number: number;
-  /** Random: names the failover. */
+  /** A random id that names the failover. */
   readonly id: string;
-  /** The last entry that was kept of the history before. */
+  /** The last entry that was kept from the previous history. */
   readonly forkIndex: LogIndex;
-  /** Recorded here because the policy that it follows from is dropped by the same entry. */
+  /** The loss is recorded here because the same entry drops the policy that it follows from. */
   readonly loss?: StatedLoss;
 }
 
@@ -59,7 +59,7 @@ export interface StatedLoss {
 }
 
 export interface Membership {
-  /** Everybody named in the sets below, in ascending order of ids. */
+  /** Every node named in the sets below, in ascending order of ids. */
   readonly members: readonly Member[];
   readonly voters: readonly NodeId[];
   /** The voters before a change that is under way (joint consensus); else empty. */
@@ -84,7 +84,7 @@ export type MembershipStep =
   /** A voter becomes a learner. */
   | { readonly kind: 'demote'; readonly nodeId: NodeId }
   | { readonly kind: 'remove'; readonly nodeId: NodeId }
-  /** Replaces all that is said about a member; a pinned store stays. It may accompany `promote` or `demote`. */
+  /** Replaces a member's description, except for a pinned store. The step may accompany `promote` or `demote`. */
   | { readonly kind: 'describe'; readonly member: Member }
   /** Replaces the whole policy; an empty one removes it. */
   | { readonly kind: 'setPolicy'; readonly policy: SitePolicy };
@@ -127,7 +127,7 @@ export function isStandby(membership: Membership, nodeId: NodeId): boolean {
   return membership.members.some((member) => member.nodeId === nodeId && member.isStandby);
 }
 
-/** A group as it is founded: everybody votes, nobody is pinned. */
+/** The membership of a new group: every member votes, and no store is pinned. */
 export function bootstrapMembership(
   members: readonly Pick<Member, 'nodeId' | 'raftAddress'>[],
 ): Membership {

@@ -16,7 +16,7 @@ export type Message =
   | HeartbeatReply
   | CampaignNow;
 
-/** Would you vote for me in `term`? Changes nothing durable at the receiver (Raft thesis 9.6). */
+/** Asks whether the receiver would vote for the sender in `term`. It changes nothing durable (Raft thesis 9.6). */
 export interface PreVoteRequest {
   readonly kind: 'preVoteRequest';
   /** The term the sender would campaign in: its own plus one. */
@@ -29,7 +29,7 @@ export interface PreVoteReply {
   /** Granted: the requested term, echoed. Refused: the receiver's own term. */
   readonly term: Term;
   readonly granted: boolean;
-  /** End of the receiver's log: what a candidate compares itself with after a restart of all. */
+  /** The end of the receiver's log. A candidate compares its own with it after the whole group has restarted. */
   readonly last: EntryId;
   /** The receiver cut bytes of unknown fate from its log when it started (log-extent poll). */
   readonly hasTornTail: boolean;
@@ -39,11 +39,11 @@ export interface VoteRequest {
   readonly kind: 'voteRequest';
   readonly term: Term;
   readonly last: EntryId;
-  /** The leader itself asked for this campaign: that it is alive is no reason to refuse. */
+  /** The leader itself asked for this campaign, so a live leader is no reason to refuse. */
   readonly isTransfer: boolean;
 }
 
-/** Leaves a node only after (term, vote) is durable there. */
+/** The reply is sent only after the sender's term and vote are durable. */
 export interface VoteReply {
   readonly kind: 'voteReply';
   readonly term: Term;
@@ -56,7 +56,7 @@ export interface AppendRequest {
   readonly term: Term;
   readonly prev: EntryId;
   readonly entries: readonly EntryDesc[];
-  /** What the config entries among `entries` say. On the wire this is their payload. */
+  /** The memberships in the config entries among `entries`. On the wire this is their payload. */
   readonly memberships: readonly LoggedMembership[];
   readonly commitIndex: LogIndex;
 }
@@ -78,8 +78,8 @@ export interface AppendRejected {
 }
 
 /**
- * Replaces a log that ends before the leader's begins. Reaches the core when the files of the
- * snapshot are verified and staged; until the persist is done nothing of them counts (H18).
+ * Replaces a log that ends before the leader's begins. The message reaches the core when the
+ * snapshot's files are verified and staged. They count only once the persist is done (H18).
  */
 export interface InstallSnapshot {
   readonly kind: 'installSnapshot';

@@ -1,5 +1,5 @@
 /**
- * Collects what one step wants done. At most one write leaves a step, so that a term, a cut, the
+ * Collects the output of one step. At most one write leaves a step, so that a term, a cut, the
  * entries after it and the replies that wait for all of them are one unit on disk.
  *
  * Not here: whether a promise is already kept, and the order of the effects (core-state.ts).
@@ -16,7 +16,7 @@ export type Notice = Exclude<Effect, { kind: 'persist' | 'send' | 'apply' | 'rol
 
 /** A message that says something about our disk, and may leave only once that is true. */
 export interface DurablePromise extends Envelope {
-  /** The log up to here, and the hard state as it was when the message was made. */
+  /** The log must be durable up to here, as must the hard state at the time the message was made. */
   readonly durableThrough: LogIndex;
 }
 
@@ -39,7 +39,7 @@ export class Outbox {
     this.#output.notices.push(notice);
   }
 
-  /** At once: the message promises nothing about our disk. */
+  /** Sends at once, because the message promises nothing about our disk. */
   send(to: NodeId, message: Message): void {
     this.#output.sends.push({ to, message });
   }
@@ -58,7 +58,7 @@ export class Outbox {
     this.#output.truncateFrom = truncateFrom;
   }
 
-  /** @param keptThrough what of the old log may still be counted on until the write is done */
+  /** @param keptThrough the last entry of the old log that still counts until the write is done */
   writeSnapshot(snapshot: SnapshotDesc, keptThrough: LogIndex): void {
     assert(this.#output.entries.length === 0, 'a snapshot comes before the entries after it');
     this.#output.snapshot = snapshot;

@@ -7,7 +7,7 @@ import { isStandby, isVoter } from './membership.ts';
 import { Progress } from './progress.ts';
 import type { LeaderState } from './role-state.ts';
 
-/** For the start of a leadership. */
+/** Creates the progress of each peer at the start of a leadership. */
 export function peersOf(state: CoreState): Map<NodeId, Progress> {
   return new Map(otherMembers(state).map((peer) => [peer, newProgress(state, peer)]));
 }
@@ -62,7 +62,7 @@ function newProgress(state: CoreState, peer: NodeId): Progress {
   const limits = {
     inflightCountMax: config.inflightCountMax,
     inflightSizeBytesMax: config.inflightSizeBytesMax,
-    /** Must exceed the round trip, or a whole window is sent again while it is still on its way. */
+    /** The patience must exceed the round trip, or a whole window is sent again while it is still in flight. */
     get patienceTicks() {
       return isFar(state, peer) ? config.electionTimeoutTicksMin : config.heartbeatTicks;
     },

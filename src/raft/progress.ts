@@ -8,8 +8,8 @@
  * time. `replicating`: the last message was accepted: send ahead, inside the window. `snapshot`: what
  * the peer needs is gone from our log; the driver brings it a snapshot, and nothing else is sent.
  *
- * Into `snapshot` from both others when the log is compacted past `next`; out of it to `replicating` by
- * an acceptance that lets the log go on, to `probing` when the snapshot failed or seems lost.
+ * A peer enters `snapshot` from either state when the log is compacted past `next`. It leaves for
+ * `replicating` on an acceptance that lets the log go on, or for `probing` if the snapshot failed or seems lost.
  *
  * Invariants (L1, L5): match < next; match only grows, except when the peer has provably lost log;
  * messages in flight never exceed the window, a single larger one excepted; none are in flight in
@@ -25,13 +25,13 @@ import type { ProgressState } from './core-types.ts';
 export interface ProgressLimits {
   readonly inflightCountMax: number;
   readonly inflightSizeBytesMax: number;
-  /** A message is given this long before its silence means anything. */
+  /** A message without an answer may count as lost only after this long. */
   readonly patienceTicks: number;
-  /** The same for a snapshot that was sent: it has to be installed before it is accepted. */
+  /** The patience for a snapshot that was sent, which must be installed before it is accepted. */
   readonly snapshotPatienceTicks: number;
   /** A peer that reports less than it acknowledged, for this long, has lost log. */
   readonly lostLogTicks: number;
-  /** A peer that was heard so recently is active. */
+  /** A peer that was heard within this time is active. */
   readonly activeTicks: number;
 }
 
@@ -71,7 +71,7 @@ export class Progress {
   #progressAtTicks: number;
   #movedAtTicks: number;
   #shortReports: ShortReports | null = null;
-  /** Not null only in state `snapshot`, when the peer has been told to install it. */
+  /** Set only in state `snapshot`, once the peer has been told to install the snapshot. */
   #sentSnapshot: SentSnapshot | null = null;
   /** Nothing is sent until the peer's next report. */
   #isHeldBack = false;
@@ -112,7 +112,7 @@ export class Progress {
     return this.#heardAtTicks;
   }
 
-  /** What the peer last said. */
+  /** Whether the peer last reported a stalled disk. */
   get isDiskStalled(): boolean {
     return this.#isDiskStalled;
   }
@@ -133,8 +133,8 @@ export class Progress {
   }
 
   /**
-   * Has everything, is on its way there, or waits for a snapshot: what a leader needs of a majority
-   * to be of use (L8). Heartbeats alone prove none of it.
+   * Whether the peer has everything, is catching up, or waits for a snapshot. A leader needs this of a
+   * majority to be useful (L8). Heartbeats alone prove none of it.
    */
   isMoving(nowTicks: number, timeoutTicks: number): boolean {
     return this.#state === 'snapshot' || nowTicks - this.#movedAtTicks < timeoutTicks;
@@ -155,7 +155,7 @@ export class Progress {
     this.#confirmedRound = Math.max(this.#confirmedRound, round);
   }
 
-  /** Bytes that the next message may carry; null when none may be sent now, nor a snapshot. */
+  /** Bytes that the next message may carry; null if neither a message nor a snapshot may be sent now. */
   roomSizeBytes(): number | null {
     if (this.#state === 'snapshot' || this.#isHeldBack) return null;
     const count = this.#inflight.length;
@@ -227,7 +227,7 @@ export class Progress {
     this.#isHeldBack = false;
     if (this.#state === 'snapshot') return this.#assessSnapshot(report, nowTicks);
     if (this.#isLogLost(report, nowTicks)) {
-      // Nor is what it still has known to be ours: an older image may end in entries long replaced.
+      // The peer's remaining log may not match ours either: an older image may end in entries long replaced.
       this.#matchIndex = LogIndex(0);
       this.#shortReports = null;
       this.becomeProbing(advance(report.durableIndex, 1));
@@ -243,17 +243,17 @@ export class Progress {
     return 'lostMessage';
   }
 
-  /** The peer needs an entry that is gone. Comes with one `sendSnapshot`; it is sent nothing else. */
+  /** The peer needs an entry that is gone. The caller emits one `sendSnapshot`, and the peer is sent nothing else. */
   becomeSnapshot(): void {
     assert(this.roomSizeBytes() !== null, 'a snapshot is sent only when a message could be');
     this.#clearInflight();
-    // The snapshot makes good what was lost below our base; and while it is being installed the peer
+    // The snapshot replaces what was lost below our base, and while it is being installed the peer
     // reports less than it acknowledged.
     this.#shortReports = null;
     this.#state = 'snapshot';
   }
 
-  /** Ignored when the peer came to need no snapshot while the files were on their way. */
+  /** Does nothing if the peer stopped needing a snapshot while the files were in transit. */
   onSnapshotSent(index: LogIndex, nowTicks: number): void {
     if (this.#state !== 'snapshot') return;
     if (index <= this.#matchIndex) {
@@ -265,7 +265,7 @@ export class Progress {
   }
 
   /**
-   * Held back until the peer reports, because the next thing to send is the same snapshot: a peer that
+   * Sending pauses until the peer reports, because the next thing to send is the same snapshot: a peer that
    * cannot take it costs one attempt per heartbeat, and a peer that is away costs none.
    */
   onSnapshotFailed(): void {
@@ -294,7 +294,7 @@ export class Progress {
     this.#nextIndex = LogIndex(Math.max(this.#matchIndex + 1, nextIndex));
   }
 
-  /** The peer has what the driver brought, or got by older messages to where our log begins. */
+  /** Whether the peer has the snapshot that was sent, or has reached the start of our log through older messages. */
   #endsSnapshot(matchIndex: LogIndex, firstIndex: LogIndex): boolean {
     const sent = this.#sentSnapshot;
     return matchIndex + 1 >= firstIndex || (sent !== null && matchIndex >= sent.index);
@@ -332,7 +332,7 @@ export class Progress {
   }
 }
 
-/** It has arrived and is not durable. */
+/** Whether the last entry sent has reached the peer, but is not durable there. */
 function isSlowDisk(report: LogReport, lastIndexSent: LogIndex): boolean {
   return report.lastIndex >= lastIndexSent && report.durableIndex < lastIndexSent;
 }

@@ -18,7 +18,7 @@ export class ProposalTags {
   #term = Term(0);
   #commitIndex = LogIndex(0);
 
-  /** A new leadership: what the one before left open stays unknown for ever. */
+  /** Begins a new leadership. Outcomes that the previous one left open stay unknown. */
   begin(term: Term, commitIndex: LogIndex): void {
     assert(term > this.#term, 'each leadership has its own term', () => ({ term }));
     this.#open = [];
@@ -40,8 +40,8 @@ export class ProposalTags {
   }
 
   /**
-   * Terms do not fall along a log: behind a committed entry of a later term none of ours can follow,
-   * so those that would lie there are settled as well.
+   * Terms never decrease along a log, so no entry of ours can follow a committed entry of a later term.
+   * Proposals at those indexes are therefore settled as well.
    *
    * @returns the tags that can never be committed, now that the log is committed so far
    */

@@ -21,7 +21,7 @@ export function agreedIndex(sets: DecidingSets, reachedOf: (id: NodeId) => LogIn
   return agreedNumber(sets, reachedOf);
 }
 
-/** The same for any number that only grows, such as the round of an answer. */
+/** Does the same as `agreedIndex` for any number that only grows, such as the round of an answer. */
 export function agreedNumber<N extends number>(sets: DecidingSets, numberOf: (id: NodeId) => N): N {
   assert(sets.length > 0, 'somebody decides');
   let agreed = agreedInSet(sets[0]!, numberOf); // the first of at least one
@@ -31,7 +31,7 @@ export function agreedNumber<N extends number>(sets: DecidingSets, numberOf: (id
   return agreed;
 }
 
-/** `won`: by every set. `lost`: the missing answers cannot turn the result of some set any more. */
+/** `won`: every set has a majority. `lost`: some set cannot reach one, whatever the missing answers are. */
 export function voteOutcome(sets: DecidingSets, votes: ReadonlyMap<NodeId, boolean>): VoteOutcome {
   assert(sets.length > 0, 'somebody decides');
   let outcome: VoteOutcome = 'won';

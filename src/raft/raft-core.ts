@@ -115,7 +115,7 @@ export class RaftCore {
     return { index, term, fillerSizeBytes, physicalOffset };
   }
 
-  // Parts of the status that are asked for in every turn: the whole of it is made anew for each call.
+  // These getters serve the fields that every turn reads, because the whole status is rebuilt on each call.
 
   get term(): Term {
     return this.#state.term;
@@ -182,7 +182,7 @@ export class RaftCore {
     return this.#state.log.termAt(index);
   }
 
-  /** In force when the log ended at `index`; requires an index of the log, or the base. */
+  /** The membership in force when the log ended at `index`. Requires an index of the log, or the base. */
   membershipAt(index: LogIndex): LoggedMembership {
     return this.#state.memberships.at(index);
   }
@@ -262,7 +262,7 @@ export class RaftCore {
   #onDiskHealth(isStalled: boolean): void {
     const state = this.#state;
     state.isDiskStalled = isStalled;
-    // A candidate as well: it must not win on the strength of the very write that was stuck.
+    // A candidate steps down too: it must not win through the very write that was stuck.
     const isAmbitious = isStalled && state.role.kind !== 'follower';
     if (isAmbitious && state.rules.stalledLeaderStepsDown()) {
       becomeFollower(state, state.term, null);
@@ -355,7 +355,7 @@ export class RaftCore {
     }
   }
 
-  /** One alarm per stranger. It is answered: it may be ahead of us in the memberships (Raft 6). */
+  /** Raises one alarm per stranger. The stranger is still answered, because it may know a newer membership (Raft 6). */
   #onStranger(from: NodeId, message: Message): void {
     assert(from !== this.#state.self, 'the sender is another node', () => message);
     if (this.#strangers.has(from) || this.#strangers.size >= STRANGERS_REMEMBERED_MAX) return;

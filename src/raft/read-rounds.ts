@@ -26,9 +26,9 @@ export type ConfirmedRead = Pick<WaitingRead, 'tag' | 'index'>;
 
 export class ReadRounds {
   readonly #rules: SafetyRules;
-  /** Arrived before the leader had committed in its own term: it does not know its commit index. */
+  /** Reads that arrived before the leader had committed in its own term, and so did not know its commit index. */
   #early: number[] = [];
-  /** Ascending by round. */
+  /** The waiting reads, ascending by round. */
   #waiting: WaitingRead[] = [];
   #round = 0;
 
@@ -61,7 +61,7 @@ export class ReadRounds {
     return early;
   }
 
-  /** @returns whether a new round began: it must be asked at once. */
+  /** @returns whether a new round began, whose heartbeats must be sent at once. */
   add(tag: number, index: LogIndex): boolean {
     assert(!this.isFull, 'waiting reads are bounded');
     const isUnderWay = this.#waiting[0]?.round === this.#round;

@@ -62,7 +62,7 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
     return;
   }
   const problems = [...blockers, ...fitnessProblems(state, role, input.steps, membership)];
-  // A lifting needs no room, which may be taken by entries that only it can commit. At most two follow each other.
+  // A lifting needs no room, which may be full of entries that cannot commit without it. At most two follow each other.
   const { payloadSizeBytes } = state.config.describeMembership(membership);
   if (lifting === null && !hasRoomFor(state, role, payloadSizeBytes))
     problems.push({ kind: 'noRoom' });
@@ -75,7 +75,7 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
   state.outbox.notify({ kind: 'changeResult', tag, result: 'accepted', index, term: state.term });
 }
 
-/** After a commit: ends a joint phase, and with it, perhaps, our own leadership. */
+/** Runs after a commit. It ends a joint phase, which may also end our own leadership. */
 export function settleMembership(state: CoreState, leader: LeaderState): void {
   const { index, membership } = state.membership;
   if (index > state.commitIndex) return;
@@ -127,7 +127,7 @@ function situationProblems(
   return problems;
 }
 
-/** Would the group still work afterwards? */
+/** Checks that the group would still work after the change. */
 function fitnessProblems(
   state: CoreState,
   leader: LeaderState,

@@ -31,12 +31,12 @@ export function sendAppends(state: CoreState, to: NodeId, progress: Progress): v
   }
 }
 
-/** Old entries are committed, so an answer is never wrong; at worst the peer needs others by now. */
+/** Old entries are committed, so what was read is never wrong. At worst the peer now needs other entries. */
 export function onEntriesRead(state: CoreState, to: NodeId, read: readonly EntryDesc[]): void {
   const progress = state.role.kind === 'leader' ? state.role.peers.get(to) : undefined;
   if (progress === undefined) return;
   progress.isReading = false;
-  // After a failed read, or one that finds no room, the peer's next answer asks again.
+  // If the read failed or the window has no room, the peer's next answer starts another read.
   if (read[0] === undefined) return;
   if (read[0].index === progress.nextIndex && !sendOneAppend(state, to, progress, read)) return;
   sendAppends(state, to, progress);

@@ -8,7 +8,7 @@ import type { LeaderState } from './role-state.ts';
 /** @param leader who leads `term`, null when that is not known yet */
 export function becomeFollower(state: CoreState, term: Term, leader: NodeId | null): void {
   assert(term >= state.term, 'terms grow', () => ({ term, current: state.term }));
-  // Learning who leads counts: the short timeout of a start must not outlive the first heartbeat.
+  // A new leader counts as a change: the short timeout after a start must end with the first heartbeat.
   const isChange = term > state.term || state.role.kind !== 'follower' || state.leader !== leader;
   if (state.role.kind === 'leader') resign(state, state.role);
   if (term > state.term) state.enterTerm(term, null);

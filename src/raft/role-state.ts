@@ -1,4 +1,4 @@
-/** What a replica keeps in each role, and forgets with it. */
+/** The state that a replica keeps in each role, and drops when the role ends. */
 import type { LogIndex, NodeId } from '../base/units.ts';
 import type { EntryId } from './entry.ts';
 import type { Progress } from './progress.ts';
@@ -13,7 +13,7 @@ export type RoleState =
 export interface PreCandidateState {
   readonly kind: 'preCandidate';
   readonly votes: Map<NodeId, boolean>;
-  /** The longest log among those who answered, ours included. */
+  /** The longest log among the nodes that answered, ours included. */
   longest: EntryId;
   /** Some node, perhaps this one, had a torn tail after the last power cut. */
   hasSeenTornTail: boolean;
@@ -30,20 +30,20 @@ export interface LeaderState {
    * that the window also bounds what a slow disk of our own leaves behind a fast majority.
    */
   openSizeBytes: number;
-  /** Our own durable index at the last tick, and when it last moved or had nowhere to go. */
+  /** Our own durable index at the last tick, and when it last advanced or equalled the last index. */
   durableSeen: LogIndex;
   durableMovedAtTicks: number;
   handover: Handover | null;
-  /** Since when nothing has been wrong in the group. */
+  /** The tick since which the group has been healthy. */
   wellSinceTicks: number;
   /** As of the last tick: the voters that take our entries are too few for the two-site rule. */
   isSecondSiteMissing: boolean;
 }
 
-/** Leadership on its way to another node: proposals are refused until it is there or given up. */
+/** A transfer of leadership in progress. Proposals are refused until it completes or is aborted. */
 export interface Handover {
   readonly to: NodeId;
-  /** null: the leader began it itself, and no caller waits for the outcome. */
+  /** null if the leader began the transfer itself, so no caller waits for the outcome. */
   readonly tag: number | null;
   readonly startedAtTicks: number;
   /** The target has everything and was told to campaign. */

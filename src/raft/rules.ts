@@ -14,14 +14,14 @@ export interface SafetyRules {
 
   /** May a leader of `currentTerm` commit an entry of `entryTerm` by counting copies (Raft 5.4.2)? */
   mayCommitByCounting(entryTerm: Term, currentTerm: Term): boolean;
-  /** Does what we have at the place before a message's entries equal what the leader has (5.3)? */
+  /** Does our entry just before a message's entries match the leader's (5.3)? */
   matchesPrev(ours: TermLookup, theirs: Term): boolean;
   /**
    * The first index to cut before `incoming` is appended, null for no cut. `incoming` follows an
    * entry that is known to match. A cut needs a proven conflict (Raft 5.3, hazard H13).
    */
   cutFrom(log: LogTerms, incoming: readonly EntryDesc[]): LogIndex | null;
-  /** What a follower may take for committed after a message that verified up to `verifiedIndex` (H12). */
+  /** The commit index that a follower may adopt after a message that verified its log up to `verifiedIndex` (H12). */
   followerCommit(leaderCommit: LogIndex, verifiedIndex: LogIndex, lastIndex: LogIndex): LogIndex;
   /** May a snapshot that ends here replace the log (H18)? */
   snapshotReplacesLog(snapshotIndex: LogIndex, commitIndex: LogIndex): boolean;
@@ -60,7 +60,7 @@ export interface SafetyRules {
   // Sites (ADR-26).
 
   /**
-   * Whose two-site rule decides whether an entry commits: that of the membership at the entry, not that of the
+   * The membership whose two-site rule decides whether an entry commits: the one at the entry, not the
    * newest. A lifting may still be cut from the log, so it counts only for the entries that commit with it.
    */
   siteRuleOf(atEntry: Membership, newest: Membership): Membership;

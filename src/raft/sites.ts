@@ -66,7 +66,7 @@ export function weakensRule(current?: SitePolicy, next?: SitePolicy): boolean {
   return strengthOf(next?.commitsInTwo) < strengthOf(current?.commitsInTwo);
 }
 
-/** A policy has one form: what says nothing is left out, and so is a policy that says nothing. */
+/** Normalizes the policy: fields without effect are left out, and so is an empty policy. */
 export function withPolicy(membership: Membership, asked: SitePolicy): Membership {
   const { policy: _, ...rest } = membership;
   const { survives, commitsInTwo, leaderZones = [], standbyLagMaxMessages, lifted } = asked;
@@ -83,8 +83,8 @@ export function withPolicy(membership: Membership, asked: SitePolicy): Membershi
 }
 
 /**
- * For a group that is restored or recovered with other members. What it must survive and where it leads are aims that
- * `check` reports. The other rules would stop its writes until it has a second site again.
+ * Keeps only the aims of a policy, for a group that is restored or recovered with other members. The aims, which `check`
+ * reports, are what it must survive and where it leads. The other rules would stop its writes until it has a second site.
  */
 export function withAims(membership: Membership, before: SitePolicy = {}): Membership {
   const { commitsInTwo: _, standbyLagMaxMessages: __, lifted: ___, ...aims } = before;
@@ -122,7 +122,7 @@ export function problemOfPolicy(policy: SitePolicy): string | null {
   return leaderZones.map((zone) => problemOfName('zone', zone)).find((it) => it !== null) ?? null;
 }
 
-/** Such a group could never commit. */
+/** Describes the problem if the voters cannot satisfy the two-site rule. Such a group could never commit. */
 export function problemOfRule(membership: Membership): string | null {
   if (holdsTwoSites(membership, () => true)) return null;
   const kind = membership.policy?.commitsInTwo;

@@ -12,7 +12,7 @@ interface TermRun {
 }
 
 export class TermRuns {
-  /** Ascending in both fields. The first run starts at the base, which is known but not an entry. */
+  /** The runs ascend in both fields. The first starts at the base, which is known but not an entry. */
   readonly #runs: TermRun[];
 
   constructor(base: EntryId) {
@@ -65,7 +65,7 @@ export class TermRuns {
     return LogIndex(Math.min(bound, next.start - 1));
   }
 
-  /** Position of the last run for which `holds`: true for the first, and after a false never true. */
+  /** Position of the last run that satisfies `holds`, which must be true for the first run and stay false once false. */
   #runWhere(holds: (run: TermRun) => boolean): number {
     let low = 0;
     let high = this.#runs.length - 1;

@@ -32,7 +32,7 @@ export function onPreVoteRequest(state: CoreState, from: NodeId, request: PreVot
 export function onVoteRequest(state: CoreState, from: NodeId, request: VoteRequest): void {
   // Not even the term is taken over: a removed or isolated node must not unseat a live leader.
   if (!request.isTransfer && !mayDisturb(state, from)) return;
-  // The promise could not be written, and a candidate should not wait for it (H11).
+  // The vote could not be written, and a candidate should not wait for it (H11).
   if (state.isDiskStalled) return;
   const isUpToDate = state.isUpToDate(request.last);
   // Adopt the term before comparing logs. In the other order two nodes can block each other for ever (dledger #325).

@@ -39,9 +39,9 @@ export class ApplyLoop {
   #committed: LogIndex;
   /** Entries are applied up to here. */
   #target: LogIndex;
-  /** Received since the target was last raised. */
+  /** Bytes received since the target was last raised. */
   #deferredSizeBytes = 0;
-  /** Read from disk, not applied yet. */
+  /** Entries read from disk, but not applied yet. */
   #fetched: readonly StoredEntry[] = [];
   #reading: Promise<void> | null = null;
   #yield: Timer | null = null;
@@ -52,7 +52,7 @@ export class ApplyLoop {
   #waitsForFlush = false;
   /** The next batch is full or old enough, and is flushed as soon as the previous commit ends. */
   #isFlushDue = false;
-  /** Applied since the last flush began. */
+  /** The amount applied since the last flush began. */
   readonly #batch = { entries: 0, sizeBytes: 0 };
   #closed = false;
 
@@ -167,7 +167,7 @@ export class ApplyLoop {
     this.#reading = log
       .readEntries(from, this.#target, APPLY_READ_SIZE_BYTES_MAX)
       .catch((error: unknown): readonly StoredEntry[] => {
-        // A snapshot may replace them all, though, and then they are not needed.
+        // A snapshot may replace these entries, though, and then they are not needed.
         if (error instanceof EntriesGone || isBehindLog(this.#options)) return [];
         throw error;
       })

@@ -24,7 +24,7 @@ export interface BuildingOptions {
 
 export class Building {
   readonly #options: BuildingOptions;
-  /** What each peer has said since this node last began to lead. */
+  /** Whether each peer has reported that it is building, since this node last became leader. */
   readonly #peers = new Map<NodeId, boolean>();
   /** A node that starts far behind is building at once. */
   #closeAtMs = Number.NEGATIVE_INFINITY;
@@ -34,14 +34,14 @@ export class Building {
     this.onTick();
   }
 
-  /** A busy node is often far behind for a moment, which does not count. */
+  /** Whether this node is building. A busy node is often far behind for a moment, which does not count. */
   get isOwn(): boolean {
     if (isBehindLog(this.#options)) return true;
     const sinceMs = this.#options.clock.monotonicMs() - this.#closeAtMs;
     return sinceMs >= BACKLOG_AGE_MS_MIN && this.#isFarBehind;
   }
 
-  /** Leader only. A version before 0.4.0 never says so. */
+  /** Leader only: whether the peer is building. Versions before 0.4.0 never report it. */
   isPeer(nodeId: NodeId): boolean {
     return this.#peers.get(nodeId) === true;
   }

@@ -21,11 +21,11 @@ import { holdsMajority } from '../raft/quorum.ts';
 import { holdsTwoSites } from '../raft/sites.ts';
 
 export const CATCH_UP_PACE = {
-  /** Long enough for many proposals, and for a change of the rate to show. */
+  /** A round is long enough for many proposals, and for a change of the rate to show. */
   roundMs: 200,
   /** A group without a proposal for this long has no live sends. */
   idleMs: 1_000,
-  /** The same while a proposal is open. By then it has been lost with the leadership. */
+  /** Replaces `idleMs` while a proposal is open. After this long, the proposal has been lost with the leadership. */
   openMsMax: 5_000,
   /** Latency is harmed above `baseline * harmFactor + harmSlackMs`. The slack covers the noise of a fast disk. */
   harmFactor: 1.5,
@@ -43,11 +43,11 @@ export const CATCH_UP_PACE = {
   baselineWeight: 1 / 3,
   /** Live load changes, so the baseline is measured again after this long. That takes 4 % of the time. */
   baselineAgeMsMax: 20_000,
-  /** Below the core's patience, at least 100 ms: after that it takes a message for lost and sends it again. */
+  /** Pauses stay below the core's patience of at least 100 ms, after which the core resends a message as lost. */
   pauseMsMax: 80,
 } as const;
 
-/** `needed`: commits wait for the peer. `replacement`: it is a learner, and the voters have none to spare. */
+/** `needed`: commits wait for the peer. `replacement`: the peer is a learner, and the group has no voter to spare. */
 export type Urgency = 'needed' | 'replacement' | 'usual';
 
 type ProposedEntry = Pick<EntryDesc, 'index' | 'term' | 'physicalOffset' | 'sizeBytes'>;
@@ -181,7 +181,7 @@ export function urgencyOf(status: Standing, peer: NodeId): Urgency {
   const { membership } = status.membership;
   if (isVoter(membership, peer))
     return isNeededForMajority(status, peer, status.commitIndex) ? 'needed' : 'usual';
-  // The slower follower of a busy group is seldom at the commit index, and is a spare all the same.
+  // The slower follower of a busy group is seldom at the commit index, but still counts as a spare.
   const hasNoSpare = membership.voters.some((voter) => isNeededForMajority(status, voter, 0));
   return hasNoSpare && !isStandby(membership, peer) ? 'replacement' : 'usual';
 }

@@ -29,18 +29,18 @@ export interface EntrySenderOptions {
   readonly currentTerm: () => Term;
   /** The queue of a peer overflowed: the core must probe again. */
   readonly onUnreachable: (peer: NodeId) => void;
-  /** Answers `readOld`. The bytes are kept while it runs, for the message that the core sends. */
+  /** Answers `readOld`. The bytes are kept during this call, for the message that the core sends. */
   readonly onOldRead: (peer: NodeId, entries: readonly EntryDesc[]) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
 export class EntrySender {
   readonly #options: EntrySenderOptions;
-  /** Append requests that wait for bytes; the first of each is being read. */
+  /** Append requests that wait for bytes. The first request for each peer is being read. */
   readonly #waiting = new Map<NodeId, AppendRequest[]>();
   readonly #reads = new Set<Promise<void>>();
   readonly #pauses: Pauses;
-  /** Set while `onOldRead` runs. */
+  /** The entries that were read; set while `onOldRead` runs. */
   #old: readonly StoredEntry[] = [];
   #closed = false;
 
@@ -185,7 +185,7 @@ export class EntrySender {
     try {
       return await this.#options.log.readEntries(from, last, sizeBytes);
     } catch (error) {
-      // The core has forgotten them as well, and will send a snapshot.
+      // The core has dropped these entries as well, and will send a snapshot.
       if (error instanceof EntriesGone) return null;
       // Entries that a newer leader overwrites during the read fail their checks, and are no longer needed.
       if (!(error instanceof CorruptionError) || this.#stillWanted(message)) throw error;

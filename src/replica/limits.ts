@@ -8,7 +8,7 @@ import { MEMBER_COUNT_MAX } from '../raft/membership.ts';
 /** Proposals waiting for a place in the log; above this they are refused as `busy`. */
 export const QUEUED_SIZE_BYTES_MAX = 64 * MIB;
 export const QUEUED_COUNT_MAX = 65_536;
-/** One entry: large enough that headers and syncs vanish, small enough to read and apply in a turn. */
+/** The size of one entry: large enough that headers and syncs cost little, small enough to read and apply in a turn. */
 export const PACKED_SIZE_BYTES_MAX = MIB;
 /** RocketMQ's default for one message is 4 MiB; a batch or a message with properties is larger. */
 export const PROPOSAL_SIZE_BYTES_MAX = 8 * MIB;
@@ -19,7 +19,7 @@ export const PROPOSAL_SIZE_BYTES_MAX = 8 * MIB;
 export const LOG_WRITES_PENDING_MAX = 1;
 /** After this many entries with one record each, an idle leader packs without waiting for the other sockets. */
 export const SERIAL_ENTRY_COUNT = 64;
-/** After leadership is lost: how long an appended proposal may wait for its outcome. */
+/** How long an appended proposal may wait for its outcome after leadership is lost. */
 export const OUTCOME_WAIT_MS = 10_000;
 
 /** Callers waiting for a read barrier; those of one turn share one round of heartbeats. */
@@ -61,7 +61,7 @@ export const HANDSHAKE_MS_MAX = 2_000;
 /** The first retry comes at once, the others after a growing pause with jitter. */
 export const RECONNECT_MS_MIN = 100;
 export const RECONNECT_MS_MAX = 1_000;
-/** After a refusal: only an operator can change the answer. */
+/** The pause after a refusal. Only an operator can change the answer. */
 export const REFUSED_PAUSE_MS = 5_000;
 /** A stream that lasted this long was healthy, so its loss resets the backoff. */
 export const STREAM_HEALTHY_MS = 1_000;
@@ -70,7 +70,7 @@ export const STREAM_HEALTHY_MS = 1_000;
  * removes it.
  */
 export const FAREWELL_MS = 10_000;
-/** Once its removal is committed, its streams end after this long, and it learns of it from the refusals. */
+/** Once a member's removal is committed, its streams end after this long. It learns of the removal from the refusals. */
 export const DISMISSAL_MS = 500;
 /**
  * A node exits after a majority has refused it for this long. It retries every 5 s, so each peer has been asked
@@ -79,7 +79,7 @@ export const DISMISSAL_MS = 500;
 export const REFUSED_BY_GROUP_MS = 30_000;
 /** A node that finds its removal in its log runs on for this long, to tell the others who should lead. */
 export const REMOVED_BY_LOG_MS = 1_000;
-/** The same for a node that its peers refuse as removed. It is short, so that clients reconnect soon. */
+/** A node that its peers refuse as removed runs on for this long. The time is short, so that clients reconnect soon. */
 export const REMOVED_BY_PEERS_MS = 1_000;
 /** The pause before store ids are proposed again after a temporary refusal. */
 export const PIN_RETRY_TICKS = 20;
@@ -92,7 +92,7 @@ export const FLOW_WINDOW_SIZE_BYTES = INFLIGHT_SIZE_BYTES_MAX;
 
 /** How often a damaged replica checks whether the group still needs it. */
 export const DAMAGE_POLL_MS = 5_000;
-/** How long it tries to hand over before it exits; a handover takes some milliseconds. */
+/** How long a damaged replica tries to hand over before it exits; a handover takes a few milliseconds. */
 export const HANDOVER_BEFORE_END_MS = 5_000;
 
 export const TICK_MS = 50;

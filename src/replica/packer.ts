@@ -20,7 +20,7 @@ const CLEARED_SIZE_BYTES_MAX = 16 * KIB;
 
 /**
  * Makes one entry of the proposals of a batch, at the place the core has given it.
- * The records of all proposals, each message record with its physical offset, in the bytes of their entry, whose
+ * The entry holds the records of all proposals, each message record with its physical offset. Its
  * header is still missing. The proposals' own bytes stay as they are, so a batch may be packed again elsewhere.
  *
  * @param entryOffset where the header of the entry will start
@@ -73,7 +73,7 @@ export class Packer {
   entryCount = 0;
   recordCount = 0;
   payloadSizeBytes = 0;
-  /** Successive entries, up to the last one, that had a single record. */
+  /** How many of the latest entries in a row had a single record. */
   #loneEntryCount = 0;
 
   constructor(options: PackerOptions) {

@@ -16,7 +16,7 @@ import type { CommitLog, LogBase, StoredEntry } from '../store/log/commit-log.ts
 
 /** The bytes, from this turn, of the entries that the core asks to persist. */
 export interface TurnBytes {
-  /** Contiguous by index. */
+  /** The received entries, contiguous by index. */
   readonly received: readonly ReceivedEntry[];
   /** The entry that this turn proposed, without its header (packer.ts). */
   readonly proposed: Uint8Array;

@@ -26,7 +26,7 @@ export class ProposalQueue {
     this.#sizeBytes += item.proposal.records.length;
   }
 
-  /** As many as fit in `sizeBytesMax`, but at least one. */
+  /** Takes as many proposals as fit in `sizeBytesMax`, but at least one. */
   take(sizeBytesMax: number): readonly PendingProposal[] {
     assert(this.count > 0, 'the queue has something to take');
     let end = this.#first;

@@ -22,7 +22,7 @@ import {
 import { type PendingProposal, ProposalQueue } from './proposal-queue.ts';
 import type { ProposeOutcome, RecordsProposal, RefusalReason } from './replica.ts';
 
-/** What travels in one entry. */
+/** The proposals that share one entry. */
 export interface Batch {
   readonly tag: number;
   readonly proposals: readonly PendingProposal[];
@@ -60,7 +60,7 @@ export class Proposals {
     return this.#openByTag.size;
   }
 
-  /** @returns why it is refused; null: it is queued, and `resolve` will receive the outcome */
+  /** @returns why the proposal is refused; null if it is queued, and `resolve` will receive the outcome */
   enqueue(
     proposal: RecordsProposal,
     resolve: (outcome: ProposeOutcome) => void,

@@ -78,7 +78,7 @@ export class RaftLoop {
   readonly building: Building;
   /** null: this replica has no snapshots, and its log is never compacted. */
   readonly snapshots: SnapshotCoordinator | null;
-  /** The highest that a leader has announced; for progress reports only. */
+  /** The highest commit index that a leader has announced; for progress reports only. */
   leaderCommitIndex = LogIndex(0);
   readonly #rebuilder: StateRebuilder | null;
   readonly #options: RaftLoopOptions;
@@ -309,7 +309,7 @@ export class RaftLoop {
       beforeSwitch: () => this.#snapshotCoordinator.quiet(),
       onRebuilt: ({ appliedIndex }) => {
         onEvent({ kind: 'stateRebuilt', index: appliedIndex });
-        // This is beyond the snapshot if later entries have been applied since.
+        // The applied index is beyond the snapshot if later entries have been applied since.
         this.feed({ kind: 'applied', index: state.appliedIndex });
         events.onApplied();
         this.snapshots?.check();
@@ -359,7 +359,7 @@ export class RaftLoop {
     const { onEvent } = this.#options.replica;
     if (message.kind === 'installSnapshot') {
       if (this.snapshots?.accepts(message) === true) return true;
-      // It was staged by an earlier process, or not at all: the leader will offer it again.
+      // The snapshot was staged by an earlier process, or not at all: the leader will offer it again.
       onEvent({ kind: 'snapshotIgnored', from, index: message.snapshot.last.index });
       return false;
     }
@@ -378,7 +378,7 @@ export class RaftLoop {
   }
 }
 
-/** The leader has committed at least as many entries again as the request brings. */
+/** Whether the leader has committed at least as many further entries as the request carries. */
 function isCopyOfOldEntries({ prev, entries, commitIndex }: AppendRequest): boolean {
   return entries.length > 1 && commitIndex - prev.index >= 2 * entries.length;
 }

@@ -25,7 +25,7 @@ export class ReadBarriers {
   /** Readers for which the core has not been asked yet. */
   #gathering: Resolve[] = [];
   readonly #asked = new Map<number, readonly Resolve[]>();
-  /** Confirmed, not applied yet. */
+  /** Reads whose index is confirmed, but not applied yet. */
   #confirmed: { readonly index: LogIndex; readonly readers: readonly Resolve[] }[] = [];
   #nextTag = 1;
   #count = 0;
@@ -35,7 +35,7 @@ export class ReadBarriers {
     this.#options = options;
   }
 
-  /** Callers without an answer. */
+  /** The number of callers without an answer. */
   get waitingCount(): number {
     return this.#count;
   }

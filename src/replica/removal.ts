@@ -58,7 +58,7 @@ export class Removal {
       this.#sinceMs = nowMs();
       onRemoved(said.map(({ nodeId }) => nodeId));
     }
-    // Pending messages, such as who should lead now, go out meanwhile.
+    // Pending messages, such as the one that names the next leader, go out meanwhile.
     const graceMs = isInLog ? REMOVED_BY_LOG_MS : REMOVED_BY_PEERS_MS;
     if (nowMs() - this.#sinceMs >= graceMs) throw this.#end(isInLog, said);
   }

@@ -38,24 +38,24 @@ export interface ReplicaOptions {
    * node that joins later is not among them.
    */
   readonly members: readonly GroupMember[];
-  /** Where this node is reached; told to the peers. */
+  /** The addresses of this node, which it announces to the peers. */
   readonly addresses: NodeAddresses;
-  /** Open; the replica closes it. */
+  /** The open log; the replica closes it. */
   readonly log: CommitLog;
-  /** Open; the replica closes it. */
+  /** The open state; the replica closes it. */
   readonly state: DerivedState;
-  /** Not started; the replica starts and closes it. */
+  /** A transport that is not started yet; the replica starts and closes it. */
   readonly transport: PeerTransport;
-  /** Left out: nothing is ever removed from the log. */
+  /** If absent, nothing is ever removed from the log. */
   readonly snapshots?: SnapshotParts;
-  /** The replica closes it. Left out: damage is not repaired from other members. */
+  /** The replica closes the client. Without one, damage is not repaired from other members. */
   readonly repairClient?: RepairClient;
   readonly clock: Clock;
   readonly random: RandomSource;
   /** This program's version, recorded in backups. */
   readonly version?: string;
   readonly tickMs?: number;
-  /** For the simulator: production leaves it out. */
+  /** Only the simulator sets this. */
   readonly recentSizeBytes?: number;
   readonly timing?: Partial<RaftTiming>;
   /** Called at most once. The replica has halted; the owner ends the process. */
@@ -71,7 +71,7 @@ export interface ReplicaParts extends ReplicaOptions {
   readonly repair: LiveRepair;
 }
 
-/** In ticks; defaults in raft/limits.ts. */
+/** Times in ticks; the defaults are in raft/limits.ts. */
 export interface RaftTiming {
   readonly heartbeatTicks: number;
   readonly electionTimeoutTicksMin: number;
@@ -93,9 +93,9 @@ export type ReplicaEvent =
   | LiveRepairEvent
   /** A leader asked to install a snapshot that is not staged here. */
   | { readonly kind: 'snapshotIgnored'; readonly from: NodeId; readonly index: LogIndex }
-  /** Most members refuse this node; when it lasts, the replica gives up. */
+  /** Most members refuse this node. If the refusals last, the replica gives up. */
   | { readonly kind: 'refusedByGroup'; readonly refusedBy: readonly PeerRefusalStatus[] }
-  /** This node is not a member any more and ends soon. `by`: who said so; empty: its own log. */
+  /** This node was removed and exits soon. `by`: the nodes that reported it; empty if its own log did. */
   | { readonly kind: 'removedFromGroup'; readonly by: readonly NodeId[] }
   /** A message of a later incarnation arrived: see `ReplicaStatus.supersededBy`. */
   | { readonly kind: 'superseded'; readonly by: NodeId; readonly term: Term }
@@ -140,7 +140,7 @@ export interface RunningReplica extends Replica {
   readonly backups: BackupSource | null;
   /**
    * The log as far as retention is concerned, at this moment.
-   * @param isDiskNearlyFull members that are behind do not count then (H17)
+   * @param isDiskNearlyFull if true, members that are behind do not count (H17)
    */
   logExtent(isDiskNearlyFull: boolean): LogExtent;
 }

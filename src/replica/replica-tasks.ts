@@ -21,7 +21,7 @@ export class ReplicaTasks {
 
   /**
    * A backlog is noticed by comparing calls, so call it regularly.
-   * @param leaderCommitIndex the highest that a leader has announced
+   * @param leaderCommitIndex the highest commit index that a leader has announced
    */
   look(status: Positions, leaderCommitIndex: LogIndex): readonly TaskProgress[] {
     const { firstIndex, durableIndex, commitIndex, appliedIndex, install } = status;

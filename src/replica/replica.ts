@@ -58,21 +58,21 @@ export type TransferOutcome =
   | { readonly kind: 'refused'; readonly why: TransferRefusal }
   | { readonly kind: 'unknown' };
 
-/** `accepted`: in the log of the leader and in force there; it holds when it is committed. */
+/** `accepted`: the change is in the leader's log and in force there. It is final once committed. */
 export type ChangeOutcome =
   | { readonly kind: 'accepted'; readonly index: LogIndex; readonly term: Term }
   | { readonly kind: 'refused'; readonly problems: readonly ChangeProblem[] };
 
-/** `closed`: this node stops. What was asked may still have reached its disk. */
+/** `closed`: this node is stopping. The requested change may still have reached its disk. */
 type Closed = { readonly kind: 'refused'; readonly why: 'closed' };
 export type FenceOutcome = FenceAnswer | Closed;
 export type ForceOutcome = ForceAnswer | Closed;
 
 /** Addresses a node tells its peers in the handshake. */
 export interface NodeAddresses {
-  /** Peers, forwarding and administration. */
+  /** The address for peers, forwarding and administration. */
   readonly raft: string;
-  /** RocketMQ 5 clients. */
+  /** The address for RocketMQ 5 clients. */
   readonly grpc: string;
   readonly http: string;
 }
@@ -96,12 +96,12 @@ export interface PeerStatus {
   /** Leader only: what the peer is known to have on disk. */
   readonly matchIndex: LogIndex | null;
   readonly lagBytes: number | null;
-  /** Leader only, for a standby: where that entry ends, unless it is old. */
+  /** Leader only, for a standby: where entry `matchIndex` ends, unless it is old. */
   readonly matchEndOffset?: PhysicalOffset;
-  /** Leader only: it answered within an election timeout. */
+  /** Leader only: the peer has answered within an election timeout. */
   readonly isActive: boolean | null;
   readonly isDiskStalled: boolean;
-  /** Leader only: it has said that it is building, as in `ReplicaStatus`. */
+  /** Leader only: the peer has reported that it is building, as in `ReplicaStatus`. */
   readonly isBuilding?: true;
 }
 
@@ -113,10 +113,10 @@ export interface PeerRefusalStatus {
 }
 
 export interface ReplicaStatus {
-  /** In force here, and whether it is known to be committed. */
+  /** The membership in force here, and whether it is known to be committed. */
   readonly membership: LoggedMembership;
   readonly isMembershipCommitted: boolean;
-  /** Leader only: whom it is handing over to. */
+  /** Leader only: the target of the current transfer. */
   readonly transferTo: NodeId | null;
   /** A log write has been unfinished for too long (H11). */
   readonly isDiskStalled: boolean;
@@ -133,7 +133,7 @@ export interface ReplicaStatus {
   readonly role: Role;
   readonly term: Term;
   readonly leader: NodeId | null;
-  /** That leader has not been heard for an election timeout. A standby goes on naming it. */
+  /** The leader has not been heard for an election timeout. A standby goes on naming it. */
   readonly isLeaderSilent?: true;
   readonly lastIndex: LogIndex;
   readonly durableIndex: LogIndex;
@@ -144,23 +144,23 @@ export interface ReplicaStatus {
   /** The first entry on this node's disk. The group's decision, once applied, is `logStart`. */
   readonly firstIndex: LogIndex;
   readonly logStart: LogStart;
-  /** From there to the end of the log. */
+  /** Bytes from `firstIndex` to the end of the log. */
   readonly keptBytes: number;
   /** A snapshot is being installed; the node cannot serve until then. */
   readonly install: InstallReport | null;
-  /** Its derived state is far behind its log: it counts as a copy, but cannot lead or serve (building.ts). */
+  /** The node's derived state is far behind its log: it counts as a copy, but cannot lead or serve (building.ts). */
   readonly isBuilding?: true;
   readonly peers: readonly PeerStatus[];
   /** Members that refuse this node. It exits if they are a majority (peers/peer-refusals.ts). */
   readonly refusedBy: readonly PeerRefusalStatus[];
-  /** It knows that it was removed from its group, and ends in a moment (removal.ts). */
+  /** The node knows that it was removed from its group, and is about to exit (removal.ts). */
   readonly isRemoved: boolean;
 }
 
 /** Where the entries of a segment begin. */
 export interface SegmentExtent {
   readonly firstIndex: LogIndex;
-  /** The offset of that entry's header. */
+  /** The offset of the header of the segment's first entry. */
   readonly physicalOffset: PhysicalOffset;
 }
 
@@ -186,7 +186,7 @@ export interface Replica {
   /** null unless this node leads and may serve. */
   leadership(): Leadership | null;
   term(): Term;
-  /** The leader this node believes in, itself included. */
+  /** The leader as far as this node knows, which may be the node itself. */
   leader(): NodeId | null;
   addressesOf(nodeId: NodeId): NodeAddresses | null;
 
@@ -205,7 +205,7 @@ export interface Replica {
    */
   readBarrier(): Promise<ReadOutcome>;
 
-  /** Leader only. While it is under way proposals wait. Never rejects. */
+  /** Leader only. Proposals wait while the transfer is under way. Never rejects. */
   transferLeadership(to: NodeId): Promise<TransferOutcome>;
 
   /**

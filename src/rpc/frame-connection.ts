@@ -37,7 +37,7 @@ export class ReadBudget {
     this.#sizeBytesMax = sizeBytesMax;
   }
 
-  /** @returns whether there is room for it */
+  /** @returns whether the budget has room for the change */
   change(byBytes: number): boolean {
     this.#heldBytes += byBytes;
     return byBytes <= 0 || this.#heldBytes <= this.#sizeBytesMax;
@@ -45,9 +45,12 @@ export class ReadBudget {
 }
 
 export interface FrameConnectionOptions {
-  /** null: the connection is cut without an answer. Never rejects. */
+  /** Resolves to null to cut the connection without an answer. Never rejects. */
   readonly answer: (request: Frame) => Promise<FrameAnswer | null>;
-  /** Sees each frame first, with a view of all `bytes` of its span. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
+  /**
+   * Sees each frame first, with a view of all `bytes` of its span. A JSON request that it takes must be ended with
+   * `settleTaken` or `handBack`.
+   */
   readonly take?: (frame: FrameRange, view: DataView) => boolean;
   /** Reading pauses at this many unanswered requests, and while the other end does not read. */
   readonly openMax: number;
@@ -73,7 +76,7 @@ export class FrameConnection {
   #lastOpaque = 0;
   /** Requests of this end that await a response, by opaque. Most connections never have any. */
   #awaited: Map<number, (response: Frame) => void> | null = null;
-  /** Written together at the end of this turn, since one commit usually answers many requests. */
+  /** Frames that are written together at the end of this turn, since one commit usually answers many requests. */
   #outgoing: Frame[] = [];
 
   constructor(stream: Duplex, options: FrameConnectionOptions) {
@@ -82,7 +85,7 @@ export class FrameConnection {
     stream.on('data', (piece: Buffer) => this.#read(piece));
     stream.on('drain', () => this.#goOn());
     stream.on('end', () => stream.destroy());
-    // Its close follows; without a listener the error would end the process.
+    // `close` follows each error; without a listener the error would end the process.
     stream.on('error', () => {});
     stream.once('close', () => {
       options.budget.change(-this.#heldBytes);
@@ -145,7 +148,7 @@ export class FrameConnection {
     this.#stream.end();
   }
 
-  /** @param answers whole frames, for those of the requests that await one */
+  /** @param answers whole frames, for those requests that await an answer */
   settleTaken(requestCount: number, answers: Uint8Array): void {
     this.#openCount -= requestCount;
     if (answers.length > 0 && this.#stream.writable) this.#stream.write(answers);
@@ -178,7 +181,7 @@ export class FrameConnection {
     if (this.#openCount >= this.#options.openMax) this.#stream.pause();
   }
 
-  /** null: nothing that follows can be read, so the connection has been ended. */
+  /** @returns null if nothing that follows can be read, and the connection has been ended */
   #unlessCorrupt<T>(read: () => T): T | null {
     try {
       return read();

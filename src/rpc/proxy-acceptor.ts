@@ -48,9 +48,9 @@ class ProxyAcceptor implements OpenAcceptor {
   readonly #options: ProxyAcceptorOptions;
   readonly #proxies: readonly AddressRange[];
   readonly #next: OpenAcceptor;
-  /** Those whose header has not arrived. */
+  /** The sockets whose header has not arrived. */
   readonly #waiting = new Set<Socket>();
-  /** By the endpoints of the TCP connection, because TLS admits another socket than it has received. */
+  /** The key is the endpoints of the TCP connection, because TLS admits a different socket from the one it received. */
   readonly #sources = new Map<string, Source>();
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -117,13 +117,13 @@ class ProxyAcceptor implements OpenAcceptor {
       }
     };
     this.#waiting.add(socket);
-    // Its close follows; without a listener the error would end the process.
+    // `close` follows each error; without a listener the error would end the process.
     socket.on('error', () => {});
     socket.on('readable', onReadable).on('end', onEnd).on('close', finish);
   }
 
   #remember(socket: Socket, { address, port }: Source): void {
-    // A loopback client of another machine is no local caller, who may administer without credentials.
+    // A loopback client on another machine must not count as local, since local callers may administer without credentials.
     if (isLoopback(address) && !isLoopback(socket.remoteAddress ?? '')) return;
     // Connections are told apart by address and port, and some load balancers send port 0.
     const source = { address, port: port || (socket.remotePort ?? 0) };

@@ -14,7 +14,7 @@ import { FatalError } from '../base/errors.ts';
 import { InvalidValue, type Method } from '../protocol/nodes/define-method.ts';
 import { RpcError } from './rpc-error.ts';
 
-/** For `server.addService(definition, implementation)`. */
+/** The arguments for `server.addService(definition, implementation)`. */
 export interface RpcService {
   readonly definition: ServiceDefinition;
   readonly implementation: UntypedServiceImplementation;
@@ -46,10 +46,10 @@ type Handler<M> =
 type AnyMethod = Method<unknown, unknown>;
 type AnyHandler = (request: unknown, stream: RpcStream<unknown>) => unknown;
 type Decoded = { readonly value: unknown } | InvalidValue;
-/** A unary call has the members that are used for it. */
+/** This type also serves for a unary call, which has all the members that are used on it. */
 type GrpcCall = ServerWritableStream<Decoded, Buffer>;
 
-/** @param onFatal receives every rejection that is no RpcError: a bug, or the disk */
+/** @param onFatal receives every rejection that is not an RpcError: a bug, or a disk failure */
 export function rpcService<Methods extends Readonly<Record<string, AnyMethod>>>(
   methods: Methods,
   handlers: { readonly [Name in keyof Methods]: Handler<Methods[Name]> },

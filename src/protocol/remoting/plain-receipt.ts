@@ -107,7 +107,7 @@ function keyOf({ queueId, queueOffset, id, opaque }: Lengths): number {
   return (id << (3 * bits)) | (queueId << (2 * bits)) | (queueOffset << bits) | opaque;
 }
 
-/** Eight digits in upper case. */
+/** Writes eight hexadecimal digits in upper case. */
 function writeHex(view: DataView, at: number, word: number): void {
   view.setInt32(at, hexDigitsOf(word >>> 16));
   view.setInt32(at + 4, hexDigitsOf(word & 0xffff));

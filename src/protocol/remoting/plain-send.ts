@@ -57,7 +57,7 @@ const PROPERTIES = FIELD_NAMES.indexOf('properties');
 const RECONSUME_TIMES = FIELD_NAMES.indexOf('reconsumeTimes');
 const RETRIES_MAX = FIELD_NAMES.indexOf('maxReconsumeTimes');
 const IS_BATCH = FIELD_NAMES.indexOf('batch');
-/** A member of the header itself. The reader keeps its place after those of the fields. */
+/** `opaque` is a member of the header itself. The reader keeps its position after those of the fields. */
 const OPAQUE = FIELD_NAMES.length;
 /** These two fields have the same name in both forms. */
 const ACCESS_KEY = OPAQUE + 1;
@@ -68,7 +68,7 @@ const CODE_PREFIX = '{"code":';
 
 /** A header without the values that change from send to send. */
 interface HeaderPattern {
-  /** In the order of the header. */
+  /** The gaps, in the order in which the header has them. */
   readonly gaps: readonly { readonly before: KnownText; readonly field: number }[];
   readonly rest: KnownText;
   readonly isOneway: boolean;
@@ -85,13 +85,13 @@ export class PlainSendReader {
   code = 0;
   opaque = 0;
   isOneway = false;
-  /** Negative: any. */
+  /** A negative id means any queue. */
   queueId = 0;
   bornTimestampMs = 0;
   bodyAt = 0;
-  /** Without JSON's escapes. The caller may change them. */
+  /** The properties, with JSON's escapes decoded. The caller may change them. */
   readonly properties = new ByteBuilder();
-  /** The values, without quotes. One that is absent ends at 0. */
+  /** Where each value starts and ends, without its quotes. An absent value ends at 0. */
   readonly #from = new Int32Array(PLACE_COUNT);
   readonly #to = new Int32Array(PLACE_COUNT);
   /** Receives the texts that a send does not read. */
@@ -117,7 +117,7 @@ export class PlainSendReader {
     return this.#to[TOPIC]!;
   }
 
-  /** @param view of the span's bytes, to which all places refer @returns whether the frame is an ordinary send */
+  /** @param view a view of the span's bytes, to which all positions refer @returns whether the frame is an ordinary send */
   read({ bytes, from, to }: FrameRange, view: DataView): boolean {
     this.#headerAt = from + HEADER_AT;
     // The first byte of the word is 0 for JSON.
@@ -316,7 +316,7 @@ function isTextMember(bytes: Buffer, from: number, to: number): boolean {
   );
 }
 
-/** Negative for a field that a send does not read. */
+/** @returns a negative number for a field that a send does not read */
 function fieldNamed(bytes: Buffer, from: number, to: number, hasLetters: boolean): number {
   if (isBinaryAt(bytes, from, to, 'AccessKey')) return ACCESS_KEY;
   if (isBinaryAt(bytes, from, to, 'Signature')) return SIGNATURE;

@@ -26,7 +26,7 @@ export const SEND_V1 = {
   isBatch: extFlag('batch'),
 };
 
-/** The same with short names. */
+/** The fields of a send, with short names. */
 export const SEND_V2 = {
   producerGroup: extText('a'),
   topic: extText('b'),
@@ -41,7 +41,7 @@ export const SEND_V2 = {
 };
 export type SendHeader = ExtValues<typeof SEND_V2>;
 
-/** As `readExt`, which sets each property by its name and takes three times as long. */
+/** Does the same as `readExt`, which sets each property by its name and takes three times as long. */
 export function readSendHeader(form: typeof SEND_V2, fields: ExtFields): SendHeader {
   return {
     producerGroup: form.producerGroup(fields),
@@ -57,10 +57,10 @@ export function readSendHeader(form: typeof SEND_V2, fields: ExtFields): SendHea
   };
 }
 
-/** The Java client adds it to every request if `rocketmq.zone` or `ROCKETMQ_ZONE` is set. */
+/** The Java client adds this field to every request if `rocketmq.zone` or `ROCKETMQ_ZONE` is set. */
 const zone = extText('__ZONE_NAME', '');
 
-/** Clients before 4.9 do not send it. */
+/** Clients before 4.9 do not send this field. */
 const brokerName = extText('bname', '');
 
 export const PULL = {
@@ -100,7 +100,7 @@ export const END_TRANSACTION = {
   transactionId: extText('transactionId', ''),
   decision: extInt('commitOrRollback'),
 };
-/** From the answer to the send of a half message. */
+/** Fields that the client takes from the answer to the send of a half message. */
 export const HALF_MESSAGE = {
   place: extPlace('commitLogOffset'),
   queueOffset: extInt('tranStateTableOffset', 0),
@@ -121,7 +121,7 @@ export const POP = {
 export const NOTIFICATION = {
   group: extText('consumerGroup'),
   topic: extText('topic'),
-  /** -1: all. */
+  /** -1 means all queues. */
   queueId: extInt('queueId'),
   waitMs: extInt('pollTime'),
 };
@@ -181,7 +181,7 @@ export const PRODUCERS = { group: extText('producerGroup') };
 export const RESET_OFFSET = {
   group: extText('group'),
   topic: extText('topic'),
-  /** -1: the end. */
+  /** -1 means the end of the queue. */
   atMs: extInt('timestamp'),
   queueId: extInt('queueId', -1),
   queueOffset: extInt('offset', -1),

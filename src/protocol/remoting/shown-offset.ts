@@ -8,7 +8,7 @@ import { PHYSICAL_OFFSET_AT, TOTAL_SIZE_AT } from '../message/message-record.ts'
 import { BadField, type ExtField } from './ext-fields.ts';
 
 const OFFSET_BITS = 53;
-/** The largest that leaves Java's sign bit alone. It names no broker group. */
+/** The largest number that leaves Java's sign bit clear. It names no broker group. */
 export const UNKNOWN_GROUP_NUMBER = 1_023;
 
 export interface MessagePlace {
@@ -21,7 +21,7 @@ export function highWordOf(physicalOffset: number, groupNumber = 0): number {
   return Math.floor(physicalOffset / 2 ** 32) + groupNumber * 2 ** (OFFSET_BITS - 32);
 }
 
-/** null: it is negative as a signed number. */
+/** @returns null if the offset is negative as a signed number */
 export function placeOfShown(shown: bigint): MessagePlace | null {
   const groupNumber = Number(shown >> BigInt(OFFSET_BITS));
   if (groupNumber > UNKNOWN_GROUP_NUMBER) return null;

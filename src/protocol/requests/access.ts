@@ -22,13 +22,13 @@ const user = {
   isEnabled: field(3, flag),
   createdAtMs: field(4, u64),
   rules: field(5, list(rule)),
-  /** When the last secret that a rotation has kept expires. Left out: none is valid. */
+  /** The expiry of the last old secret that a rotation has kept; absent if none is valid. */
   oldSecretUntilMs: field(6, optional(u64)),
 };
 
 const described = answer('user', 31, { user: field(1, message(user)) });
 
-/** What is left out stays as it is. A new user needs a secret. */
+/** Omitted fields keep their values. A new user needs a secret. */
 export const userChange = defineRequest('userChange', 31, {
   since: 2,
   needs: 'operator',
@@ -57,7 +57,7 @@ export const userDelete = defineRequest('userDelete', 32, {
   merge: existedInAny,
 });
 
-/** Stores nothing: see access-token.ts. */
+/** Issues a token without storing anything: see access-token.ts. */
 export const userToken = defineRequest('userToken', 78, {
   since: 2,
   needs: 'operator',
@@ -94,7 +94,7 @@ export const accessPut = defineRequest('accessPut', 34, {
   merge: keepFirst,
 });
 
-/** Takes actions out of the rules that a user has for a resource; a rule without any is gone. */
+/** Removes actions from a user's rules for a resource. A rule with no actions left is deleted. */
 export const accessTake = defineRequest('accessTake', 35, {
   since: 2,
   needs: 'operator',
@@ -153,7 +153,7 @@ const oldSecretUse = { user: field(1, text), from: field(2, text), lastAtMs: fie
 export const ACCESS_MODES = ['off', 'observe', 'enforce', 'local-admin'] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
 
-/** What the asked node has refused since its start, or would have. */
+/** The requests that the asked node has refused since its start, or would have refused. */
 export const accessReport = defineRequest('accessReport', 37, {
   since: 2,
   answeredBy: 'askedNode',

@@ -16,7 +16,7 @@ import { listOf, optional, orNull, word } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 
 export const ACCOUNT_LIMITS = {
-  /** LOG. Days that can be asked for, the present one among them. */
+  /** LOG. The number of days that can be queried, including the current one. */
   keptDayCount: 40,
   /** LOG. Losses of all topics of a broker group. The oldest go first. */
   keptLossCount: 100_000,
@@ -52,7 +52,7 @@ export const ACCOUNT_TERMS = [
 
 /** `waiting` and `inFlight` are balances. All others are totals, which never fall. */
 const groupCounts = {
-  /** Each time that a message was put before the group: the topic's `stored` - `before` + `replayed` + `rewound`. */
+  /** Counts each time a message was offered to the group: the topic's `stored` - `before` + `replayed` + `rewound`. */
   stored: field(1, u64),
   acknowledged: field(2, u64),
   waiting: field(3, u64),
@@ -64,13 +64,13 @@ const groupCounts = {
   expired: field(9, u64),
   /** Part of `stored`: finished messages that were given again one by one, as dead letters or as retries. */
   replayed: field(10, u64),
-  /** Part of `stored`: finished messages that a move backwards put before the group again. */
+  /** Part of `stored`: finished messages that a move backwards offered to the group again. */
   rewound: field(11, u64),
   /** Not in `stored`: messages that were gone, or finished, when the counting for this group began. */
   before: field(12, u64),
-  /** Part of `acknowledged`: passed by an offset that a pulling member saved. It may have filtered them, or sent them back. */
+  /** Part of `acknowledged`: messages behind a pulling member's saved offset. It may have filtered them or sent them back. */
   byOffset: field(13, u64),
-  /** Part of `skipped`: before the offset at which the group began. */
+  /** Part of `skipped`: messages before the offset at which the group began. */
   atStart: field(14, u64),
   /** Copies that pulling members sent back to the group's retry topic, which has an account of its own. */
   sentBack: field(15, u64),
@@ -80,13 +80,13 @@ const groupCounts = {
 
 /** `retained`, `delayed` and `undecided` are balances. All others are totals, which never fall. */
 const topicCounts = {
-  /** Put into a queue. A delayed or transactional message counts when it is released. */
+  /** Messages put into a queue. A delayed or transactional message counts when it is released. */
   stored: field(1, u64),
   retained: field(2, u64),
-  /** Left the queues, whether consumed or not. */
+  /** Purged messages, whether consumed or not. */
   purged: field(3, u64),
   expired: field(4, u64),
-  /** Part of `stored`: left the queues before the counting began. */
+  /** Part of `stored`: messages that left the queues before the counting began. */
   before: field(5, u64),
   delayed: field(6, u64),
   /** Open transactions, also those that are left to an operator. */
@@ -101,7 +101,7 @@ const topicCounts = {
  * `pulls`: some `acknowledged` are known only by an offset.
  * `broadcasts`: each member keeps its own offsets, so nothing is counted.
  * `upgrade`: the group had consumed from the topic before the counting began.
- * `beganLater`: it began at the end of a queue, or in its middle.
+ * `beganLater`: the group began at the end of a queue, or in its middle.
  * `notBegun`: it has neither subscribed nor read here, and is shown as if it began now.
  * `deleted`: the group is deleted, and its offsets were kept.
  */
@@ -116,16 +116,16 @@ export const GROUP_NOTES = [
 
 /**
  * `upgrade`: the topic is older than the counting.
- * `failOver`: the log has been through a forced failover. What that lost is in no count.
+ * `failOver`: the log has been through a forced failover. No count includes what was lost.
  * `dayOpen`: the day has not ended, so its closing counts are the present ones.
  */
 export const TOPIC_NOTES = ['upgrade', 'failOver', 'dayOpen'] as const;
 
 const groupAccount = {
   group: field(1, text),
-  /** Now, or at the end of the day that was asked for. */
+  /** The counts now, or at the end of the requested day. */
   counts: field(2, message(groupCounts)),
-  /** At the beginning of that day; null if none was asked for. The movements are the differences. */
+  /** The counts at the start of the requested day; null if none was requested. The movements are the differences. */
   opening: field(3, orNull(message(groupCounts))),
   /** The equation holds for `counts` and for `opening`. */
   balanced: field(4, flag),
@@ -190,7 +190,7 @@ export const LOSS_CAUSES = [
   'topicDeleted',
 ] as const;
 
-/** Losses of one day that have the same cause and actor, and follow each other in a queue, are one. */
+/** Losses are merged if they have the same day, cause and actor, and follow each other in a queue. */
 const loss = {
   /** Empty: the topic had no consumer group. */
   group: field(1, text),
@@ -199,7 +199,7 @@ const loss = {
   /** The first lost offset, and the one after the last, as clients see them. */
   fromOffset: field(3, u64),
   toOffset: field(4, u64),
-  /** Less than the range where the group had finished messages in between. */
+  /** The count is smaller than the range if the group had finished messages within it. */
   messageCount: field(5, u64),
   cause: field(6, word(LOSS_CAUSES)),
   /** The user whose request caused the loss; empty if the broker did. */
@@ -210,7 +210,7 @@ const loss = {
   isLite: field(10, optional(flag)),
 };
 
-/** By day, consumer group and queue, and there the newest first. They are kept by the topic's name, so they outlive its deletion. */
+/** Lists losses by day, consumer group and queue, then newest first. They are kept by topic name and outlive the topic. */
 export const topicLosses = defineRequest('topicLosses', 1023, {
   needs: ({ topic, group }) => needsOf(topic, group),
   since: LEVEL_OF.account,
@@ -231,20 +231,20 @@ export const topicLosses = defineRequest('topicLosses', 1023, {
     next: field(4, orNull(u64)),
     /** Losses of some topic up to this time are no longer listed, but still counted; null: all are listed. */
     droppedUntilMs: field(5, orNull(u64)),
-    /** As in the account; absent if there is none. */
+    /** The retired broker groups, as in `topicAccount`; absent if there are none. */
     retired: field(6, optional(listOf(text))),
   }),
   routeBy: 'namedGroup',
 });
 
-/** The present business day, and the topics that lost messages on some day. Those may have been deleted since. */
+/** The current business day, and the topics that lost messages on a given day, even if they were deleted since. */
 export const accountDay = defineRequest('accountDay', 2017, {
   needs: ({ lossDay }) => (lossDay === null ? 'anyUser' : [onCluster('get')]),
   since: LEVEL_OF.businessDay,
   fields: { lossDay: field(1, orNull(u32)), afterTopic: field(2, text) },
   answer: answer('accountDay', 2017, {
     today: field(1, u32),
-    /** For how long it has lasted. */
+    /** Time since the start of today. */
     elapsedMs: field(2, u64),
     topics: field(3, listOf(text)),
     /** `afterTopic` of the next page; empty: this was the last. */
@@ -253,7 +253,7 @@ export const accountDay = defineRequest('accountDay', 2017, {
   routeBy: 'namedGroup',
 });
 
-/** Its JSON is declared in broker/group/account/final-account.ts. */
+/** The JSON of a row is declared in broker/group/account/final-account.ts. */
 export const inheritedRow = {
   part: field(1, u32),
   topic: field(2, text),
@@ -265,7 +265,7 @@ export const inheritedRow = {
 const exportPlace = {
   topic: field(1, text),
   afterGroup: field(2, text),
-  /** null: the counts go on at the topic. Otherwise they are complete, and the losses go on at this number. */
+  /** null: the counts continue at `topic`. Otherwise the counts are complete, and the losses continue at this number. */
   loss: field(3, orNull(u64)),
 };
 
@@ -297,7 +297,7 @@ export function sumOfCounts<Counts extends Readonly<Record<string, number>>>(
   b: Counts,
 ): Counts {
   const sums = Object.entries(a).map(([name, count]) => [name, count + (b[name] ?? 0)]);
-  // It has the names of `a`.
+  // The result has the keys of `a`.
   return Object.fromEntries(sums) as Counts;
 }
 

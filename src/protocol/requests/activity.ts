@@ -13,7 +13,7 @@ import {
 import { listOf, optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
-/** `unknown`: no client port has a session with it, as with `mq-raft consume` or a client that has left. */
+/** `unknown`: the consumer has no session at any client port, as with `mq-raft consume` or a client that has left. */
 const PROTOCOLS = ['unknown', 'grpc', 'remoting'] as const;
 
 const subscription = {
@@ -32,7 +32,7 @@ const pulledQueue = {
 const consumer = {
   clientId: field(1, text),
   protocol: field(2, word(PROTOCOLS)),
-  /** Empty if unknown, like the next two. */
+  /** This field and the next two are empty if unknown. */
   address: field(3, text),
   language: field(4, text),
   version: field(5, text),
@@ -43,7 +43,7 @@ const consumer = {
 
 const member = {
   ...consumer,
-  /** false: it is listed only because it left messages unacknowledged. */
+  /** false: the consumer is listed only because it left messages unacknowledged. */
   isConnected: field(9, flag),
   inFlightCount: field(10, u32),
 };
@@ -53,9 +53,9 @@ const queueHead = {
   topic: field(1, text),
   queueId: field(2, u32),
   queueOffset: field(3, queueOffset),
-  /** By the leader's clock, which also stamped the message. */
+  /** The age by the leader's clock, which also stamped the message. */
   ageMs: field(4, u64),
-  /** 0 if it is not in flight. */
+  /** 0 if the message is not in flight. */
   attempt: field(5, u32),
   clientId: field(6, text),
 };

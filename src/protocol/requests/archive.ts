@@ -18,7 +18,7 @@ import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-r
 export const archivedEnd = {
   index: field(1, logIndex),
   endOffset: field(2, u64),
-  /** The name of the object that describes it. */
+  /** The name of the object that describes the entry. */
   manifest: field(3, text),
 };
 
@@ -29,7 +29,7 @@ export const archiveReport = defineRequest('archiveReport', 2016, {
   since: LEVEL_OF.archive,
   fields: {
     url: field(1, text),
-    /** Names the process. Empty: it only asks. */
+    /** Identifies the archiver's process; empty if the request is only a query. */
     archiver: field(2, text),
     end: field(
       3,
@@ -46,7 +46,7 @@ export const archiveReport = defineRequest('archiveReport', 2016, {
     lastIndex: field(4, logIndex),
     atMs: field(5, u64),
     firstIndex: field(6, logIndex),
-    /** Whether this log has the entry that was reported. `unknown`: none was, or it has expired. */
+    /** Whether this log has the reported entry. `unknown`: no entry was reported, or it has expired. */
     hasEnd: field(7, word(['unknown', 'yes', 'no'])),
     /** `new`: another archiver may have written since this one last had its turn. */
     turn: field(8, word(['other', 'new', 'same'])),
@@ -59,13 +59,13 @@ export const archiveReport = defineRequest('archiveReport', 2016, {
   routeBy: 'namedGroup',
 });
 
-/** In the status of a leader whose cluster has an archive. */
+/** Part of the status of a leader whose cluster has an archive. */
 export const archiveLag = {
   url: field(1, text),
   lagEntries: field(2, u64),
   /** The age of the oldest message that is not archived; 0 if all are. */
   lagMs: field(3, u64),
-  /** Since an archiver last reported, or since this node leads. */
+  /** Time since an archiver last reported, or since this node became leader. */
   silentMs: field(4, u64),
   /** The archive has a part of this log. */
   isBegun: field(5, flag),

@@ -4,7 +4,7 @@ import { failureReason } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
 export const AUDIT_KINDS = ['operated', 'refused', 'tolerated'] as const;
-/** In one answer. */
+/** The most records in one answer. */
 export const AUDIT_RECORDS_MAX = 100;
 
 const query = {

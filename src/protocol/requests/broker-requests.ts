@@ -114,14 +114,14 @@ const reply = defineRequest('reply', 70, {
     clientId: field(1, text),
     producerGroup: field(2, text),
     topic: field(3, text),
-    /** As its sender wrote them. */
+    /** The properties as the sender wrote them. */
     properties: field(4, text),
     body: field(5, body),
     sysFlag: field(6, u32),
     userFlag: field(7, u32),
     bornTimestampMs: field(8, u64),
     bornHost: field(9, text),
-    /** Forwarded by another node; it is not forwarded again. */
+    /** Another node has forwarded the reply, so it is not forwarded again. */
     isLast: field(10, flag),
   },
   answer: answer('replied', 70, { isTaken: field(1, flag) }),
@@ -250,7 +250,7 @@ const REQUESTS = [
 type Form = (typeof REQUESTS)[number];
 export type BrokerRequest = RequestOf<Form>;
 export type BrokerResponse = AnswerOf<Form>;
-/** By kind of request. */
+/** The forms, by kind of request. */
 export type BrokerForms = { readonly [F in Form as F['kind']]: F };
 /** The kinds of requests that have none of these fields. */
 export type KindWithout<Name extends string> = {
@@ -258,10 +258,10 @@ export type KindWithout<Name extends string> = {
 }[keyof BrokerForms];
 export type AnswerTo<R extends BrokerRequest> = AnswerOf<BrokerForms[R['kind']]>;
 
-/** A user, in the version that a node has authorized a request by. */
+/** The version of a user by which a node has authorized a request. */
 const authorizedUser = {
   user: field(1, text),
-  /** A checksum of its rules. */
+  /** A checksum of the user's rules. */
   rules: field(2, u32),
   /** A checksum of the sealed secret that the caller has proved. */
   secret: field(3, u32),
@@ -282,7 +282,7 @@ const envelope = {
   group: field(5, optional(text)),
   /** Set by a node of another broker group (node/broker/ports/former-callers.ts). */
   caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
-  /** The leader refuses the call if one of them has lost a right since (broker/cluster/rule-versions.ts). */
+  /** The leader refuses the call if one of these users has since lost a right (broker/cluster/rule-versions.ts). */
   authorizedUsers: field(7, optional(list(authorizedUser))),
 };
 
@@ -311,8 +311,8 @@ export function allowsFollower(request: BrokerRequest): boolean {
 }
 
 /**
- * Names who asks, in a request that is recorded as a loss or an event. Other requests stay as they are.
- * @param isProven replaces a name that the request has; otherwise that one stays
+ * Adds the caller's name to a request that is recorded as a loss or an event. Other requests stay as they are.
+ * @param isProven whether `actor` replaces a name that the request already has
  */
 export function withActor<R extends BrokerRequest>(request: R, actor: string, isProven = false): R {
   switch (request.kind) {

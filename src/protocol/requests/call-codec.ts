@@ -43,7 +43,7 @@ export type ReplyOf<A, Code extends string> =
       readonly code: Code;
       readonly message: string;
       readonly reason?: FailureReason | undefined;
-      /** Only from a node that is still starting. */
+      /** Only a node that is still starting sends its tasks. */
       readonly tasks?: readonly TaskReport[];
       readonly elsewhere?: Elsewhere | undefined;
     }
@@ -62,7 +62,7 @@ export interface CallCodecOptions<
   /** What a call says besides the request; numbers below those of the requests. */
   readonly envelope: Envelope;
   readonly failureCodes: readonly Code[];
-  /** For a code that only a newer program knows. */
+  /** The code that replaces one that only a newer program knows. */
   readonly otherFailure: Code;
 }
 
@@ -133,15 +133,15 @@ export class CallCodec<
   /** @throws CodecError when the bytes are no reply that this program knows */
   decodeReply(bytes: Uint8Array): ReplyOf<A, Code> {
     const { reply } = decode(this.#reply, bytes, 'reply') as { readonly reply: AnyMessage };
-    // Nearly every failure is without these, and then has no such members.
+    // Nearly every failure lacks these fields, and then gets no properties for them.
     for (const name of reply.kind === 'failure' ? ['tasks', 'elsewhere', 'reason'] : [])
       if (Reflect.get(reply, name) === undefined) Reflect.deleteProperty(reply, name);
     const isAnswer = reply.kind !== 'failure' && reply.kind !== 'notLeader';
-    // The shape made it from one of the forms above.
+    // The shape built the reply from one of the forms above.
     return (isAnswer ? { kind: 'answer', response: reply } : reply) as ReplyOf<A, Code>;
   }
 
-  /** For a gRPC service or client, with values instead of bytes on both sides. */
+  /** The definition for a gRPC service or client, with values instead of bytes on both sides. */
   definition(): { readonly call: MethodDefinition; readonly calls: MethodDefinition } {
     return {
       call: {

@@ -71,7 +71,7 @@ export function listOf<T>(type: FieldType<T>): FieldType<readonly T[]> {
   };
 }
 
-/** A text that is one of the given ones. */
+/** A text that is one of the given words. */
 export function word<const W extends string>(
   words: readonly W[],
   /** Stands for words that only newer versions know. Absent: they are refused. */
@@ -162,7 +162,7 @@ const KEY = 8 + SIZED;
 const VALUE = 2 * 8 + SIZED;
 const NO_PROPERTIES = {};
 
-/** A message with key and value for each: a protobuf map does not promise to keep a key like `__proto__`. */
+/** Each property is a message with key and value: a protobuf map may drop a key like `__proto__`. */
 export const properties: FieldType<Readonly<Record<string, string>>> = {
   name: 'list of (1 key text, 2 value text)',
   wireType: SIZED,

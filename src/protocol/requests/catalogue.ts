@@ -19,13 +19,13 @@ import { requirement } from './security.ts';
 
 /**
  * `home`: this broker group has the catalogue. `promised`: it has chosen a home, and founds no catalogue of its own.
- * `copying`: it takes a whole copy. `following`: it takes the changes.
+ * `copying`: it is fetching a whole copy. `following`: it fetches the changes.
  */
 export const PHASES = ['none', 'home', 'promised', 'copying', 'following'] as const;
 export type CataloguePhase = (typeof PHASES)[number];
 
 const topicSettings = {
-  /** Without the queues of priorities, which each broker group adds for itself. */
+  /** The count excludes the queues for priorities, which each broker group adds for itself. */
   queueCount: field(1, u32),
   permission: field(2, u32),
   messageTypes: field(3, u32List),
@@ -34,7 +34,7 @@ const topicSettings = {
   maxRetentionMs: field(6, u64),
   liteExpiryMs: field(7, u64),
   keepsUnconsumed: field(8, flag),
-  /** Its own values of the cluster's settings: `key=value`, separated by blanks. */
+  /** The topic's own values of the cluster's settings: `key=value`, separated by spaces. */
   settings: field(9, optional(text)),
 };
 
@@ -52,7 +52,7 @@ const groupSettings = {
 const userSettings = {
   isSuper: field(1, flag),
   isEnabled: field(2, flag),
-  /** Sealed. The last one is the present secret, and has no end. */
+  /** The sealed secrets. The last one is the current secret, and does not expire. */
   secrets: field(3, list({ sealedSecret: field(1, text), validUntilMs: field(2, u64) })),
   rules: field(
     4,
@@ -70,9 +70,9 @@ const membership = { number: field(1, u32), isLeaving: field(2, flag), heir: fie
 
 /** One thing in the catalogue, as it is now. It has the member of its kind, or none if it does not exist. */
 const item = {
-  /** Its kind, a blank and its name: `topic orders`. */
+  /** The item's kind, a space and its name: `topic orders`. */
   key: field(1, text),
-  /** The version at which it entered the catalogue, which tells it from an earlier one of that name. 0: it is not in it. */
+  /** The version at which the item entered the catalogue; 0 if it is not in it. Distinguishes items of the same name. */
   id: field(2, u64),
   createdAtMs: field(3, u64),
   topic: field(4, optional(message(topicSettings))),
@@ -100,11 +100,11 @@ const state = {
   home: field(1, text),
   phase: field(2, word(PHASES)),
   position: field(3, message(position)),
-  /** With those that are retired. */
+  /** The list includes retired broker groups. */
   brokerGroups: field(4, list({ ...membership, brokerGroup: field(4, text) })),
 };
 
-/** From the asked node's copy, which may be behind. */
+/** Reads the state from the asked node's copy, which may be behind. */
 export const catalogueState = defineRequest('catalogueState', 1000, {
   needs: 'anyUser',
   since: LEVEL_OF.catalogue,
@@ -116,7 +116,7 @@ export const catalogueState = defineRequest('catalogueState', 1000, {
 
 const difference = { key: field(1, text), sentence: field(2, text) };
 
-/** The leader's word on how its broker group stands to the catalogue. */
+/** The leader's report on how its broker group relates to the catalogue. */
 export const catalogueStanding = defineRequest('catalogueStanding', 1001, {
   needs: ({ withDifferences }) => (withDifferences ? 'operator' : [onCluster('get')]),
   since: LEVEL_OF.catalogue,
@@ -124,9 +124,9 @@ export const catalogueStanding = defineRequest('catalogueStanding', 1001, {
   answer: answer('catalogueStanding', 1001, {
     ...state,
     featureLevel: field(5, u32),
-    /** 2: it has topics. 1: it has users. The highest becomes the home. */
+    /** 2: the broker group has topics. 1: it has users. The group with the highest value becomes the home. */
     seniority: field(6, u32),
-    /** Why it cannot join or copy; empty if it can. */
+    /** Why the broker group cannot join or copy; empty if it can. */
     trouble: field(7, text),
     differences: field(8, list(difference)),
   }),
@@ -139,9 +139,9 @@ export const catalogueJoin = defineRequest('catalogueJoin', 1002, {
   since: LEVEL_OF.catalogue,
   fields: {
     brokerGroup: field(1, text),
-    /** Those that it has. The other spread topics are closed there. */
+    /** The topics that the joining broker group has. The other spread topics are closed there. */
     topics: field(2, listOf(text)),
-    /** The number that it had before a restore of the catalogue; 0: none. */
+    /** The number that the broker group had before a restore of the catalogue; 0 if none. */
     number: field(3, u32),
   },
   answer: answer('catalogueJoined', 1002, { position: field(1, message(position)) }),
@@ -163,20 +163,20 @@ export const catalogueRead = defineRequest('catalogueRead', 1003, {
   answer: answer('catalogueRead', 1003, {
     /** `tooOld`: the changes since then are forgotten. `parted`: the position is not in this catalogue's history. */
     outcome: field(1, word(['items', 'tooOld', 'parted'])),
-    /** Where the reader stands after it; for `tooOld`, where a whole copy begins. */
+    /** The reader's position after this answer; for `tooOld`, the position where a whole copy begins. */
     position: field(2, message(position)),
-    /** The version that the items are of. */
+    /** The catalogue version at which the items were read. */
     readAt: field(3, u64),
     items: field(4, list(item)),
     /** Where the next page begins; empty: this is the last. */
     next: field(5, text),
-    /** The history of the catalogue's log. An answer is not taken once a restore has replaced it. */
+    /** The history of the catalogue's log. The answer is rejected once a restore has replaced that history. */
     history: field(6, text),
   }),
   routeBy: 'namedGroup',
 });
 
-/** Is answered when the asked broker group has every change that the catalogue had before. */
+/** The answer comes once the asked broker group has every change that the catalogue had before the request. */
 export const catalogueCatchUp = defineRequest('catalogueCatchUp', 1004, {
   needs: 'operator',
   since: LEVEL_OF.catalogue,
@@ -215,7 +215,7 @@ export const catalogueSettle = defineRequest('catalogueSettle', 1007, {
   routeBy: 'namedGroup',
 });
 
-/** The asked broker group forgets its position, and joins as one does after an upgrade: it keeps all that it has. */
+/** The asked broker group forgets its position and joins as it would after an upgrade, keeping all that it has. */
 export const catalogueRejoin = defineRequest('catalogueRejoin', 1008, {
   needs: 'operator',
   since: LEVEL_OF.catalogue,

@@ -64,7 +64,7 @@ export const delivered = {
   attempt: field(15, u32),
   handle: field(16, text),
   invisibleMs: field(17, u64),
-  /** For a message in a dead-letter topic: its origin. */
+  /** The origin of a message in a dead-letter topic. */
   deadLetterOf: field(18, orNull(message({ topic: field(1, text), messageId: field(2, text) }))),
 };
 
@@ -93,7 +93,7 @@ export const receive = defineRequest('receive', 11, {
     isClassic: field(14, optional(flag)),
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
-    /** An official gRPC client that has not told the node its type. Unless the leader knows that, it gets nothing. */
+    /** The caller is an official gRPC client that has not told the node its type. It gets nothing unless the leader knows it. */
     mayBeLite: field(16, optional(flag)),
   },
   answer: answer('received', 11, { messages: field(1, list(delivered)) }),
@@ -111,7 +111,7 @@ export const ack = defineRequest('ack', 12, {
   stream: 'writes',
   needs: consumes,
   fields: { group: field(1, text), topic: field(2, text), handles: field(3, listOf(text)) },
-  /** In the order of the handles. */
+  /** The outcomes are in the order of the handles. */
   answer: answer('acked', 12, { outcomes: field(1, listOf(word(ACK_OUTCOMES))) }),
   routeBy: 'issuers',
 });
@@ -156,7 +156,7 @@ export const clientSeen = defineRequest('clientSeen', 21, {
   routeBy: 'askedGroup',
 });
 
-/** The client is gone: what it holds under auto-renew becomes visible soon. */
+/** The client is gone: the messages that it holds under auto-renew become visible soon. */
 export const clientGone = defineRequest('clientGone', 22, {
   needs: 'operator',
   fields: { clientId: field(1, text) },
@@ -205,7 +205,7 @@ function targetOf(kind: string | undefined, value: number): ResetTarget {
   }
 }
 
-/** First offset that the group has not been given yet, before and after. */
+/** The first offset that the group has not been given yet, before and after the reset. */
 const queueReset = {
   queueId: field(1, u32),
   from: field(2, queueOffset),

@@ -12,10 +12,10 @@ const replyAddress = {
 /** Shared by sends and deliveries. A new field needs a number above those of `delivered`. */
 export const contents = {
   topic: field(1, text),
-  /** Given by the producer's library. Producers that are started alike give equal ids to different messages. */
+  /** The producer's library assigns the id. Producers that are started alike give equal ids to different messages. */
   messageId: field(2, text),
   body: field(3, body),
-  /** `gzip`: compressed in any way; the first bytes of the body say in which. */
+  /** `gzip` stands for any compression; the first bytes of the body identify the format. */
   bodyEncoding: field(4, isGzip),
   tag: field(5, orNull(text)),
   keys: field(6, listOf(text)),
@@ -30,23 +30,23 @@ export const contents = {
   deliverAtMs: field(21, optional(u64), { since: 2 }),
   /** One of RocketMQ's 18 levels, from 1. Takes precedence over `deliverAtMs`. */
   delayLevel: field(22, optional(u32), { since: 2 }),
-  /** It was sent in a transaction. */
+  /** The message was sent in a transaction. */
   isTransactional: field(25, optional(flag), { since: 2 }),
   /** The time from the send to the first transaction check. Absent: the broker's setting. */
   firstCheckAfterMs: field(26, optional(u64), { since: 2 }),
   /** Set in transactions of RocketMQ 4 clients: any producer of this group can answer a check. */
   producerGroup: field(28, optional(text), { since: 2 }),
-  /** Its producer waits for a reply, which classic consumers send to this address. */
+  /** The producer waits for a reply, which classic consumers send to this address. */
   replyTo: field(27, optional(message(replyAddress)), { since: 2 }),
   /** A delay from the send, unchanged by retries. It ranks after `delayLevel` and before `deliverAtMs`. */
   delayMs: field(29, optional(u64), { since: 2 }),
   /** The user's flag in classic clients. Absent: 0. */
   userFlag: field(30, optional(u32), { since: 2 }),
-  /** Consumers get the highest first; left out: as with 0. */
+  /** Consumers get the highest priority first. Absent counts as 0. */
   priority: field(31, optional(u32), { since: 2 }),
   /** Only subscribers of this lite topic get the message. */
   liteTopic: field(32, optional(text), { since: 2 }),
-  /** Consumers of RocketMQ 4 may leave a trace of it. */
+  /** RocketMQ 4 consumers may record a trace of the message. */
   isTraced: field(36, optional(flag)),
   /** Properties with reserved names, such as the buyer id, that only clients of RocketMQ 4 set and see. */
   classicProperties: field(45, optional(properties)),

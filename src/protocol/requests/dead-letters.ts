@@ -17,8 +17,8 @@ import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { followerOption, unconfirmedMark } from './follower-reads.ts';
 
 /**
- * Why a message died. `failed`: the consumer said so after the last attempt. `expired`: nobody acknowledged the last
- * one in time. `givenUp`: the consumer gave it up. `unwanted`: no member of the group asks for such messages any more.
+ * Why a message died. `failed`: the consumer reported a failure on the last attempt. `expired`: the last attempt was not
+ * acknowledged in time. `givenUp`: the consumer gave it up. `unwanted`: no member of the group asks for such messages any more.
  */
 export const DEATH_REASONS = ['failed', 'expired', 'givenUp', 'unwanted'] as const;
 export type DeathReason = (typeof DEATH_REASONS)[number];
@@ -38,10 +38,10 @@ export type Death = ValueOf<typeof death>;
 /** The contents, including the topic, are those of the original message. */
 const deadLetter = {
   ...contents,
-  /** In the dead-letter topic, as its consumers see it. */
+  /** The letter's offset in the dead-letter topic, as consumers of that topic see it. */
   letterOffset: field(60, queueOffset),
   diedAtMs: field(61, u64),
-  /** null: written by version 0.1.0, which recorded only the topic. */
+  /** null for a letter written by version 0.1.0, which recorded only the topic. */
   death: field(62, orNull(message(death))),
   replayedAtMs: field(63, orNull(u64)),
 };
@@ -55,7 +55,7 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
     group: field(1, text),
     from: field(2, queueOffset),
     countMax: field(3, u32),
-    /** Begins so many places before `from`. A caller cannot subtract them, because numbers jump at a failover. */
+    /** The page begins this many letters before `from`. A caller cannot subtract, because offsets jump at a failover. */
     backCount: field(4, optional(u64)),
     ...followerOption,
   },
@@ -72,7 +72,7 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
 /**
  * `replayed`: the group has the message again, or its copy is stored. `before`: that was done by an earlier run.
  * `held`: the group has the message, or is still to get it. `originalGone`: retention has taken the message, and only
- * the letter is left. `gone`: so is the letter.
+ * the letter is left. `gone`: the letter is gone too.
  */
 export const REPLAY_OUTCOMES = ['replayed', 'before', 'held', 'originalGone', 'gone'] as const;
 export type ReplayOutcome = (typeof REPLAY_OUTCOMES)[number];

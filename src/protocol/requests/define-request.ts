@@ -32,7 +32,7 @@ export interface AnyMessage {
   readonly kind: string;
 }
 
-/** Methods, not functions: the set of all forms dispatches by kind. */
+/** The members are methods, not function properties, because the set of all forms dispatches by kind. */
 export interface MessageForm<M extends AnyMessage> {
   readonly kind: string;
   /** Unique among requests, or among answers. Never reused. */
@@ -55,9 +55,9 @@ export interface RequestForm<
   readonly answers: readonly MessageForm<A>[];
   readonly since: number;
   readonly answeredBy: AnsweredBy;
-  /** `never`: when a try ends without an answer, the caller hears that the outcome is unknown. */
+  /** `never`: when an attempt ends without an answer, the caller is told that the outcome is unknown. */
   readonly repeat: 'safe' | 'never';
-  /** The stream on which nodes forward it; null: as a gRPC call of its own. */
+  /** The stream on which nodes forward the request; null for a separate gRPC call. */
   readonly stream: 'writes' | 'polls' | null;
   readonly routing: Routing<R, A>;
   /** The rights that the caller must have. */
@@ -73,20 +73,23 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
   number: number,
   declared: {
     readonly fields: F;
-    /** The same for every request, or by its fields. For what only the broker can tell: broker/front/access/touched.ts. */
+    /**
+     * The rights that the caller needs: constant, or derived from the request's fields. Rights that only the broker
+     * can determine are in broker/front/access/touched.ts.
+     */
     readonly needs: Needs | ((request: Kinded<Kind, F>) => Needs);
     /** A list if the kind of the answer depends on the outcome. */
     readonly answer: MessageForm<A> | readonly MessageForm<A>[];
     /** The feature level of the request; a later field declares its own. Default: 1. */
     readonly since?: number;
-    /** Left out: the leader. */
+    /** Default: the leader. */
     readonly answeredBy?: AnsweredBy;
     /**
      * Default: `safe`. Clients and nodes repeat such a request when its answer is lost, so its handler must recognise
      * the effect of an earlier try.
      */
     readonly repeat?: 'safe' | 'never';
-    /** For frequent requests. Polls have their own, because their large answers would delay those of sends. */
+    /** The stream for a frequent request. Polls have their own, because their large answers would delay those of sends. */
     readonly stream?: 'writes' | 'polls';
   } & NoInfer<RouteDeclaration<Kinded<Kind, F>, A>>,
 ): RequestForm<Kinded<Kind, F>, A, Kind> {
@@ -107,7 +110,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     levelOf: (request) => Math.max(since, shape.levelOf(request)),
     needsOf: (request) => (typeof needs === 'function' ? needs(request) : needs),
     write: (writer, tag, request) => shape.write(writer, tag, request),
-    // The shape makes values of its fields.
+    // The shape returns values with exactly these fields.
     read: (reader) => shape.read(reader) as Kinded<Kind, F>,
   };
 }

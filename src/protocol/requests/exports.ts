@@ -7,7 +7,7 @@ import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-r
 import { importedQueue } from './imports.ts';
 
 export const EXPORT_LIMITS = {
-  /** Queues and positions of consumer groups after which a survey begins a new page. */
+  /** A survey begins a new page after this many queues and positions of consumer groups. */
   surveyRowsMax: 10_000,
   /** A read ends at either bound, and has at least one message. */
   readCountMax: 1_024,
@@ -22,15 +22,15 @@ export function isExportable(topic: string): boolean {
 }
 
 const run = {
-  /** Each start of the command takes a higher one, which ends the earlier runs. */
+  /** Each start of the command takes a higher number, which ends the earlier runs. */
   number: field(1, u64),
-  /** Is in the mark of each exported message. It is drawn once, and tells this cluster from any other. */
+  /** Part of the mark of each exported message. It is drawn once, and distinguishes this cluster from any other. */
   exportId: field(2, text),
 };
 
 const note = {
   next: field(1, u64),
-  /** Only the export reads it. */
+  /** Only the export reads this text. */
   note: field(2, text),
 };
 
@@ -47,13 +47,13 @@ export const exportRow = {
 
 const position = {
   group: field(1, text),
-  /** The first message that it has not finished. */
+  /** The first message that the group has not finished. */
   first: field(2, u64),
-  /** The first message that it has not been given. */
+  /** The first message that the group has not been given. */
   next: field(3, u64),
   /** The unfinished messages between the two. */
   openCount: field(4, u64),
-  /** `next` of its row. */
+  /** `next` of the group's `exportRow`. */
   exportedFirst: field(5, orNull(u64)),
 };
 
@@ -63,7 +63,7 @@ const queue = {
   next: field(3, u64),
   /** For a fixed queue: the spans that this broker group stores, in order. `end` is null while one is open. */
   spans: field(4, list({ epoch: field(1, u32), end: field(2, orNull(u64)) })),
-  /** By earlier incarnation: what it had stored from this offset on was lost in a failover. */
+  /** For each earlier incarnation, the offset from which its messages were lost in a failover. */
   lostFrom: field(5, listOf(u64)),
   exported: field(6, orNull(message(note))),
   groups: field(7, list(position)),
@@ -71,7 +71,7 @@ const queue = {
 
 const topic = {
   topic: field(1, text),
-  /** A topic that is deleted and created again has a higher one. */
+  /** A topic that is deleted and created again has a higher number. */
   topicNumber: field(2, u32),
   createdAtMs: field(3, u64),
   messageTypes: field(4, listOf(u32)),
@@ -87,18 +87,18 @@ const topic = {
   queues: field(12, list(queue)),
 };
 
-/** Topics in order of their names. All that is said of one topic is of one position of the log. */
+/** Lists topics by name. All data about one topic comes from one position of the log. */
 export const exportSurvey = defineRequest('exportSurvey', 2011, {
   needs: 'operator',
   since: LEVEL_OF.export,
   fields: {
     afterTopic: field(1, text),
-    /** Only `run` is wanted. */
+    /** The caller needs only `run`. */
     withoutTopics: field(2, flag),
   },
   answer: answer('exportSurveyed', 2011, {
     brokerGroup: field(1, text),
-    /** Its cluster id. A restored group has another one, and uses offsets again. */
+    /** The broker group's cluster id. A restored group has another one, and reuses offsets. */
     history: field(2, text),
     incarnation: field(3, u32),
     /** null: there is no export, or it was ended. */
@@ -123,7 +123,7 @@ export const queueRead = defineRequest('queueRead', 2012, {
     to: field(6, u64),
   },
   answer: answer('queueRecords', 2012, {
-    /** As they are in the log. Those that have left the queue are missing. */
+    /** The records as they are in the log. Messages that have left the queue are missing. */
     records: field(1, body),
     next: field(2, u64),
   }),

@@ -24,7 +24,7 @@ export const FAIL_OVER_TEXT_LENGTH_MAX = LOSS_MESSAGE_LENGTH_MAX;
 
 const entryId = { term: field(1, term), index: field(2, logIndex) };
 
-/** As in raft/incarnation.ts. */
+/** The fields of `Survivor` in raft/incarnation.ts. */
 const survivor = {
   nodeId: field(1, nodeId),
   last: field(2, message(entryId)),
@@ -42,7 +42,7 @@ const loss = {
 /** What a log holds. */
 const kept = {
   lastIndex: field(1, logIndex),
-  /** All that it ever stored, as far as it is applied. */
+  /** All messages that the log ever stored, up to the applied index. */
   messageCount: field(2, u64),
   /** 0 before the first message. */
   lastStoredAtMs: field(3, u64),
@@ -60,19 +60,19 @@ const standing = {
     8,
     list({ nodeId: field(1, nodeId), raftAddress: field(2, text), isConnected: field(3, flag) }),
   ),
-  /** It has no usable state until a snapshot is installed. */
+  /** The node has no usable state until a snapshot is installed. */
   isInstalling: field(9, flag),
-  /** The highest that its term, or an offset of a queue that it has adopted, belongs to. */
+  /** The highest incarnation of the node's term, or of an offset of a queue that it has adopted. */
   incarnationMax: field(10, u64),
   /** The broker groups of the cluster that have not retired. */
   brokerGroups: field(11, listOf(text)),
-  /** As stated for the failover that its membership records. */
+  /** The loss that was stated for the failover recorded in the node's membership. */
   loss: field(12, optional(message(loss))),
-  /** The term of its last entry. A restored log has the terms of a failover, and no incarnation in its membership. */
+  /** The term of the last entry. A restored log has the terms of a failover, but no incarnation in its membership. */
   lastTerm: field(13, term),
-  /** Its values of the settings that the cluster has not recorded. */
+  /** The node's values of the settings that the cluster has not recorded. */
   unrecorded: field(20, optional(list(settingRow))),
-  /** The incarnation numbers that it can give a failover (features/forks/seats.ts); 0 if it has no region. */
+  /** Determines the incarnation numbers that the node can give a failover (features/forks/seats.ts); 0 without a region. */
   seat: field(14, u32),
 };
 
@@ -97,7 +97,7 @@ const step = {
   incarnation: field(4, u64),
 };
 
-/** The node enters the incarnation, and takes nothing from the old site any more. */
+/** The node enters the incarnation, and accepts nothing more from the old site. */
 export const failOverFence = defineRequest('failOverFence', 1090, {
   ...ASKED_NODE,
   repeat: 'never',
@@ -105,7 +105,7 @@ export const failOverFence = defineRequest('failOverFence', 1090, {
   answer: answerWith('failOverFenced', 1090, 'survivor', survivor),
 });
 
-/** The successor of the survivors makes them the voters. */
+/** The successor makes the survivors the voters. */
 export const failOverForce = defineRequest('failOverForce', 1091, {
   ...ASKED_NODE,
   repeat: 'never',

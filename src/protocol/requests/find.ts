@@ -18,7 +18,7 @@ import { followerOption, unconfirmedMark } from './follower-reads.ts';
 /** Message records as they are in the log, one after the other. */
 const records = { records: field(1, body), ...unconfirmedMark };
 
-/** By message id, or a word of the keys; the newest ones first. */
+/** Finds messages by id or by a word of their keys, newest first. */
 export const findByKey = defineRequest('findByKey', 67, {
   needs: ({ topic }) => [onTopic(topic, 'sub')],
   since: 2,
@@ -30,7 +30,7 @@ export const findByKey = defineRequest('findByKey', 67, {
     /** Range of the store time, inclusive. */
     fromMs: field(4, u64),
     toMs: field(5, u64),
-    /** With `askedNode`, recognises one query that a client sends to several nodes at once. */
+    /** `client` and `askedNode` identify one query that a client sends to several nodes at once. */
     client: field(6, optional(text)),
     askedNode: field(7, optional(text)),
     ...followerOption,
@@ -46,7 +46,7 @@ export const findByKey = defineRequest('findByKey', 67, {
 /** The broker group in whose log a physical offset lies; absent: the asked one. The node that routes the request removes it. */
 export const groupNumber = optional(u32);
 
-/** By physical offset. The answer is empty if no message is there. */
+/** Finds a message by its physical offset. The answer is empty if no message is there. */
 export const findByPlace = defineRequest('findByPlace', 68, {
   needs: 'operator',
   since: 2,

@@ -5,12 +5,12 @@ import { field, message, text, u32, u64, type ValueOf } from '../wire/record-fie
 import { listOf, optional } from './call-fields.ts';
 
 const fixedPart = {
-  /** As the answering broker group knows it. Of two answers, the one with the higher epoch is right. */
+  /** The owner as the answering broker group knows it. Of two answers, the one with the higher epoch is right. */
   owner: field(1, text),
   epoch: field(2, u32),
   /** The broker groups that have messages of the queue. */
   holders: field(3, listOf(text)),
-  /** Less than the offsets say if a span in the middle has lost messages. */
+  /** The count is lower than the offsets suggest if a span in the middle has lost messages. */
   messageCount: field(4, u64),
 };
 

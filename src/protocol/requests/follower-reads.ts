@@ -22,8 +22,8 @@ export function isUnconfirmed(response: object): boolean {
 }
 
 /**
- * Where a consumer that is far behind, or in another zone than the leader, should pull next. `follower`: at a follower. `same`: at the node that it has
- * asked, because some node is down. Absent: at the leader.
+ * Where a consumer should pull next if it is far behind, or in another zone than the leader. `follower`: at a follower.
+ * `same`: at the node that it has asked, because some node is down. Absent: at the leader.
  */
 export const nextPullAt = optional(word(['follower', 'same']));
 
@@ -43,20 +43,20 @@ export const readPosition = defineRequest('readPosition', 46, {
     /** Pulls that the follower has served since its last report, for the leader's statistics. */
     delivered: field(1, list(delivered)),
     nodeId: field(2, nodeId),
-    /** The follower's own. */
+    /** The follower's applied index. */
     appliedIndex: field(3, u64),
-    /** It has a cluster key, and so may have to authorize. */
+    /** The follower has a cluster key, and so may have to authorize requests. */
     hasKey: field(4, optional(flag)),
-    /** Its users and rules are too old to decide on. */
+    /** The follower's users and rules are too old to authorize by. */
     isStale: field(5, optional(flag)),
-    /** It is about to refuse a user, so the leader reads the catalogue first. */
+    /** The follower is about to refuse a user, so the leader reads the catalogue first. */
     wantsCatalogue: field(6, optional(flag)),
   },
   answer: answer('readPosition', 46, {
     appliedIndex: field(1, u64),
-    /** Covers the leader's users, rules and security requirement. Only a node with a key gets this and the following. */
+    /** A digest of the leader's users, rules and security requirement. Only a node with a key gets this and the next. */
     rulesDigest: field(2, optional(text)),
-    /** Since the leader last had all of the catalogue. */
+    /** Time since the leader last had the whole catalogue. */
     catalogueAgeMs: field(3, optional(u64)),
     /** The members that routes leave out. */
     staleNodeIds: field(4, optional(listOf(nodeId))),
@@ -66,7 +66,7 @@ export const readPosition = defineRequest('readPosition', 46, {
   routeBy: 'askedGroup',
 });
 
-/** Whether a follower may serve the consumer group's pulls from a queue. For the leader it counts as a pull. */
+/** Whether a follower may serve the consumer group's pulls from a queue. The leader counts the request as a pull. */
 export const pullPermit = defineRequest('pullPermit', 47, {
   stream: 'writes',
   needs: 'operator',

@@ -49,7 +49,7 @@ export const importMessages = defineRequest('importMessages', 85, {
     expected: field(5, u64),
     /** The source offset after these messages. */
     sourceNext: field(6, u64),
-    /** As RocketMQ stores them, one after the other. May be empty. */
+    /** The records as RocketMQ stores them, one after the other. May be empty. */
     records: field(7, body),
   },
   answer: answer('messagesImported', 85, {
@@ -65,7 +65,7 @@ export const importProgress = defineRequest('importProgress', 86, {
   fields: { topic: field(1, text) },
   answer: answer('importProgress', 86, {
     progress: field(1, list(progress)),
-    /** Message groups are spread over so many queues, however many are added. Absent: it has none yet. */
+    /** The number of queues that message groups use, however many are added. Absent: the topic has none yet. */
     orderedCount: field(2, optional(u32)),
   }),
   routeBy: 'askedGroup',
@@ -96,7 +96,7 @@ export const importOffsets = defineRequest('importOffsets', 87, {
         repeatedCount: field(5, u64),
         /** Messages consumed at the source but not imported yet. */
         missingCount: field(6, u64),
-        /** The consumer group was further already, because it consumes here. */
+        /** The consumer group was already further ahead, because it consumes here. */
         isAhead: field(7, flag),
       }),
     ),

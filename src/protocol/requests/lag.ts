@@ -7,17 +7,17 @@ import { mergeByName } from './route-by.ts';
 
 const groupLag = {
   group: field(1, text),
-  /** Never delivered, or not acknowledged; all its topics together. */
+  /** Messages not yet delivered or acknowledged, in all of the group's topics. */
   lag: field(2, u64),
   inFlightCount: field(3, u64),
   /** Store time of the oldest message that is not consumed; null: there is none. */
   oldestMs: field(4, orNull(u64)),
   topicCount: field(5, u32),
-  /** Some of them, the one with the largest lag first. */
+  /** Some of the group's topics, the one with the largest lag first. */
   topics: field(6, listOf(text)),
 };
 
-/** Sorted by name. */
+/** Lists the lag of each consumer group, sorted by name. */
 export const groupLags = defineRequest('groupLags', 98, {
   since: 2,
   answeredBy: 'askedNode',
@@ -25,7 +25,7 @@ export const groupLags = defineRequest('groupLags', 98, {
   fields: {},
   answer: answer('groupLags', 98, {
     groups: field(1, list(groupLag)),
-    /** How long ago they were computed. Absent: a moment ago. */
+    /** How long ago the lags were computed. Absent: a moment ago. */
     ageMs: field(2, optional(u64)),
   }),
   routeBy: 'everyGroup',
@@ -35,7 +35,7 @@ export const groupLags = defineRequest('groupLags', 98, {
   }),
 });
 
-/** Samples of one group since the asked node runs, at most an hour; the oldest first. */
+/** Samples of one group since the asked node started, for at most an hour, oldest first. */
 export const lagHistory = defineRequest('lagHistory', 99, {
   since: 2,
   answeredBy: 'askedNode',

@@ -29,7 +29,7 @@ export const liteSync = defineRequest('liteSync', 95, {
   routeBy: ({ topic }) => ({ to: 'orderHome', topic }),
 });
 
-/** From the leader to the client's node: another consumer of its group has taken over the lite topic. */
+/** The leader tells the client's node that another consumer of the group has taken over the lite topic. */
 export const liteLost = defineRequest('liteLost', 96, {
   needs: 'operator',
   since: 2,

@@ -16,9 +16,9 @@ export const frontRelays = defineRequest('frontRelays', 1060, {
 const standing = {
   /** The host in the leader's raft address. */
   machine: field(1, text),
-  /** A transfer of leadership is under way, or has just been. */
+  /** A transfer of leadership is under way, or has just ended. */
   isMoving: field(2, flag),
-  /** The voters on other machines to which it may hand over now. */
+  /** The voters on other machines to which the leader may hand over now. */
   successors: field(3, list({ nodeId: field(1, nodeId), machine: field(2, text) })),
   drainedMachines: field(4, listOf(text)),
 };

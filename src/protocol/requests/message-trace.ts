@@ -16,7 +16,7 @@ import { optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { inGroup } from './message-views.ts';
 
-/** docs/operations/tracing.md explains each. */
+/** docs/operations/tracing.md explains each event. */
 export const TRACE_EVENTS = [
   'sent',
   'held',
@@ -42,7 +42,7 @@ export const TRACE_EVENTS = [
 
 const traceEvent = {
   event: field(1, word(TRACE_EVENTS)),
-  /** Where the log records it. Orders the events of all pages. */
+  /** Where the log records the event. It orders the events of all pages. */
   physicalOffset: field(2, physicalOffset),
   atMs: field(3, u64),
   /** The record has no time of its own; it was written at `atMs` or later. */
@@ -83,7 +83,7 @@ export const messageTrace = defineRequest('messageTrace', 75, {
   fields: {
     topic: field(1, text),
     messageId: field(2, text),
-    /** Tell apart messages with the same id. Absent: the newest. */
+    /** Born time and host distinguish messages with the same id. Absent: the newest message. */
     bornTimestampMs: field(3, optional(u64)),
     bornHost: field(4, optional(text)),
     /** Skips the log before this time. */

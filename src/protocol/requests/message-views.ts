@@ -22,7 +22,7 @@ export const MESSAGE_STATES = ['waiting', 'inFlight', 'passed'] as const;
 export const inGroup = {
   group: field(1, text),
   state: field(2, word(MESSAGE_STATES)),
-  /** In flight: how often it was delivered, to whom the last time, and when it comes again. */
+  /** For a message in flight: how often it was delivered, to whom last, and when it is redelivered. */
   attempt: field(3, u32),
   clientId: field(4, text),
   visibleAtMs: field(5, u64),
@@ -35,7 +35,7 @@ const foundMessage = {
   groups: field(3, list(inGroup)),
 };
 
-/** By message id or key, the newest first. */
+/** Finds messages by id or key, newest first. */
 export const messageFind = defineRequest('messageFind', 90, {
   needs: ({ topic }) => (topic === '' ? 'operator' : [onTopic(topic, 'sub')]),
   since: 2,
@@ -43,15 +43,15 @@ export const messageFind = defineRequest('messageFind', 90, {
   fields: {
     /** Empty: all topics, those of dead letters too. */
     topic: field(1, text),
-    /** Empty, with a topic and a time: every message in that range. */
+    /** An empty id, with a topic and a time range, finds every message in that range. */
     id: field(2, text),
     countMax: field(3, u32),
-    /** Absent: either. */
+    /** Absent: by id or key. */
     by: field(4, optional(word(['id', 'key']))),
     /** Range of the store time, inclusive. */
     fromMs: field(5, optional(u64)),
     toMs: field(6, optional(u64)),
-    /** Also purged, recalled and rolled back messages, without their contents: they can still be traced. */
+    /** Includes purged, recalled and rolled back messages, without their contents: they can still be traced. */
     withRemoved: field(7, optional(flag)),
     ...followerOption,
   },
@@ -74,7 +74,7 @@ export const messageBrowse = defineRequest('messageBrowse', 91, {
     queueId: field(2, u32),
     queueOffset: field(3, queueOffset),
     countMax: field(4, u32),
-    /** Begins so many places before the offset, within its span. A caller cannot subtract them after a failover. */
+    /** The page begins this many messages before the offset, within its span. A caller cannot subtract after a failover. */
     backCount: field(5, optional(u64)),
     ...followerOption,
   },

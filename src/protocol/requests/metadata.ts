@@ -34,7 +34,7 @@ export const topic = {
   topic: field(1, text),
   queueCount: field(2, u32),
   permission: field(3, u32),
-  /** What it accepts, by the protocol's numbers (message-types.ts). */
+  /** The message types that the topic accepts, by the protocol's numbers (message-types.ts). */
   messageTypes: field(4, u32List),
   createdAtMs: field(5, u64),
   queues: field(
@@ -50,36 +50,36 @@ export const topic = {
       messageCount: field(6, optional(u64)),
     }),
   ),
-  /** Its messages are kept at least so long; 0 for no minimum of its own. */
+  /** The topic's messages are kept at least this long; 0 if it has no minimum of its own. */
   minRetentionMs: field(7, u64, { since: 2 }),
   /** Messages that wait for their time; left out: none. */
   delayedCount: field(20, optional(u64)),
   nextDeliveryAtMs: field(21, optional(u64)),
-  /** Its size in the log, estimated from a sample. This field and the next are set only when one topic is described. */
+  /** The topic's size in the log, estimated from a sample. This field and the next are set only when one topic is described. */
   sizeBytes: field(22, optional(u64)),
-  /** Messages that it got in the last minute, as the leader has counted them. */
+  /** Messages stored in the last minute, as counted by the leader. */
   storedPerMinute: field(23, optional(u64)),
   /** A lite topic expires after this long without a message. Absent: only those without subscribers expire. */
   liteExpiryMs: field(24, optional(u64)),
   /** Older messages are purged, consumed or not, unless `keepsUnconsumed`; absent if the topic has no such limit. */
   maxRetentionMs: field(25, optional(u64)),
-  /** Like `storedPerMinute`. Deliveries are summed over all consumer groups. */
+  /** These three are counted like `storedPerMinute`. Deliveries are summed over all consumer groups. */
   storedBytesPerMinute: field(26, optional(u64)),
   deliveredPerMinute: field(27, optional(u64)),
   deliveredBytesPerMinute: field(28, optional(u64)),
   /** No retention removes what a consumer group or an unread dead letter needs. */
   keepsUnconsumed: field(70, optional(flag)),
-  /** This broker group stores its ordered messages. Absent if not, and in answers of version 0.2.0. */
+  /** This broker group stores the topic's ordered messages. Absent if not, and in answers of version 0.2.0. */
   hasOrder: field(115, optional(flag)),
   /** Classic producers may send every type, whatever `messageTypes` says. */
   isClassicExempt: field(40, optional(flag)),
   /** `queueCount` is that of the whole cluster, and a broker group lists only the queues of which it has a span. */
   isFixed: field(41, optional(flag)),
-  /** The next three are about the answering broker group. This one: the fixed queues that it owns, if any. */
+  /** The fixed queues that the answering broker group owns, if any. */
   ownedQueueIds: field(50, optional(u32List)),
-  /** It takes no new messages of the topic, and passes them on. */
+  /** The answering broker group takes no new messages of the topic, and passes them on. */
   isClosed: field(51, optional(flag)),
-  /** It is closed, and has never stored a message of the topic. */
+  /** The answering broker group is closed, and has never stored a message of the topic. */
   isUnused: field(52, optional(flag)),
   /** The messages of the queues that a list leaves out. */
   unlistedCount: field(53, optional(u64)),
@@ -112,16 +112,16 @@ export const group = {
       fixed: field(7, fixedRow),
     }),
   ),
-  /** Pause before the second delivery, doubled before each next one up to the last; null: RocketMQ's own. */
+  /** The pause before the second delivery. It doubles for each later one, up to `lastMs`. null: RocketMQ's schedule. */
   retry: field(6, orNull(message({ firstMs: field(1, u64), lastMs: field(2, u64) }))),
   /** This field and the next are null from older versions. */
   deadLetterTopic: field(7, orNull(text)),
   deadLetters: field(8, orNull(message(deadLetterCounts))),
   /** Each lite topic has at most one subscriber in the group. */
   isExclusive: field(9, optional(flag)),
-  /** Its consumers get no messages from at least one of the broker groups that answered. */
+  /** The group's consumers get no messages from at least one of the broker groups that answered. */
   isPaused: field(10, optional(flag)),
-  /** They still get messages from another one. */
+  /** The consumers still get messages from another broker group. */
   isPartlyPaused: field(11, optional(flag)),
 };
 
@@ -146,7 +146,7 @@ export const topicPut = defineRequest('topicPut', 15, {
   fields: {
     topic: field(1, text),
     queueCount: field(2, u32),
-    /** A client's first send creates it, in the asked broker group only. Older versions ignore this. */
+    /** A client's first send creates the topic, in the asked broker group only. Older versions ignore this. */
     isAutomatic: field(3, optional(flag)),
   },
   answer: answer('topicPut', 15, { created: field(1, flag) }),
@@ -154,7 +154,7 @@ export const topicPut = defineRequest('topicPut', 15, {
   merge: createdInAny,
 });
 
-/** Messages of the topic are kept at least so long; 0 for no minimum of its own. */
+/** Sets the minimum retention of the topic's messages; 0 for no minimum of its own. */
 export const topicSet = defineRequest('topicSet', 25, {
   needs: ({ topic }) => [onTopic(topic, 'update')],
   fields: { topic: field(1, text), minRetentionMs: field(2, u64) },
@@ -164,7 +164,7 @@ export const topicSet = defineRequest('topicSet', 25, {
   locate: locateTopic,
 });
 
-/** It leaves the other broker groups as they are, as in RocketMQ. Older versions change the catalogue. */
+/** The request leaves the other broker groups unchanged, as in RocketMQ. Older versions change the catalogue. */
 const isForThisGroup = field(40, optional(flag));
 
 export const topicDelete = defineRequest('topicDelete', 16, {
@@ -191,7 +191,7 @@ export const topicList = defineRequest('topicList', 18, {
   fields: {
     /** 10,000 topics in 20 broker groups have 800,000 queues. Older versions ignore this. */
     withoutQueues: field(1, optional(flag)),
-    /** A page: the topics whose names sort after this one, until they have so many queues. Older versions list all. */
+    /** A page: the topics whose names sort after `after`, until they have `queueCountMax` queues. Older versions list all. */
     page: field(2, optional(message({ after: field(1, text), queueCountMax: field(2, u32) }))),
   },
   answer: answer('topicList', 18, {
@@ -228,7 +228,7 @@ export const groupDescribe = defineRequest('groupDescribe', 20, {
   locate: locateGroup,
 });
 
-/** Creates or changes a topic, all at once. What is left out, or an empty list, stays as it is. */
+/** Creates or changes a topic atomically. An omitted field or an empty list leaves that setting unchanged. */
 export const topicChange = defineRequest('topicChange', 42, {
   needs: ({ topic, mayCreate }) => [
     onTopic(topic, 'update'),
@@ -241,7 +241,7 @@ export const topicChange = defineRequest('topicChange', 42, {
     mayCreate: field(2, flag),
     queueCount: field(3, optional(u32)),
     minRetentionMs: field(4, optional(u64)),
-    /** By the protocol's numbers; 0 among them: every type. */
+    /** The types, by the protocol's numbers. A 0 among them allows every type. */
     messageTypes: field(5, u32List),
     /** 0: none. */
     liteExpiryMs: field(6, optional(u64)),
@@ -317,7 +317,7 @@ export const groupChange = defineRequest('groupChange', 43, {
     group: field(1, text),
     mayCreate: field(2, flag),
     maxAttempts: field(3, optional(u32)),
-    /** Both or none; 0 and 0 for RocketMQ's own. */
+    /** Set both delays or neither; 0 and 0 select RocketMQ's schedule. */
     firstDelayMs: field(4, optional(u64)),
     lastDelayMs: field(5, optional(u64)),
     /** Empty: the default, `%DLQ%` and the group's name. */
@@ -337,7 +337,7 @@ export const groupChange = defineRequest('groupChange', 43, {
   locate: locateGroup,
 });
 
-/** Without their queues. */
+/** Lists the consumer groups, without their queues. */
 export const groupList = defineRequest('groupList', 44, {
   needs: [onCluster('list')],
   since: 2,
@@ -356,9 +356,9 @@ export const groupDelete = defineRequest('groupDelete', 45, {
   since: 2,
   fields: {
     group: field(1, text),
-    /** Also deletes its offsets. Otherwise a later group of the same name resumes from them. */
+    /** Also deletes the group's offsets. Otherwise a later group of the same name resumes from them. */
     withOffsets: field(2, flag),
-    /** Also deletes its retry topic, and its dead-letter topic unless another group uses that. */
+    /** Also deletes the group's retry topic, and its dead-letter topic unless another group uses that. */
     withTopics: field(3, flag),
     actor: actorOfRequest(4),
     isForThisGroup,

@@ -61,7 +61,7 @@ export const outboundPass = defineRequest('outboundPass', 1014, {
   routeBy: 'namedGroup',
 });
 
-/** The asking broker group wants to store the topic's first ordered message. The asked one gives up its own attempt. */
+/** The asking broker group is about to store the topic's first ordered message. The asked one gives up its own attempt. */
 export const orderConcede = defineRequest('orderConcede', 2015, {
   needs: 'operator',
   since: 4,

@@ -14,9 +14,9 @@ const wish = {
   queueIds: field(3, u32List),
   to: field(4, listOf(text)),
   makesFixed: field(5, flag),
-  /** The one that retires. */
+  /** The broker group that retires. */
   brokerGroup: field(6, text),
-  /** It retires without waiting for the de-duplication window. */
+  /** The broker group retires without waiting for the de-duplication window. */
   allowsDuplicates: field(7, flag),
   /** Consumer groups whose members may skip messages if they only pause (moves/accepted-skips.ts). */
   acceptsSkips: field(11, optional(listOf(text)), { since: 4 }),
@@ -34,7 +34,7 @@ const move = {
 
 const wait = {
   what: field(1, text),
-  /** Empty: it ends by itself. */
+  /** Empty if the wait ends by itself. */
   remedy: field(2, text),
 };
 
@@ -55,7 +55,7 @@ const plan = {
   state: field(4, word(['new', 'underWay', 'alreadySo'])),
   /** Further topics of a retirement, whose moves and waits the plan leaves out. */
   unlistedCount: field(5, u32),
-  /** Harm that the cluster cannot rule out. It does not begin until the operator has confirmed each. */
+  /** Harm that the cluster cannot rule out. The plan does not begin until the operator has confirmed each warning. */
   warnings: field(6, optional(listOf(text))),
 };
 
@@ -84,7 +84,7 @@ const moveBegin = defineRequest('moveBegin', 1041, {
     ...wish,
     actor: field(8, text),
     planHash: field(9, text),
-    /** For a rebalance: the moves that were confirmed. The load changes, and with it a new plan. */
+    /** For a rebalance: the moves that were confirmed. A new plan could differ, because the load changes. */
     moves: field(10, list(move)),
   },
   answer: answer('moveBegun', 1041, {}),
@@ -140,9 +140,9 @@ const skipsAccept = defineRequest('skipsAccept', 2014, {
 const broadcaster = {
   group: field(1, text),
   clientId: field(2, text),
-  /** It has pulled here within the last minute. */
+  /** The member has pulled here within the last minute. */
   isRunning: field(3, flag),
-  /** A queue that it has not pulled in that time has messages from after its start. */
+  /** A queue that the member has not pulled in the last minute has messages from after the member's start. */
   isOwed: field(4, flag),
 };
 
@@ -150,19 +150,19 @@ const broadcaster = {
 const holding = {
   topic: field(1, text),
   queueCount: field(2, u32),
-  /** From the group's copy of the placement. Empty: the topic is not fixed there. */
+  /** The id in the broker group's copy of the placement. Empty: the topic is not fixed there. */
   topicId: field(3, text),
   isClosed: field(4, flag),
-  /** Message groups use this many queues. 0: it has stored no ordered message. */
+  /** Message groups use this many queues. 0: the broker group has stored no ordered message. */
   orderedCount: field(5, u32),
   hasLiteTopics: field(6, flag),
   hasPriorities: field(7, flag),
-  /** It has had a message in a queue. */
+  /** The broker group has had a message of the topic in a queue. */
   isUsed: field(8, flag),
   spans: field(9, list(heldSpan)),
-  /** By queue: its spans before this epoch have expired. Empty: none has. */
+  /** For each queue, the epoch before which its spans have expired. Empty: no span has expired. */
   keptEpochs: field(10, u32List),
-  /** It has adopted a queue within the de-duplication window. */
+  /** The broker group has adopted a queue within the de-duplication window. */
   hasNewSpan: field(11, flag),
   storedCount: field(12, u64),
   /** Stored messages, less replayed dead letters; 0 if the topic is consumed by broadcast. */
@@ -183,14 +183,14 @@ const holding = {
   keptMs: field(18, u64),
   /** Consumer groups with a broadcasting member that has not pulled everything, leaving out open spans. */
   broadcasting: field(19, listOf(text)),
-  /** A consumer group writes its dead letters there, which each broker group does in its own queue. */
+  /** The topic takes a consumer group's dead letters, which each broker group writes to its own queue. */
   takesDeadLetters: field(30, flag),
   broadcasters: field(31, optional(list(broadcaster))),
-  /** Consumer groups that read it with gRPC's `PullMessage`. */
+  /** Consumer groups that read the topic with gRPC's `PullMessage`. */
   grpcPullers: field(32, optional(listOf(text))),
   /** A consumer group reads each queue in order, and may rely on a queue selector. */
   hasOrderlyReader: field(33, optional(flag)),
-  /** Consumer groups that have ever read it with `PullMessage`, running or not, and that no operator has confirmed. */
+  /** Consumer groups that have ever read the topic with `PullMessage`, running or not, and that no operator has confirmed. */
   knownGrpcPullers: field(34, optional(listOf(text))),
   /** Messages that an export to RocketMQ has yet to copy. */
   unexportedCount: field(35, optional(u64)),
@@ -200,17 +200,17 @@ const holdings = {
   holdings: field(1, list(holding)),
   /** Why the group should take no queue now; empty if it can. */
   trouble: field(2, text),
-  /** Messages that it stored in about the last minute. */
+  /** Messages that the broker group stored in about the last minute. */
   perMinute: field(3, u64),
-  /** Broker groups to which it still has to pass messages. */
+  /** Broker groups to which this one still has to pass messages. */
   owedTo: field(4, listOf(text)),
-  /** For how long a retry could still repeat one of its messages. */
+  /** How much longer a retry could repeat one of the broker group's messages. */
   windowLeftMs: field(5, u64),
   /** Some consumer groups that pull spread topics there with a client that does not send the broker name. */
   namelessPullers: field(6, optional(listOf(text))),
-  /** Some that have ever done so, running or not, and that no operator has confirmed. */
+  /** Some consumer groups that have ever pulled that way, running or not, and that no operator has confirmed. */
   knownNamelessPullers: field(7, optional(listOf(text))),
-  /** The cluster's archive lacks a part of its log. */
+  /** The cluster's archive lacks a part of the broker group's log. */
   awaitsArchive: field(8, optional(flag)),
 };
 
@@ -227,14 +227,14 @@ const topicHoldings = defineRequest('topicHoldings', 1044, {
   routeBy: 'namedGroup',
 });
 
-/** The topics that keep a broker group from retiring, or may: those that are open there, or have anything stored. */
+/** The topics that may keep a broker group from retiring: those that are open there, or have anything stored. */
 const topicsInUse = defineRequest('topicsInUse', 1045, {
   needs: 'operator',
   since: LEVEL_OF.placement,
   fields: {},
   answer: answer('topicsInUse', 1045, {
     topics: field(1, listOf(text)),
-    /** The first so many have ordered messages or lite topics there, and are not fixed. */
+    /** This many topics at the start of the list have ordered messages or lite topics there, and are not fixed. */
     orderedCount: field(2, u32),
   }),
   routeBy: 'namedGroup',
@@ -242,7 +242,7 @@ const topicsInUse = defineRequest('topicsInUse', 1045, {
 
 const topicLoad = {
   topic: field(1, text),
-  /** By queue: the messages that it stored in the measured time. */
+  /** The messages that each queue stored in the measured time. */
   counts: field(2, u32List),
   hasOrder: field(3, flag),
   canBeFixed: field(4, flag),
@@ -253,9 +253,9 @@ const topicLoads = defineRequest('topicLoads', 1046, {
   since: LEVEL_OF.placement,
   fields: {},
   answer: answer('topicLoads', 1046, {
-    /** The busiest. */
+    /** The busiest topics. */
     topics: field(1, list(topicLoad)),
-    /** The messages of all others. */
+    /** The messages of all other topics. */
     restCount: field(2, u64),
   }),
   routeBy: 'namedGroup',

@@ -15,21 +15,21 @@ const backlog = {
   messageCount: field(4, u64),
 };
 
-/** The count is of all that expire within the time of warning. */
+/** The count covers all messages that expire within the warning period. */
 const expiring = {
   ...backlog,
-  /** When the first of them may be removed. */
+  /** When the first of these messages may be removed. */
   firstAtMs: field(5, u64),
 };
 
 /** Unconsumed messages of a topic that keeps them. */
 const holder = {
   ...backlog,
-  /** Store time of the oldest. */
+  /** Store time of the oldest unconsumed message. */
   oldestMs: field(5, u64),
-  /** The log from the oldest on, with the messages of all topics. */
+  /** The size of the log from that message on, with the messages of all topics. */
   heldBytes: field(6, u64),
-  /** The retention of the log would have removed the oldest by now. */
+  /** The retention of the log would have removed the oldest message by now. */
   isOverdue: field(7, flag),
 };
 
@@ -40,7 +40,7 @@ export const retentionOutlook = defineRequest('retentionOutlook', 1028, {
   answer: answer('retentionOutlook', 1028, {
     /** The soonest first. */
     expiring: field(1, list(expiring)),
-    /** With those that are not listed. */
+    /** The count includes the entries that are not listed. */
     expiringCount: field(2, u32),
     /** The largest first. */
     holders: field(3, list(holder)),
@@ -71,7 +71,7 @@ function rankOf({ isOverdue }: Holder): number {
   return isOverdue ? 1 : 0;
 }
 
-/** One entry for each backlog: the first in the order, with the messages of all. */
+/** Keeps one entry for each backlog: the first in the order, with the message counts of all added up. */
 function summed<Each extends Backlog>(
   all: readonly Each[],
   order: (a: Each, b: Each) => number,

@@ -9,7 +9,7 @@ import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields
 import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
-/** It ends where the queue's next span begins. The last one is open, and its broker group owns the queue. */
+/** A span ends where the queue's next span begins. The last one is open, and its broker group owns the queue. */
 export const span = {
   queueId: field(1, u32),
   /** Counts the moves of the queue, from 0. */
@@ -21,7 +21,7 @@ export const span = {
 
 export const placement = {
   topic: field(1, text),
-  /** Tells the topic from an earlier one with the same name. Topic numbers cannot: each broker group has its own. */
+  /** Distinguishes the topic from an earlier one with the same name. Topic numbers cannot: each broker group has its own. */
   topicId: field(2, text),
   /** 0: the topic is spread. */
   fixedCount: field(3, u32),
@@ -30,7 +30,7 @@ export const placement = {
    * before it becomes fixed, and takes no message with a priority or a lite topic meanwhile.
    */
   home: field(4, text),
-  /** By queue, then by epoch. */
+  /** Sorted by queue, then by epoch. */
   spans: field(5, list(span)),
   /** Broker groups that take no new messages of a spread topic, and pass them on. Sorted. */
   closed: field(6, listOf(text)),
@@ -48,7 +48,7 @@ export const handOver = {
   queueId: field(1, u32),
   /** The epoch of the span that begins. */
   epoch: field(2, u32),
-  /** The cluster offset at which it begins. */
+  /** The cluster offset at which that span begins. */
   first: field(3, u64),
 };
 

@@ -30,15 +30,18 @@ export const receipt = {
   recallHandle: field(6, optional(text)),
   /** For a duplicate: the born time of the first send. Absent: same time, connection and node. */
   firstBornTimestampMs: field(7, optional(u64)),
-  /** Where it is stored, if that is not the broker group that was asked. `recallHandle` then names it already. */
+  /** The broker group that stores the message, if it is not the asked one. `recallHandle` then already names it. */
   brokerGroup: field(9, optional(text)),
   /** The number of `brokerGroup`, for classic clients. */
   groupNumber: field(10, optional(u32)),
-  /** For the duplicate of a classic send: `GROUP/NODE` that took the first send. Either may be missing. No group: the one that stores it. */
+  /**
+   * For the duplicate of a classic send: the `GROUP/NODE` that took the first send. Either part may be missing; the
+   * group defaults to the one that stores the message.
+   */
   entryGroup: field(11, optional(text)),
   /** For the duplicate of a classic send: the connection of the first send, whenever `firstBornTimestampMs` is set. */
   firstBornHost: field(12, optional(text)),
-  /** For the duplicate of a classic send: it is a retry only if a node proves that the first send got no OK. */
+  /** The duplicate of a classic send counts as a retry only if a node proves that the first send got no OK. */
   needsProof: field(13, optional(flag)),
 };
 
@@ -55,11 +58,11 @@ const sendFields = {
   messages: field(1, list(contents)),
   /** Identifies the sender for de-duplication. Absent from the command line and from old nodes. */
   clientId: field(2, optional(text)),
-  /** Chosen by the producer. Left out: any. */
+  /** The queue that the producer chose. Absent: any. */
   queueId: field(10, optional(u32), { since: 2 }),
   /** The user whose quotas apply. Set by the node that authenticated the caller. */
   quotaUser: field(15, optional(text)),
-  /** It came over gRPC, which has narrower rules. */
+  /** The send came over gRPC, which has narrower rules. */
   isGrpc: field(16, optional(flag)),
 };
 
@@ -69,18 +72,18 @@ function publishes(messages: readonly { readonly topic: string }[]): Needs {
 
 /** What the records of one send cannot hold. */
 const draftedSend = {
-  /** So many drafts, after those of the sends before it, are stored together or not at all. */
+  /** This many drafts, following those of the earlier sends, are stored together or not at all. */
   count: field(1, u32),
   clientId: field(2, optional(text)),
-  /** Chosen by the producer. Left out: any. */
+  /** The queue that the producer chose. Absent: any. */
   queueId: field(3, optional(u32)),
-  /** It came over the classic protocol, which a topic may exempt from its types. */
+  /** The send came over the classic protocol, which a topic may exempt from its types. */
   isClassic: field(4, flag),
-  /** It has a message group or a lite topic, so only the topic's order home takes it. */
+  /** The send has a message group or a lite topic, so only the topic's order home takes it. */
   isOrdered: field(5, flag),
-  /** For transactions: one for each draft, or none. */
+  /** A transactional send has one item for each draft; any other has none. */
   firstChecks: field(7, list({ afterMs: field(1, optional(u64)) })),
-  /** The asking node takes the topic for a fixed one with this id; empty: with any id. */
+  /** The asking node assumes that the topic is fixed and has this id; empty: any id. */
   fixedId: field(8, optional(text)),
 };
 
@@ -98,7 +101,7 @@ export function refusedOutcome({ code, message, reason, elsewhere }: BrokerError
   };
 }
 
-/** null: the send has its receipts. */
+/** @returns null if the send has its receipts */
 export function refusalIn({
   failure,
   message,
@@ -165,7 +168,7 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   fields: {
     topics: field(1, listOf(text)),
     drafts: field(2, body),
-    /** Each holds from the send with that number until the next. Set by the node that authenticated the callers. */
+    /** Each user applies from the send numbered `from` until the next item. Set by the node that authenticated the callers. */
     quotaUsers: field(3, list({ from: field(1, u32), user: field(2, optional(text)) }), {
       since: 3,
     }),
@@ -187,7 +190,7 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   }),
 });
 
-/** Between nodes: whether a classic producer has heard the receipt with this key (broker/front/classic/repeated-sends.ts). */
+/** Nodes ask each other whether a classic producer has received this receipt (broker/front/classic/repeated-sends.ts). */
 export const receiptHeard = defineRequest('receiptHeard', 28, {
   needs: 'operator',
   since: 3,
@@ -198,11 +201,11 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
     bornTimestampMs: field(2, u64),
     /** The asking node knows that the receipt arrived; the asked node records that. */
     isKnownHeard: field(3, flag),
-    /** A node of another broker group wants the receipt from this entry group. If it was not heard, it is now. */
+    /** A node of another broker group claims the receipt from this entry group. The receipt then counts as heard. */
     claimedFrom: field(4, optional(text)),
     /** How long that send has been in the cluster. */
     waitedMs: field(5, optional(u32)),
-    /** Only 0.3.0 writes and reads it. */
+    /** Only 0.3.0 writes and reads this field. */
     entryNode: field(6, optional(nodeId)),
     /** Asks for proof instead: the receipt counts as heard unless a node took this send and wrote no OK for it. */
     firstSend: field(7, optional(text), { since: 4 }),

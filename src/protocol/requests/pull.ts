@@ -23,8 +23,8 @@ import { followerOption, nextPullAt, unconfirmedMark } from './follower-reads.ts
 const queue = { group: field(1, text), topic: field(2, text), queueId: field(4, u32) };
 
 /**
- * `passed`: the filter left all of them out. `moved`: the offset is not in the queue, and the answer has the one
- * that is nearest.
+ * `passed`: the filter excluded all messages. `moved`: the offset is not in the queue, and the answer has the
+ * nearest one that is.
  */
 const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
 
@@ -34,7 +34,7 @@ const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
  */
 const DETOURS = ['nextSpan', 'noSpan', 'reset', 'wait'] as const;
 
-/** From a classic client to its node's leader: the broker name in its route, or empty (broker/common/former-names.ts). */
+/** The broker name in a classic client's route, or empty, for its node's leader (broker/common/former-names.ts). */
 const named = { brokerName: field(16, optional(text)) };
 
 export const pull = defineRequest('pull', 60, {
@@ -79,10 +79,10 @@ export const pull = defineRequest('pull', 60, {
     queueEnd: field(4, queueOffset),
     /** Message records as they are in the log, one after the other. */
     records: field(5, body),
-    /** For a `broadcaster`. A topic that is deleted and created again has another number. */
+    /** Set for a `broadcaster`. A topic that is deleted and created again has another number. */
     topicNumber: field(7, optional(u32)),
     nextPullAt: field(8, nextPullAt),
-    /** With `nothingNew`, for the node that routes the pull. */
+    /** Set with `nothingNew`, for the node that routes the pull. */
     detour: field(9, optional(word(DETOURS))),
     nextBrokerGroup: field(10, optional(text)),
     /** For a fixed queue: the number of the broker group that the records are from. */
@@ -118,7 +118,7 @@ export const offsetGet = defineRequest('offsetGet', 61, {
   fields: {
     ...queue,
     ...named,
-    /** Client id of a member that broadcasts. Only `owedFromMs` is of use to it. */
+    /** Client id of a member that broadcasts. Such a member uses only `owedFromMs`. */
     broadcaster: field(5, optional(text)),
     /** `owedFromMs` has to be that of the whole cluster. The request is refused while a broker group is silent. */
     asksAllGroups: field(6, optional(flag)),
@@ -142,7 +142,7 @@ export const offsetPut = defineRequest('offsetPut', 62, {
     ...queue,
     ...named,
     queueOffset: field(5, queueOffset),
-    /** As in a pull. Absent for a tool. */
+    /** The member's client id, as in a pull. Absent for a tool. */
     member: field(18, optional(text)),
     connection: field(19, optional(text)),
   },
@@ -176,7 +176,7 @@ export const queueLock = defineRequest('queueLock', 66, {
     clientId: field(4, text),
     /** false unlocks. */
     isLocked: field(5, flag),
-    /** The successor of this broker group asks, during the hand-over of a fixed topic's locks. */
+    /** The request comes from this broker group's successor, during the hand-over of a fixed topic's locks. */
     isForHeir: field(6, optional(flag), { since: 3 }),
     ...named,
   },
@@ -214,7 +214,10 @@ export const popMode = defineRequest('popMode', 77, {
   routeBy: 'askedGroup',
 });
 
-/** Between broker groups: the queues that the consumer group pulled in a deleted topic of this name, and since when it reads. */
+/**
+ * Broker groups ask each other which queues a consumer group pulled in a deleted topic of this name, and since when
+ * it has been reading.
+ */
 export const formerQueues = defineRequest('formerQueues', 1073, {
   needs: 'operator',
   since: 3,
@@ -233,7 +236,7 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
   routeBy: 'namedGroup',
 });
 
-/** A member could not consume a message. The group gets it again later, or it is a dead letter. */
+/** A member could not consume a message. The message is redelivered later, or becomes a dead letter. */
 export const sendBack = defineRequest('sendBack', 65, {
   needs: ({ group, copy }) =>
     copy === null ? [onGroup(group, 'sub')] : consumes({ group, topic: copy.topic }),
@@ -242,13 +245,13 @@ export const sendBack = defineRequest('sendBack', 65, {
     group: field(1, text),
     /** Offset of the message in the log; 0 if the request has a copy. */
     physicalOffset: field(2, physicalOffset),
-    /** Sent by a member whose earlier request got no answer; null: the message is in the log. */
+    /** A copy of the message, from a member whose earlier request got no answer; null: the message is in the log. */
     copy: field(3, orNull(message(contents))),
     /** How often consuming the copied message has failed before. */
     reconsumeTimes: field(4, u32),
-    /** 0: by the number of attempts. */
+    /** 0: the level follows from the number of attempts. */
     delayLevel: field(5, u32),
-    /** The retries before it becomes a dead letter. Absent: the consumer group's setting. */
+    /** The retries before the message becomes a dead letter. Absent: the consumer group's setting. */
     retriesMax: field(6, optional(u32)),
     isGivenUp: field(7, flag),
     groupNumber: field(8, groupNumber, { since: 3 }),

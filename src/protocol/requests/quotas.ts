@@ -21,7 +21,7 @@ const described = {
   throttledCount: field(5, u64),
 };
 
-/** All or none. Not for a topic's own administrators, who could lift their own limits. */
+/** Sets all of the quotas or none. A topic's own administrators may not, because they could lift their own limits. */
 export const quotaPut = defineRequest('quotaPut', 92, {
   needs: 'operator',
   since: 2,

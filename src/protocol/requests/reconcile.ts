@@ -18,16 +18,16 @@ import { body, term, word } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 
 export const RECONCILE_LIMITS = {
-  /** Terms before a failover whose extent is recorded. An old directory parts from the survivors in one of the last. */
+  /** The extent of this many terms before a failover is recorded. An old directory diverges in one of the last terms. */
   termsMax: 64,
   messagesMax: 256,
-  /** For the records of one request together, unless it has only one. */
+  /** The total size of the records of one request, unless it has only one. */
   sizeBytesMax: MIB,
-  /** Stored messages with the id of a lost one that are compared with it. */
+  /** A lost message is compared with at most this many stored messages that have its id. */
   sameIdMax: 16,
-  /** A classic client that has no answer by then has tried again. */
+  /** A classic client that has no answer after this long has retried. */
   answerMsMax: 3_000,
-  /** For the question whether another broker group has copies. */
+  /** The timeout for asking whether another broker group has copies. */
   callMs: 10_000,
 } as const;
 
@@ -50,14 +50,14 @@ export const termHistory = defineRequest('termHistory', 1095, {
   answer: answer('termHistory', 1095, {
     clusterId: field(1, text),
     groupId: field(2, text),
-    /** Ascending. Retention may have left gaps between them. Empty: the group has never failed over. */
+    /** The runs, ascending. Retention may have left gaps between them. Empty: the group has never failed over. */
     runs: field(3, list(termRun)),
   }),
   routeBy: 'namedGroup',
 });
 
 const lostMessage = {
-  /** As the lost log has it. */
+  /** The record as the lost log has it. */
   record: field(1, body),
   /** The lost log has no other message of a client from this offset up to the record. */
   coveredFrom: field(2, physicalOffset),
@@ -65,26 +65,26 @@ const lostMessage = {
   form: field(3, word(['plain', 'delayed', 'half', 'committed', 'withdrawn'])),
   /** When a delayed message falls due. */
   dueMs: field(4, u64),
-  /** The lost log has the same message more than once, so one copy here cannot stand for it. */
+  /** The lost log has the same message more than once, so one copy here cannot stand for all of them. */
   hasEquals: field(5, flag),
-  /** No directory proves it committed, so its producer may have tried another broker group. */
+  /** No directory proves the message committed, so its producer may have tried another broker group. */
   isUncommitted: field(6, flag),
-  /** A directory that is missing may have its recall, so it is refused. */
+  /** A missing directory may hold a recall of the message, so the message is refused. */
   mayBeRecalled: field(7, flag),
-  /** It was stored within `answerMsMax` of the last lost message, so its answer may have been lost with the site. */
+  /** The message was stored within `answerMsMax` of the last lost one, so its answer may have been lost with the site. */
   isRecent: field(8, flag),
 };
 
-/** Stores messages of a lost log, each in one entry with the record that it was stored. So it may be repeated. */
+/** Stores messages of a lost log, each in one entry with a record that marks it as stored. The request may be repeated. */
 export const lostResend = defineRequest('lostResend', 1096, {
   needs: 'operator',
   since: LEVEL_OF.reconcile,
   fields: {
     /** The term of the entries that held the messages. */
     lostTerm: field(1, term),
-    /** Where the lost log parts from this one. */
+    /** Where the lost log diverges from this one. */
     forkOffset: field(2, physicalOffset),
-    /** In the order of the lost log. */
+    /** The messages, in the order of the lost log. */
     messages: field(3, list(lostMessage)),
     isDryRun: field(4, flag),
     /** Allows topics that were created after the fork. */
@@ -106,13 +106,13 @@ export const lostResend = defineRequest('lostResend', 1096, {
   routeBy: 'namedGroup',
 });
 
-/** From the broker group that has lost the messages to another one. */
+/** The broker group that lost the messages asks another one whether it has copies. */
 export const lostCopies = defineRequest('lostCopies', 1093, {
   needs: 'operator',
   since: LEVEL_OF.reconcile,
   fields: { messages: field(1, list(lostMessage)) },
   answer: answer('lostCopies', 1093, {
-    /** In the list, of those that the asked group has. */
+    /** The positions in `messages` of those that the asked group has. */
     places: field(1, u32List),
   }),
   routeBy: 'namedGroup',

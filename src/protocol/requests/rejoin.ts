@@ -7,13 +7,13 @@ import { answer, defineRequest } from './define-request.ts';
 /** Bounds the answer to `spanList`. */
 export const SPAN_LIST_TOPICS_MAX = 32;
 
-/** From now on this cluster id counts for the broker group, and its earlier ones never again. */
+/** Makes this cluster id the broker group's valid one. Its earlier ids are never valid again. */
 export const historyPut = defineRequest('historyPut', 1050, {
   needs: 'operator',
   since: LEVEL_OF.placement,
   fields: { brokerGroup: field(1, text), clusterId: field(2, text) },
   answer: answer('historyPut', 1050, {
-    /** That of the asked broker group; empty while it awaits a rejoin itself. */
+    /** The history of the asked broker group; empty while it awaits a rejoin itself. */
     history: field(1, text),
   }),
   routeBy: 'namedGroup',
@@ -34,7 +34,7 @@ const topicSpans = {
   topic: field(1, text),
   topicId: field(2, text),
   spans: field(3, list(heldSpan)),
-  /** How far it has taken the held messages that other broker groups pass on. */
+  /** How far the asked broker group has taken the held messages that other broker groups pass on. */
   inbound: field(
     4,
     optional(list({ queueId: field(1, u32), stream: field(2, text), lastHoldId: field(3, u64) })),
@@ -46,9 +46,9 @@ export const spanList = defineRequest('spanList', 1051, {
   since: LEVEL_OF.placement,
   fields: { topics: field(1, listOf(text)) },
   answer: answer('spanList', 1051, {
-    /** Those that are fixed here. */
+    /** The topics that are fixed here. */
     topics: field(1, list(topicSpans)),
-    /** Its spans may be out of date too. */
+    /** The asked broker group awaits a rejoin, so its spans may be out of date too. */
     awaitsRejoin: field(2, flag),
   }),
   routeBy: 'namedGroup',

@@ -24,7 +24,7 @@ export const retryRedeliver = defineRequest('retryRedeliver', 2006, {
   since: LEVEL_OF.retryHandOver,
   fields: { group: field(1, text), record: field(2, body) },
   answer: answer('retryRedelivered', 2006, {
-    /** `pulled`: it is here, but its queue belongs to pull consumers. */
+    /** `pulled`: the message is here, but its queue belongs to pull consumers. */
     outcome: field(1, word(['redelivered', 'absent', 'pulled'] as const)),
   }),
   routeBy: 'namedGroup',

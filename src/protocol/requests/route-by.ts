@@ -57,7 +57,7 @@ export type RouteDeclaration<R, A> = {
     }
 );
 
-/** A declaration as routers use it. Methods, so that the forms of all requests fit one type. */
+/** A declaration as routers use it. The members are methods, so that the forms of all requests fit one type. */
 export interface Routing<R, A> {
   routeOf(request: R): Route;
   readonly handleField?: PropertyKey;
@@ -72,7 +72,7 @@ export function routingOf<R, A>({ routeBy, ...rest }: RouteDeclaration<R, A>): R
   return { ...rest, routeOf: () => route };
 }
 
-/** For answers that are the same in every broker group. */
+/** Merges answers that are the same in every broker group. */
 export function keepFirst<A>(a: A): A {
   return a;
 }

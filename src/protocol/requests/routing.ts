@@ -7,16 +7,16 @@ import { topic } from './metadata.ts';
 
 export const liveNode = {
   nodeId: field(1, nodeId),
-  /** For clients of RocketMQ 5. */
+  /** The address for RocketMQ 5 clients. */
   grpcAddress: field(2, text),
-  /** Drained, or its process is stopping. */
+  /** The node is drained, or its process is stopping. */
   isLeaving: field(3, flag),
 };
 
 const route = {
   /** The name of the broker group. */
   group: field(1, text),
-  /** null: this group does not have it. */
+  /** null if this broker group does not have the topic. */
   topic: field(2, orNull(message(topic))),
   nodes: field(3, list(liveNode)),
   /** Without a leader, nothing can be stored. */

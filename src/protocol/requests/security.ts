@@ -34,7 +34,7 @@ export const NOTHING_REQUIRED: Security = {
 
 export const requirement = {
   ...security,
-  /** Rises with each change. 0: from the setting `require-security`, and not in the log yet. */
+  /** The version rises with each change. 0: the values are from the setting `require-security`, and not in the log yet. */
   version: field(4, u32),
 };
 export type Requirement = ValueOf<typeof requirement>;
@@ -43,27 +43,27 @@ export type Requirement = ValueOf<typeof requirement>;
 export const certificateReport = {
   /** When the first certificate of its chain expires. */
   expiresAtMs: field(1, u64),
-  /** It expires soon enough for a warning. */
+  /** The expiry is close enough for a warning. */
   isEnding: field(2, flag),
-  /** The authority of the chain that expires then; absent if the certificate itself does. */
+  /** The authority in the chain that expires at `expiresAtMs`; absent if the certificate itself does. */
   authority: field(3, optional(text)),
-  /** Why other nodes refuse it, or why its renewal is not in use. */
+  /** Why other nodes refuse the certificate, or why its renewal is not in use. */
   problem: field(4, optional(text)),
 };
 
 /** A node's report about itself. */
 export const securityReport = {
-  /** As it is configured. */
+  /** The values that the node is configured with. */
   settings: field(1, message(security)),
-  /** The newest requirement that it knows; null if none was ever set. */
+  /** The newest requirement that the node knows; null if none was ever set. */
   required: field(2, orNull(message(requirement))),
-  /** Equal for equal cluster keys; empty: it has none. */
+  /** Equal cluster keys have equal ids; empty if the node has no key. */
   keyId: field(3, text),
-  /** It serves TLS with the file of `tls-cert`. */
+  /** The node serves TLS with the file of `tls-cert`. */
   hasCertificate: field(4, flag),
-  /** That file names a node. */
+  /** The file of `tls-cert` names a node. */
   isNodeCertificate: field(5, flag),
-  /** Nodes and name servers with which its last TLS handshake failed, so that it speaks plain text. */
+  /** Nodes and name servers to which this node speaks plain text, because its last TLS handshake with them failed. */
   plainTo: field(6, listOf(text)),
   /** The file of `tls-cert`; absent from older versions. */
   certificate: field(7, optional(message(certificateReport))),

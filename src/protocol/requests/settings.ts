@@ -13,7 +13,7 @@ export const settingRow = { key: field(1, text), value: field(2, text) };
 
 const deletion = {
   topic: field(1, text),
-  /** Empty: the count is of all messages. Otherwise it is of those that this consumer group has not finished. */
+  /** If empty, the count covers all messages; otherwise those that this consumer group has not finished. */
   group: field(2, text),
   messageCount: field(3, u64),
 };
@@ -23,7 +23,7 @@ const plan = {
   brokerGroup: field(1, text),
   /** The value in force before the change. */
   before: field(2, text),
-  /** It was recorded, and not the leader's own. */
+  /** The value before was recorded for the cluster, and was not the leader's own. */
   wasRecorded: field(3, flag),
   /** What retention deletes at once under the new value. Only in a dry run. */
   deletedBytes: field(4, u64),
@@ -43,7 +43,7 @@ export const settingPut = defineRequest('settingPut', 2000, {
     topic: field(3, optional(text)),
     isDryRun: field(4, flag),
     actor: actorOfRequest(5),
-    /** A tool means the asked broker group alone. A change is then refused if the cluster has others. */
+    /** A tool addresses only the asked broker group. The change is then refused if the cluster has others. */
     isForThisGroup: field(6, optional(flag)),
   },
   answer: answer('settingPut', 2000, { plans: field(1, list(plan)) }),

@@ -41,7 +41,7 @@ const policy = {
 export const policyChange = {
   survives: field(1, optional(word([...FAILURE_DOMAINS, 'off']))),
   commitsInTwo: field(2, optional(word([...SITE_KINDS, 'off']))),
-  /** An empty list removes them. */
+  /** An empty list removes the leader zones. */
   leaders: field(3, optional(message({ zones: field(1, listOf(text)) }))),
   /** 0 removes the bound. */
   standbyLagMaxMessages: field(4, optional(u64)),
@@ -55,7 +55,7 @@ const incarnation = {
   forkIndex: field(3, logIndex),
 };
 
-/** From the membership in force at the node that answers. */
+/** Describes the membership in force at the node that answers. */
 export const sitesReport = {
   configIndex: field(1, logIndex),
   voters: field(2, listOf(nodeId)),
@@ -90,7 +90,7 @@ export function isLocated({ region, zone }: Location): boolean {
   return region !== undefined || zone !== undefined;
 }
 
-/** A part that only one of them has is no contradiction. */
+/** A part that only one of the two locations has is no contradiction. */
 export function contradicts(a: Location, b: Location): boolean {
   return SITE_KINDS.some(
     (kind) => a[kind] !== undefined && b[kind] !== undefined && a[kind] !== b[kind],

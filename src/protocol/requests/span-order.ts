@@ -18,10 +18,10 @@ import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
 const ofGroup = { topic: field(1, text), topicId: field(2, text), group: field(3, text) };
 
-/** What pull consumers and their tools need besides. A store time is 0 if the span has no such message. */
+/** Further fields for pull consumers and their tools. A store time is 0 if the span has no such message. */
 const pulling = {
   first: field(1, u64),
-  /** The broker group of the next span; empty: it is open. */
+  /** The broker group of the next span; empty if this span is open. */
   to: field(2, text),
   /** The target of a pending reset, or else the first message that is not consumed. */
   consumerOffset: field(3, u64),
@@ -92,7 +92,7 @@ export const spanReset = defineRequest('spanReset', 1021, {
   routeBy: 'namedGroup',
 });
 
-/** A row of the table of readers, as far as it holds in every broker group. */
+/** The part of a row of the table of readers that is valid in every broker group. */
 const reader = {
   clientId: field(1, text),
   sinceMs: field(2, u64),
@@ -107,7 +107,7 @@ const subscription = {
   group: field(3, text),
   /** 0: a client has created the consumer group. */
   groupId: field(4, u64),
-  /** The asked broker group is closed for the topic, and needs it only if it has stored messages of it. */
+  /** The asked broker group is closed for the topic, and needs the subscription only if it has stored messages of it. */
   isOnlyIfUsed: field(5, flag),
   isBroadcasting: field(6, flag),
   readers: field(7, optional(list(reader))),
@@ -118,7 +118,7 @@ export const subscriptionsTell = defineRequest('subscriptionsTell', 1070, {
   needs: 'operator',
   since: LEVEL_OF.placement,
   fields: { subscriptions: field(1, list(subscription)) },
-  /** The positions of those that have to be told again. */
+  /** `missed` has the positions of the subscriptions that must be sent again. */
   answer: answer('subscriptionsTold', 1070, { missed: field(1, u32List) }),
   routeBy: 'namedGroup',
 });

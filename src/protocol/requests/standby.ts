@@ -6,18 +6,18 @@ import { optional } from './call-fields.ts';
 const member = {
   nodeId: field(1, nodeId),
   region: field(2, text),
-  /** It has answered within an election timeout. */
+  /** The standby has answered within an election timeout. */
   isConnected: field(3, flag),
-  /** Committed messages that it is not known to have on disk. Held messages and the broker's own copies count too. */
+  /** Committed messages that the standby is not known to have on disk. Held messages and the broker's own copies count too. */
   lagMessages: field(4, u64),
-  /** The age of the oldest of them; 0 if there is none. */
+  /** The age of the oldest such message; 0 if there is none. */
   lagMs: field(5, u64),
-  /** false: this leader has only an older position of it, so the lag may be smaller. */
+  /** false: this leader knows only an older position of the standby, so the lag may be smaller. */
   isExact: field(6, flag),
 };
 
 export const standbyReport = {
-  /** At least one. */
+  /** The list is never empty. */
   members: field(1, list(member)),
   /** Absent: sends are never refused for a standby. */
   lagMaxMessages: field(2, optional(u64)),
@@ -26,7 +26,7 @@ export const standbyReport = {
 export type StandbyReport = ValueOf<typeof standbyReport>;
 export type StandbyMember = ValueOf<typeof member>;
 
-/** The one that lacks least: what it lacks is what a disaster would cost. */
+/** The standby with the least lag. That lag is what a disaster would cost. */
 export function bestStandby({ members }: StandbyReport): StandbyMember | null {
   return members.toSorted((a, b) => a.lagMessages - b.lagMessages)[0] ?? null;
 }

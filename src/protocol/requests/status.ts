@@ -48,7 +48,7 @@ const room = {
   level: field(1, word(ROOM_LEVELS)),
   totalBytes: field(2, u64),
   freeBytes: field(3, u64),
-  /** With less than this free the level is `full`. */
+  /** The level is `full` when fewer bytes than this are free. */
   reserveBytes: field(4, u64),
 };
 
@@ -86,15 +86,15 @@ const log = {
 
 /** The scrubber's progress. */
 const scrub = {
-  /** Since the start of the process, as are the next two. */
+  /** This field and the next two count from the start of the process. */
   passCount: field(1, u64),
   findingCount: field(2, u64),
   readBytes: field(3, u64),
-  /** For the current pass, or else the last one. */
+  /** Progress of the current pass, or else of the last one. */
   passDoneBytes: field(4, u64),
   passTotalBytes: field(5, u64),
   bytesPerSecond: field(6, decimal),
-  /** Wall clock of the node; null: no pass is finished. */
+  /** The time by the node's wall clock; null if no pass has finished. */
   lastFinishedAtMs: field(7, orNull(u64)),
   /** The rate is too low for this log and the period that was asked for. */
   isLate: field(8, flag),
@@ -104,7 +104,7 @@ const scrub = {
 
 /** Repairs of the log while the node runs. */
 const repair = {
-  /** Since the start of the process, as is the next. */
+  /** This field and the next count from the start of the process. */
   restoredCount: field(1, u64),
   restoredBytes: field(2, u64),
   /** The last repair, in words. */
@@ -128,7 +128,7 @@ const checkpoints = {
 /** Undecided transactions, as this replica knows them. */
 const transactions = {
   openCount: field(1, u64),
-  /** Those that wait for an operator. */
+  /** Transactions that wait for an operator. */
   parkedCount: field(2, u64),
 };
 
@@ -137,7 +137,7 @@ export const nameConflict = {
   sentence: field(1, text),
   /** Name servers that refuse this group. */
   refusedByCount: field(2, u64),
-  /** Those that serve it, and refuse another one. */
+  /** Name servers that serve this group, and refuse another one. */
   rivalledAtCount: field(3, u64),
 };
 
@@ -152,7 +152,7 @@ const node = {
   role: field(5, word(ROLES)),
   term: field(6, term),
   leader: field(7, orNull(nodeId)),
-  /** It leads and has applied everything before its term: it may answer. */
+  /** The node leads and has applied everything before its term, so it may answer. */
   serving: field(8, flag),
   lastIndex: field(9, logIndex),
   durableIndex: field(10, logIndex),
@@ -172,7 +172,7 @@ const node = {
   /** What unauthenticated callers can do from other machines. Absent if nothing, and from older versions. */
   exposure: field(25, optional(text)),
   exposureReason: field(26, failureReason),
-  /** Its settings and its group's requirement; absent from older versions. */
+  /** The node's settings and its group's requirement; absent from older versions. */
   security: field(30, optional(message(securityReport))),
   nameConflict: field(35, optional(message(nameConflict))),
   /** What waits for `mq-raft resume`, in words; absent: nothing. */
@@ -181,11 +181,11 @@ const node = {
   tasks: field(40, taskReports),
   /** Absent if nothing about sites is set, and from older versions. */
   sites: field(50, optional(message(sitesReport))),
-  /** Only from the leader of a group that has standbys. */
+  /** Only the leader of a group that has standbys reports this. */
   standby: field(51, optional(message(standbyReport))),
   /** Absent until damage is found, and from older versions. */
   repair: field(81, optional(message(repair))),
-  /** Only from a leader whose cluster has an archive. */
+  /** Only a leader whose cluster has an archive reports this. */
   archive: field(82, optional(message(archiveLag))),
 };
 

@@ -15,12 +15,12 @@ export const transactionEnd = defineRequest('transactionEnd', 50, {
   since: 2,
   fields: {
     topic: field(1, text),
-    /** From the receipt of the send. */
+    /** The id from the receipt of the send. */
     transactionId: field(2, text),
     decision: field(3, word(DECISIONS)),
   },
   answer: answer('transactionEnded', 50, {
-    /** The same was decided before. */
+    /** The same decision was made before. */
     repeated: field(1, flag),
   }),
   routeBy: 'issuer',
@@ -29,7 +29,7 @@ export const transactionEnd = defineRequest('transactionEnd', 50, {
 
 const producersOfTopic = {
   topic: field(1, text),
-  /** One of them has sent in transactions: it can tell how they ended. */
+  /** One of the topic's producers has sent in transactions, so it can tell how they ended. */
   isProven: field(2, flag),
 };
 
@@ -39,7 +39,7 @@ const producersFound = answer('transactionProducers', 51, {
 });
 
 /**
- * For which of the topics the asked node has a live producer. Classic clients do not announce their topics, so all
+ * Lists the topics for which the asked node has a live producer. Classic clients do not announce their topics, so all
  * their producer groups are listed.
  */
 export const transactionProducers = defineRequest('transactionProducers', 51, {
@@ -54,7 +54,7 @@ export const transactionProducers = defineRequest('transactionProducers', 51, {
 const checkFields = {
   transactionId: field(1, text),
   message: field(2, message(delivered)),
-  /** Only a producer that has sent in transactions. */
+  /** Only a producer that has sent in transactions counts. */
   onlyProven: field(3, flag),
 };
 const checked = answer('transactionChecked', 52, { isAsked: field(1, flag) });
@@ -70,7 +70,7 @@ export const transactionCheck = defineRequest('transactionCheck', 52, {
   routeBy: 'askedGroup',
 });
 
-/** As `transactionProducers`, for all nodes of another broker group. */
+/** Does the same as `transactionProducers`, for all nodes of another broker group. */
 export const groupProducers = defineRequest('groupProducers', 1015, {
   needs: 'operator',
   since: 3,
@@ -79,7 +79,7 @@ export const groupProducers = defineRequest('groupProducers', 1015, {
   routeBy: 'namedGroup',
 });
 
-/** As `transactionCheck`, for any node of another broker group. */
+/** Does the same as `transactionCheck`, for any node of another broker group. */
 export const groupTransactionCheck = defineRequest('groupTransactionCheck', 1016, {
   needs: 'operator',
   since: 3,
@@ -93,9 +93,9 @@ const openTransaction = {
   transactionId: field(1, text),
   /** How often a producer was asked. */
   checkCount: field(2, u32),
-  /** The time of the next check; null: it is parked for an operator. */
+  /** The time of the next check; null if the transaction is parked for an operator. */
   nextCheckMs: field(3, orNull(u64)),
-  /** Without its body in a list. */
+  /** In a list, the message has no body. */
   message: field(4, message(delivered)),
 };
 
@@ -114,7 +114,7 @@ export const transactionList = defineRequest('transactionList', 53, {
   answer: answer('transactions', 53, {
     transactions: field(1, list(openTransaction)),
     openCount: field(2, u64),
-    /** Those that wait for an operator. */
+    /** Transactions that wait for an operator. */
     parkedCount: field(3, u64),
   }),
   routeBy: 'everyGroup',

@@ -21,13 +21,13 @@ const groupUsage = {
   verdict: field(2, word(USE_VERDICTS)),
   /** A lower bound. This field and those after it are set only if the group is neither `configured` nor `used`. */
   unusedMs: field(3, u64),
-  /** false: it is older than the tracking, and may have been created by hand with the default settings. */
+  /** false: the group is older than the tracking, and may have been created by hand with the default settings. */
   isAutomatic: field(4, flag),
-  /** The topics in which it has unconsumed messages, sorted. */
+  /** The topics in which the group has unconsumed messages, sorted. */
   backlog: field(5, list(backlog)),
 };
 
-/** Sorted by name. It includes the groups in use, because one broker group's use keeps them in all. */
+/** Lists consumer groups by name, including those in use, because use in one broker group keeps them in all. */
 export const groupUsages = defineRequest('groupUsages', 54, {
   needs: [onCluster('list')],
   since: 3,

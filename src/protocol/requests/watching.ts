@@ -1,4 +1,7 @@
-/** For the web page: who is connected, the last hour, and present rates. For the first two any node asks the others, so they need no leader. */
+/**
+ * Requests of the web page: connected clients, the last hour, and current rates. For the first two, any node asks the
+ * others, so no leader is needed.
+ */
 import { onCluster } from '../security/access.ts';
 import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
@@ -9,19 +12,19 @@ import { mergeByName } from './route-by.ts';
 const client = {
   clientId: field(1, text),
   role: field(2, word(['producer', 'consumer'])),
-  /** `unknown`: it polls without a session, as `mq-raft consume` does. */
+  /** `unknown`: the client polls without a session, as `mq-raft consume` does. */
   protocol: field(3, word(['unknown', 'grpc', 'remoting'])),
-  /** Empty if unknown, like the next three. */
+  /** This field and the next three are empty if unknown. */
   address: field(4, text),
   language: field(5, text),
   version: field(6, text),
   group: field(7, text),
-  /** The first few. Classic producers announce none. */
+  /** The client's first few topics. Classic producers announce none. */
   topics: field(8, listOf(text)),
   topicCount: field(9, u32),
-  /** The node that it is connected to. */
+  /** The node that the client is connected to. */
   node: field(10, text),
-  /** Absent if it has not proved a name. */
+  /** Absent if the client has not authenticated. */
   user: field(11, optional(text)),
 };
 
@@ -35,12 +38,12 @@ export const clientList = defineRequest('clientList', 1033, {
     find: field(1, text),
     topic: field(2, text),
     group: field(3, text),
-    /** Only the asked node's own. */
+    /** Lists only the asked node's own clients. */
     isLast: field(4, flag),
   },
   answer: answer('clients', 1033, {
     clients: field(1, list(client)),
-    /** A node has more than it lists. */
+    /** A node has more clients than it lists. */
     isCut: field(2, flag),
     /** Clients of these nodes are missing. A front process that does not answer is an empty name until its node names it. */
     silentNodes: field(3, listOf(text)),
@@ -55,7 +58,7 @@ const sample = {
   storedRate: field(2, orNull(u64)),
   deliveredRate: field(3, orNull(u64)),
   lag: field(4, orNull(u64)),
-  /** The node led throughout the period. Only a leader counts deliveries. */
+  /** The node was leader throughout the period. Only a leader counts deliveries. */
   isLeaders: field(5, flag),
   /** What the node had applied when the period began. */
   fromIndex: field(6, u64),

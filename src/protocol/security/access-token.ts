@@ -11,7 +11,7 @@ interface Claims {
   readonly expiresAtMs: number;
 }
 
-/** Parsed, but not verified. */
+/** A token that is parsed, but not verified. */
 export interface AccessToken extends Claims {
   readonly mac: string;
 }

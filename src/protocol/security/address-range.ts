@@ -3,12 +3,12 @@ import { BlockList, type IPVersion } from 'node:net';
 import { formatHostAddress, IPV4_SIZE_BYTES, parseHostAddress } from '../message/host-address.ts';
 
 export interface AddressRange {
-  /** Compared first, because a BlockList would also find IPv4 addresses in IPv6 networks such as `::/0`. */
+  /** The family is compared first, because a BlockList would also find IPv4 addresses in IPv6 networks such as `::/0`. */
   readonly family: IPVersion;
   readonly list: BlockList;
 }
 
-/** null: it is neither an address nor a network. */
+/** @returns null if the text is neither an address nor a network */
 export function parseAddressRange(text: string): AddressRange | null {
   const [literal = '', bits, ...others] = text.split('/');
   const network = canonical(literal);

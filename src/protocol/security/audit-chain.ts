@@ -22,7 +22,7 @@ export interface AuditFacts {
 
 export interface AuditRecord extends AuditFacts {
   readonly hash: string;
-  /** As it is in the file. */
+  /** The record as it is in the file. */
   readonly text: string;
 }
 
@@ -34,7 +34,7 @@ export const AUDIT_START: AuditEnd = { number: 0, hash: '' };
 const TEXTS = ['at', 'kind', 'user', 'from', 'request', 'about', 'sentence'] as const;
 const HASH_BEGINS = ',"hash":"';
 
-/** @returns its text without the end of the line */
+/** @returns the record, whose text has no line ending */
 export function chained(facts: Omit<AuditFacts, 'number'>, before: AuditEnd): AuditRecord {
   const record = { number: before.number + 1, ...facts, previous: before.hash };
   const hashed = JSON.stringify(record).slice(0, -1);

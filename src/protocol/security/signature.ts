@@ -86,7 +86,7 @@ function macOfDate(secret: KeyObject, date: string): Buffer {
   return mac;
 }
 
-/** HTTP Basic authentication, which carries the secret itself. null for an anonymous caller. */
+/** Reads HTTP Basic authentication, which carries the secret itself. @returns null for an anonymous caller */
 export function signatureOfBasic(header: string | undefined): Signature | null {
   const encoded = /^Basic ([A-Za-z0-9+/=]+)$/i.exec(header ?? '')?.[1];
   const text = Buffer.from(encoded ?? '', 'base64').toString('utf8');
@@ -95,13 +95,13 @@ export function signatureOfBasic(header: string | undefined): Signature | null {
   return signatureOfSecret({ user: text.slice(0, colonAt), secret: text.slice(colonAt + 1) });
 }
 
-/** For callers that send the secret itself. */
+/** The signature of a caller that sends the secret itself. */
 export function signatureOfSecret({ user, secret: given }: Credentials): Signature {
   const proof = createHmac('sha1', given).update(user).digest();
   return { user, isMadeWith: (secret) => isHmacOf(proof, secret, [user]) };
 }
 
-/** In constant time. */
+/** Compares in constant time. */
 export function isHmacOf(
   claimed: Uint8Array,
   secret: KeyObject,

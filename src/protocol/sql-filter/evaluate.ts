@@ -62,7 +62,7 @@ function valueFor(expression: SqlExpression, propertyOf: PropertyOf): Value {
   }
 }
 
-/** @param decisive the truth of one operand that settles the whole */
+/** @param decisive the truth value with which one operand decides the result */
 function joined(
   operands: readonly SqlExpression[],
   decisive: boolean,
@@ -77,7 +77,7 @@ function joined(
   return truth;
 }
 
-/** As in RocketMQ, a value on the left is not equal to what is missing; on the right it is unknown. */
+/** As in RocketMQ, a value on the left is not equal to a missing one; with the value on the right, the result is unknown. */
 function isEqual(left: Value, right: Value): Truth {
   if (left === null) return right === null ? true : null;
   if (right === null) return false;

@@ -2,7 +2,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { SQL_FILTER_LIMITS } from './limits.ts';
 
-/** A bigint only where a number would not be exact. */
+/** A bigint is used only where a number would not be exact. */
 export type SqlNumber = number | bigint;
 
 const WHOLE = /^[+-]?\d+$/;
@@ -27,7 +27,7 @@ export type SqlExpression =
   | { readonly kind: 'literal'; readonly value: SqlNumber | string | boolean | null }
   | { readonly kind: 'property'; readonly name: string }
   | { readonly kind: 'not'; readonly operand: SqlExpression }
-  /** Two operands at least. */
+  /** There are at least two operands. */
   | { readonly kind: 'and' | 'or'; readonly operands: readonly SqlExpression[] }
   | { readonly kind: 'equal'; readonly left: SqlExpression; readonly right: SqlExpression }
   | {
@@ -41,13 +41,13 @@ export type SqlExpression =
   | {
       readonly kind: 'text';
       readonly test: TextTest;
-      /** Not the same as NOT around it: a message without the property matches neither. */
+      /** This differs from NOT around the comparison: a message without the property matches neither. */
       readonly isNegated: boolean;
       readonly operand: SqlExpression;
       readonly text: string;
     };
 
-/** Equal for filters that differ in blanks, comments and the case of keywords only. */
+/** The text is equal for filters that differ only in white space, comments and the case of keywords. */
 export function formatSqlExpression(expression: SqlExpression): string {
   const { kind } = expression;
   switch (kind) {

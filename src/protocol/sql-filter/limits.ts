@@ -1,15 +1,15 @@
-/** Bounds of a filter in SQL: one look at a message takes a few milliseconds at worst, and microseconds as a rule. */
+/** Limits of an SQL filter: evaluating it for one message takes a few milliseconds at worst, and usually microseconds. */
 import { KIB } from '../../base/sizes.ts';
 
 export const SQL_FILTER_LIMITS = {
-  /** Characters; every poll sends them. A list of a thousand ids fits. */
+  /** The length in characters. Every poll sends the filter. A list of a thousand ids fits. */
   lengthMax: 16 * KIB,
-  /** Parentheses and NOTs within one another. */
+  /** The nesting depth of parentheses and NOTs. */
   depthMax: 64,
   /** Comparisons; a list after IN counts as one. */
   comparisonsMax: 256,
   /** CONTAINS comparisons; the worst case of one takes 0.2 ms. */
   searchesMax: 32,
-  /** Characters of a number; a longer text is none. */
+  /** The length of a number in characters. A longer text is not read as a number. */
   numberLengthMax: 64,
 } as const;

@@ -17,7 +17,7 @@ import { SQL_FILTER_LIMITS as LIMITS } from './limits.ts';
 import { type Place, SqlFilterError } from './sql-filter-error.ts';
 import { type Token, tokensOf } from './tokens.ts';
 
-/** With its place in the text. */
+/** An expression with its place in the text. */
 interface Part extends Place {
   readonly expression: SqlExpression;
 }
@@ -71,7 +71,7 @@ class Parser {
     return this.#partFrom(at, { kind: 'not', operand: this.#condition(operand) });
   }
 
-  /** What a property, a value or a condition in parentheses is compared with. */
+  /** Parses the relation, if any, that follows a property, a value or a condition in parentheses. */
   #related(left: Part): Part {
     const sign = this.#relationSign();
     if (sign === null) return left;
@@ -309,7 +309,7 @@ const RELATIONS: ReadonlySet<string> = new Set([
   'NOT',
 ]);
 
-/** As far as the text of the filter tells. */
+/** The type, as far as the text of the filter determines it. */
 function typeOf(expression: SqlExpression): 'null' | 'boolean' | 'number' | 'text' | 'property' {
   if (expression.kind === 'property') return 'property';
   if (expression.kind !== 'literal' || typeof expression.value === 'boolean') return 'boolean';

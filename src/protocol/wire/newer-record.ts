@@ -5,10 +5,10 @@
 import { FatalError } from '../../base/errors.ts';
 
 export class NewerRecord extends FatalError {
-  /** The feature level that it needs; null if unknown. */
+  /** The feature level that the record needs; null if unknown. */
   readonly level: number | null;
 
-  /** @param what was met, as the subject of the sentence: `a command of the log` */
+  /** @param what the unknown item, as the subject of the sentence: `a command of the log` */
   constructor(level: number | null, what: string) {
     const needed = level === null ? 'a newer mq-raft' : `an mq-raft of feature level ${level}`;
     super(

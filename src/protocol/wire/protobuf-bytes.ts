@@ -53,7 +53,7 @@ export class ByteWriter {
     this.#at = 0;
   }
 
-  /** Written since `begin`. */
+  /** Bytes written since `begin`. */
   get sizeBytes(): number {
     return this.#at;
   }
@@ -113,9 +113,9 @@ export class ByteWriter {
   }
 
   /**
-   * A nested message follows.
-   * @param room for its size: a good guess saves moving the message
-   * @returns for `endMessage`
+   * Begins a nested message.
+   * @param room the bytes reserved for its size: a good guess saves moving the message
+   * @returns the start to pass to `endMessage`
    */
   beginMessage(room = 1): number {
     this.#reserve(room);
@@ -124,7 +124,7 @@ export class ByteWriter {
     return start;
   }
 
-  /** @returns the room that its size took */
+  /** @returns the bytes that the message's size took */
   endMessage(start: number, room = 1): number {
     const end = this.#at;
     const sizeBytes = end - start - room;
@@ -166,7 +166,7 @@ export class ByteWriter {
     this.#at = at;
   }
 
-  /** In two's complement, as protobuf has numbers below 0. */
+  /** Writes the value in two's complement, as protobuf encodes negative numbers. */
   #foreignVarint(value: number): void {
     let rest = BigInt.asUintN(64, BigInt(Number.isFinite(value) ? Math.trunc(value) : 0));
     for (; rest > 0x7fn; rest >>= 7n) this.#bytes[this.#at++] = Number(rest & 0x7fn) | 0x80;
@@ -241,7 +241,7 @@ export class ByteReader {
     return this.#bytes.toString('utf8', from, this.at);
   }
 
-  /** A copy: the record belongs to its entry. */
+  /** Returns a copy, because the record belongs to its entry. */
   bytes(): Uint8Array {
     return new Uint8Array(this.view());
   }
@@ -281,7 +281,7 @@ export class ByteReader {
     }
   }
 
-  /** The position so many bytes ahead. @throws CorruptionError if that is beyond the record */
+  /** The position `sizeBytes` ahead. @throws CorruptionError if that is beyond the record */
   endOf(sizeBytes: number): number {
     const end = this.at + sizeBytes;
     if (end > this.#end) throw new CorruptionError('Record: a field is longer than its record');

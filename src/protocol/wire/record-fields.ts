@@ -25,24 +25,24 @@ export const FIRST_LEVEL = 1;
 /** Names of fields become part of generated code. */
 const PLAIN_NAME = /^[a-zA-Z][a-zA-Z0-9]*$/;
 
-/** Methods, not functions, so that a `FieldType<string>` is assignable to a `FieldType<unknown>`. */
+/** The members are methods, not function properties, so that a `FieldType<string>` is assignable to a `FieldType<unknown>`. */
 export interface FieldType<T> {
-  /** For the documentation. */
+  /** The type's name in the documentation. */
   readonly name: string;
   readonly wireType: number;
   /** The value if the field is missing; undefined: the field is required. */
   readonly absent: T | undefined;
   readonly isList?: true;
-  /** Its absence is a value: undefined. */
+  /** The field may be absent, and its value is then undefined. */
   readonly isOptional?: true;
   write(writer: ByteWriter, tag: number, value: T): void;
   /** @param before the value read so far; members of a list arrive one by one */
   read(reader: ByteReader, before: T | undefined, tag: number): T;
-  /** For a type that spans several tags. Default: the one from its number and wire type. */
+  /** The tags of a type that spans several. Default: the one tag from the field's number and wire type. */
   readonly tags?: readonly number[];
   /** The highest level of the nested fields that are set; absent if the type has no nested fields. */
   levelOf?(value: T): number;
-  /** The highest level of all fields within; left out: the first. */
+  /** The highest level of all nested fields. Default: the first level. */
   readonly levelMax?: number;
 }
 
@@ -161,7 +161,7 @@ export const bytes = scalar<Uint8Array>(
   (reader) => reader.bytes(),
 );
 
-/** So many bytes, in memory as hexadecimal digits. */
+/** A field of `sizeBytes` bytes, held in memory as hexadecimal digits. */
 export function digest(sizeBytes: number): FieldType<string> {
   return scalar(
     `${sizeBytes} bytes`,
@@ -192,7 +192,7 @@ export const u32List: FieldType<readonly number[]> = {
     writer.endMessage(start);
   },
   read: (reader, before = []) => {
-    // Extended in place: copying would take quadratic time for a field that is repeated often.
+    // The array is extended in place: copying would take quadratic time for a field that is repeated often.
     const values = before.length === 0 ? [] : (before as number[]);
     const end = reader.endOf(reader.varint());
     while (reader.at < end) values.push(u32.read(reader, 0, 0));
@@ -249,7 +249,7 @@ export interface Variant<F extends Fields> {
   readonly since: number;
 }
 
-/** A union of them is narrowed by its kind. */
+/** A union of these types is narrowed by `kind`. */
 export type Kinded<Kind, F extends Fields> = { readonly kind: Kind } & ValueOf<F>;
 
 export type VariantOf<V extends Readonly<Record<string, Variant<Fields>>>> = {
@@ -320,18 +320,18 @@ function sinceOf(level: number): string {
 interface Slot extends Field<unknown> {
   readonly name: string;
   readonly tag: number;
-  /** Among the fields of its message. */
+  /** The slot's position among the fields of its message. */
   readonly place: number;
 }
 
 /**
- * A message with given fields: reads and writes values whose properties they are, and nothing else. Knows no
- * types: the declarations above and define-command.ts give its values theirs, since each property was read by the
+ * Reads and writes values whose properties are the given fields, and nothing else. The class is untyped: the
+ * declarations above and define-command.ts add the types, which is safe because each property was read by the
  * type of its field.
  */
 export class MessageShape {
   readonly #slots: readonly Slot[];
-  /** Those that can raise the level. */
+  /** The slots that can raise the level. */
   readonly #laterSlots: readonly Slot[];
   readonly #byTag: (Slot | null)[] = [];
   /** The default of each slot, by its place. */
@@ -347,7 +347,7 @@ export class MessageShape {
   /** The bytes that the last message's size took: a guess for the next one. */
   #sizeRoom = 1;
 
-  /** @param constants properties that each value has, and no bytes */
+  /** @param constants properties that each value has, but that are not encoded */
   constructor(fields: Fields, constants: object = {}) {
     const slots = byNumber(fields).map(({ name, field: { number, type, since } }, place) => {
       return { name, number, type, since, place, tag: number * 8 + type.wireType };

@@ -48,7 +48,7 @@ export interface BackupSourceOptions {
   /** Derived state is behind the log start, so this replica cannot provide a backup yet. */
   readonly isAwaitingSnapshot: () => boolean;
   readonly wantSnapshot: () => void;
-  /** Is rejected unless this node leads. */
+  /** The barrier is rejected unless this node leads. */
   readonly readBarrier: () => Promise<ReadOutcome>;
   readonly onEvent: (event: BackupServiceEvent) => void;
 }

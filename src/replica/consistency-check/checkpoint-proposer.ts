@@ -38,9 +38,9 @@ export interface CheckpointProposerOptions {
 export class CheckpointProposer {
   readonly #options: CheckpointProposerOptions;
   readonly #stopping = new AbortController();
-  /** Applied since the last checkpoint, as far as this process has seen it. */
+  /** The amount applied since the last checkpoint, as far as this process has seen it. */
   #since = { records: 0, sizeBytes: 0 };
-  /** One at a time. Never rejects. */
+  /** The claim in progress; only one runs at a time. Never rejects. */
   #claiming: Promise<void> | null = null;
 
   constructor(options: CheckpointProposerOptions) {
@@ -59,7 +59,7 @@ export class CheckpointProposer {
 
   /**
    * Puts a checkpoint into the log now, and lets a claim follow in the background.
-   * @returns the entry before it; null when this node does not lead, or no longer
+   * @returns the entry before the checkpoint; null if this node does not lead or has stopped leading
    */
   async checkpoint(): Promise<LogIndex | null> {
     const { replica, clock } = this.#options;

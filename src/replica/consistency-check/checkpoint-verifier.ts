@@ -31,7 +31,7 @@ import {
 
 /** Asks another replica for its state at a checkpoint. */
 export interface Witnesses {
-  /** null: it does not know, or no answer came in time. Never rejects. */
+  /** @returns null if that replica does not know, or does not answer in time. Never rejects. */
   standingAt(address: string, index: LogIndex): Promise<Standing | null>;
 }
 
@@ -44,7 +44,7 @@ export type CheckpointEvent =
       readonly divergence: Divergence;
       readonly verdict: 'stops' | 'stays';
     }
-  /** Seen by the claimant. */
+  /** The node that made the claim found that other replicas differ from it. */
   | {
       readonly kind: 'othersDiffer';
       readonly index: LogIndex;
@@ -68,11 +68,11 @@ export class CheckpointVerifier {
   readonly #stopping = new AbortController();
   /** Checkpoints whose bytes have yet to be compared. */
   readonly #waiting: LogIndex[] = [];
-  /** Compares them one at a time. Never rejects. */
+  /** Compares the waiting checkpoints one at a time. Never rejects. */
   #comparing: Promise<void> = Promise.resolve();
   /** Pending comparisons, and calls to other replicas. */
   readonly #asking = new Set<Promise<void>>();
-  /** What this node last read from its own disk for a claim. */
+  /** The digest of the range that this node last read from its own disk for a claim. */
   #ownRangeDigest: string | null = null;
   #agreedIndex: LogIndex | null = null;
   #divergence: string | null = null;

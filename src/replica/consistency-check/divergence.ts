@@ -26,7 +26,7 @@ export interface Standing {
   readonly digest: string;
 }
 
-/** @param headerCrc of this replica's log at the checkpoint; null: it no longer has it */
+/** @param headerCrc the header CRC of this replica's log at the checkpoint; null if it no longer has the entry */
 export function divergenceOf(
   { index, digest, claim }: Checkpoint,
   headerCrc: number | null,
@@ -63,7 +63,7 @@ export function verdictOf({ self, own, sets, others }: Hearing): Verdict {
   return holdsMajority(sets, agrees) ? 'claimWrong' : 'selfWrong';
 }
 
-/** For the node that made the claim. @returns the different standing that a majority agrees on, if any */
+/** Checks the node that made the claim. @returns the different standing that a majority agrees on, if any */
 export function isOutvoted({ self, own, sets, others }: Hearing): Standing | null {
   for (const candidate of others.values()) {
     if (isSame(candidate, own)) continue;
@@ -106,7 +106,7 @@ function hex(crc: number): string {
   return crc.toString(16).padStart(8, '0');
 }
 
-/** null also for a damaged entry, which the read has reported for repair. Only the state is compared then. */
+/** Also returns null for a damaged entry, which the read has reported for repair. Only the state is compared then. */
 export async function ownHeaderCrc(
   log: Pick<CommitLog, 'readHeaderCrc'>,
   index: LogIndex,

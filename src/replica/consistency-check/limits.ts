@@ -16,6 +16,6 @@ export const CLAIMS_WAITING_MAX = 4;
 
 /** How long a replica that differs waits for the others to say who is right. */
 export const WITNESS_ASK_MS_MAX = 2_000;
-/** How often a leader asks after a claim; followers apply it a little later. */
+/** How often a leader asks the other replicas after a claim, which followers apply a little later. */
 export const WITNESS_ROUNDS_MAX = 5;
 export const WITNESS_ROUND_PAUSE_MS = 1_000;

@@ -74,7 +74,7 @@ export interface GrpcPeerLinkOptions {
   readonly peer: NodeId;
   readonly address: string;
   readonly clock: Clock;
-  /** For jitter only. */
+  /** Used only for jitter. */
   readonly random: RandomSource;
   readonly counts: PeerCounts;
   readonly onEvent: (event: PeerEvent) => void;
@@ -137,7 +137,7 @@ export class GrpcPeerLink implements ManagedLink {
     attempt.pipe.push(attempt.session.encode(message, entryBytes));
   }
 
-  /** The peer has just called us: no reason to wait longer. */
+  /** The peer has just called us, so there is no reason to wait longer. */
   hurry(): void {
     if (this.#retryTimer === null) return;
     this.#retryTimer.cancel();

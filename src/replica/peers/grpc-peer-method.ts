@@ -7,7 +7,7 @@ import {
   KEEPALIVE_TIMEOUT_MS,
 } from '../limits.ts';
 
-/** A silent peer is noticed on both ends; the largest frame passes. */
+/** With these options both ends notice a silent peer, and the largest frame passes. */
 const COMMON_OPTIONS = {
   'grpc.keepalive_time_ms': KEEPALIVE_INTERVAL_MS,
   'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
@@ -16,13 +16,13 @@ const COMMON_OPTIONS = {
   'grpc-node.flow_control_window': FLOW_WINDOW_SIZE_BYTES,
 } as const;
 
-/** For the server that carries the peer service. */
+/** Options for the server that carries the peer service. */
 export const PEER_SERVER_OPTIONS: ServerOptions = COMMON_OPTIONS;
 
 export const PEER_CHANNEL_OPTIONS: ChannelOptions = {
   ...COMMON_OPTIONS,
   'grpc.keepalive_permit_without_calls': 1,
-  // A new channel is a new connection: no state of an earlier one.
+  // A new channel opens a new connection, and shares no state with an earlier one.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_retries': 0,
   'grpc.enable_http_proxy': 0,

@@ -32,7 +32,7 @@ export interface GrpcPeerTransportOptions extends LocalRosterOptions {
   readonly clock: Clock;
   readonly random: RandomSource;
   readonly onEvent: (event: PeerEvent) => void;
-  /** Pinning the store of a peer failed, or a bug. */
+  /** Receives bugs, and failures to pin the store of a peer. */
   readonly onFatal: (error: Error) => void;
 }
 
@@ -44,7 +44,7 @@ export interface GrpcPeerTransport extends PeerTransport {
    * off for up to a second if it finds the port closed.
    */
   callPeers(): void;
-  /** For `server.addService` of a server made with PEER_SERVER_OPTIONS. */
+  /** The arguments for `server.addService` of a server made with PEER_SERVER_OPTIONS. */
   peerService(): {
     readonly definition: ServiceDefinition;
     readonly implementation: {

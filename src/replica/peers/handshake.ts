@@ -201,7 +201,7 @@ export class PeerRoster {
     return this.#seen.get(peer)?.addresses ?? null;
   }
 
-  /** What the peer said of itself when it was trusted last. */
+  /** The identity that the peer gave when it was last trusted. */
   seen(peer: NodeId): PeerIdentity | null {
     return this.#seen.get(peer) ?? null;
   }
@@ -379,7 +379,7 @@ function memoryAfter(known: RememberedPeer | null, other: PeerIdentity): Remembe
   };
 }
 
-/** @param known is not null, because only a remembered peer can be refused for its history */
+/** @param known never null, because only a remembered peer can be refused for its history */
 function memoryOfRefused(
   known: RememberedPeer | null,
   { bootIds }: PeerIdentity,

@@ -4,7 +4,7 @@
  *
  * - Each start of a store draws a random boot id and keeps the earlier ones. The last one that we saw must be among
  *   them; in an image that has since been started separately, it is not.
- * - The term that it was seen in, and the entries that it acknowledged in that term, must be on its disk. In a later
+ * - The term that the peer was seen in, and the entries that it acknowledged in it, must be on its disk. In a later
  *   term a new leader may have replaced those entries, even by entries of lower terms, so only the next rule applies
  *   then.
  * - Entries that it acknowledged and that were committed must always be on its disk.
@@ -27,7 +27,7 @@ export interface ClaimedHistory {
 export type HistoryVerdict =
   /** The start that was seen last. */
   | { readonly kind: 'sameStart' }
-  /** `isProven`: it descends from the start that was seen last. Otherwise it has too few boot ids to tell. */
+  /** `isProven`: this start descends from the one seen last. Otherwise the peer has too few boot ids to tell. */
   | { readonly kind: 'laterStart'; readonly isProven: boolean }
   /**
    * `clause` continues "node n2 ...". `isLasting`: the image was started separately, so this start stays refused
@@ -93,7 +93,7 @@ function later(a: EntryId, b: EntryId): EntryId {
   return isBefore(a, b) ? b : a;
 }
 
-/** As logs are compared in elections (Raft 5.4.1). */
+/** Compares entries as elections compare logs (Raft 5.4.1). */
 function isBefore(a: EntryId, b: EntryId): boolean {
   return a.term < b.term || (a.term === b.term && a.index < b.index);
 }

@@ -59,7 +59,7 @@ export class PeerLinks<Link extends ManagedLink> {
     for (const { link } of this.#places.values()) link.open();
   }
 
-  /** @param members all of them, this node included or not */
+  /** @param members all members; this node may be among them */
   setMembers(members: readonly Member[]): void {
     if (this.#state === 'closed') return;
     const wanted = members.filter(({ nodeId }) => nodeId !== this.#options.self);

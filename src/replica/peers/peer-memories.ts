@@ -44,7 +44,7 @@ export class PeerMemories {
     return writing;
   }
 
-  /** Becomes durable eventually. */
+  /** The record becomes durable eventually. */
   note(peer: NodeId, memory: RememberedPeer): void {
     this.#port.notePeer(peer, memory);
   }

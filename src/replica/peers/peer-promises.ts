@@ -50,7 +50,7 @@ export class PeerPromises {
         return termOnly(message.term);
       case 'appendAccepted':
         return this.#acknowledged(message);
-      // No promise is taken from these: their term may not be durable at the sender.
+      // No promise is taken from these messages: their term may not be durable at the sender.
       case 'preVoteRequest':
       case 'preVoteReply':
       case 'appendRejected':

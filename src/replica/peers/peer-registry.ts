@@ -128,7 +128,7 @@ export class PeerRegistry<Link extends BookedLink> {
     return true;
   }
 
-  /** Only one start of a peer may be connected. Between an original and its clone, the one checked last stays. */
+  /** Only one start of a peer may be connected. If an original and its clone both connect, the one checked last stays. */
   #dropEarlierStarts(peer: NodeId): void {
     const bootId = this.#bootIdOf(peer);
     const session = this.#admitted.get(peer);

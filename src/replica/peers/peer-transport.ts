@@ -51,20 +51,20 @@ export interface PeerLink {
   /** Which start of the peer is connected; null: none. */
   readonly bootId: string | null;
   readonly addresses: NodeAddresses | null;
-  /** The store it was trusted with last; null: never met. */
+  /** The store with which the peer was last trusted; null if it was never met. */
   readonly storeUuid: string | null;
-  /** Its last refusal of us; null once it welcomes us. */
+  /** The peer's last refusal of us; null once it welcomes us. */
   readonly refusal: PeerRefusal | null;
 }
 
 /** What a peer answers instead of a welcome. */
 export interface PeerRefusal {
-  /** A `RefusalCode` of its version. */
+  /** A `RefusalCode` of the peer's version. */
   readonly code: string;
   readonly sentence: string;
 }
 
-/** Cumulative, for metrics. */
+/** Cumulative counts, for metrics. */
 export interface PeerCounters {
   readonly framesSent: number;
   readonly framesReceived: number;
@@ -98,8 +98,8 @@ export type PeerEvent =
   /** A node outside our membership talks to us: it may belong to one that we do not know yet. */
   | { readonly kind: 'strangerAdmitted'; readonly peer: NodeId; readonly raftAddress: string }
   /**
-   * The peer was started more often since we saw it than it keeps boot ids, so an older image cannot be ruled out. It
-   * is trusted.
+   * Since we last saw the peer, it has started more often than it keeps boot ids, so an older image cannot be ruled
+   * out. The peer is trusted.
    */
   | {
       readonly kind: 'unprovenStart';
@@ -112,15 +112,15 @@ export type PeerEvent =
   | { readonly kind: 'unusableAddress'; readonly peer: NodeId; readonly address: string }
   | { readonly kind: 'corruptFrame'; readonly from: string; readonly problem: string };
 
-/** As seen from here: `outbound` carries our messages. */
+/** The direction as seen from this node: `outbound` carries our messages. */
 export type StreamDirection = 'inbound' | 'outbound';
 
 /** Durable memory of peers; the commit log is one. */
 export interface PeerMemory {
   readonly peers: ReadonlyMap<NodeId, RememberedPeer>;
-  /** Durable when it resolves. */
+  /** Resolves when the record is durable. */
   rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void>;
-  /** Becomes durable eventually. */
+  /** The record becomes durable eventually. */
   notePeer(nodeId: NodeId, peer: RememberedPeer): void;
 }
 

@@ -14,7 +14,7 @@ import { type Refusal, type RefusalCode, refusal } from './refusals.ts';
 
 const FORMER: RefusalCode = 'formerIncarnation';
 
-/** null: the caller is not of an earlier incarnation. */
+/** @returns null if the caller is not from an earlier incarnation */
 export function refusalOfFormer(
   { incarnation, removed }: Membership,
   { nodeId, term, last }: PeerIdentity,

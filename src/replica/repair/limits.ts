@@ -4,7 +4,7 @@ import { REPAIR_BATCH_SIZE_BYTES_MAX } from '../../store/log/limits.ts';
 
 /** Bytes of entries in one frame: small enough not to hold up what shares the connection. */
 export const REPAIR_FRAME_SIZE_BYTES_MAX = MIB - 4 * KIB;
-/** The largest entry and its neighbours; an answer that claims more is refused. */
+/** Enough for the largest entry and its neighbours; an answer that claims more is refused. */
 export const REPAIR_ANSWER_SIZE_BYTES_MAX = 32 * MIB;
 
 /** Waiting reads of all callers together; more are refused as busy. */
@@ -38,7 +38,7 @@ export const REPAIR_PAUSE_MS_MAX = 2_000;
 /** How often a stalled repair is logged. */
 export const REPAIR_REMINDER_MS = 10_000;
 
-/** How long reads wait for the repair of a block of a running replica, counted from the first of them. */
+/** How long reads wait for the repair of a block of a running replica, counted from the first such read. */
 export const READ_WAITS_FOR_REPAIR_MS = 10_000;
 /** The timeout of one read in the first attempt at such a block; later attempts allow REPAIR_ASK_MS_MAX. */
 export const FIRST_ASK_MS_MAX = 2_000;

@@ -37,7 +37,7 @@ export interface LiveRepairOptions {
   readonly log: Pick<CommitLog, 'identity' | 'repairs'>;
   /** The members until `follow` is called; this node may be among them. */
   readonly members: readonly GroupMember[];
-  /** It is closed with the repair. Without one, only local data is used. */
+  /** The client is closed with the repair. Without one, only local data is used. */
   readonly client: RepairClient | undefined;
   readonly clock: Clock;
   readonly onEvent: (event: LiveRepairEvent) => void;
@@ -52,7 +52,7 @@ export type LiveRepairEvent =
   | { readonly kind: 'damageStays'; readonly damage: string; readonly why: readonly string[] };
 
 export interface LiveRepairStatus {
-  /** Since the start of the process, as is the next. */
+  /** This field and the next count from the start of the process. */
   readonly restoredCount: number;
   readonly restoredBytes: number;
   /** The last repair, in words. */
@@ -64,22 +64,22 @@ export interface LiveRepairStatus {
 }
 
 interface DamagedBlock {
-  /** null while it is only suspected. */
+  /** Describes the damage; null while it is only suspected. */
   text: string | null;
-  /** Monotonic, as is the next. */
+  /** This time and the next are monotonic. */
   dueAtMs: number;
-  /** null until a read meets it. */
+  /** null until a read meets the block. */
   awaitedUntilMs: number | null;
   attemptCount: number;
   /** Aborted when the block leaves the list. */
   readonly over: AbortController;
-  /** It was reported again during an attempt, which may have read it earlier. */
+  /** The block was reported again during an attempt, which may have read it before the report. */
   isReportedAgain: boolean;
 }
 
 export class LiveRepair {
   readonly #options: LiveRepairOptions;
-  /** Oldest first. */
+  /** The damaged blocks, oldest first. */
   readonly #blocks = new Map<PhysicalOffset, DamagedBlock>();
   readonly #stopping = new AbortController();
   #resting = new AbortController();
@@ -88,7 +88,7 @@ export class LiveRepair {
   /** Blocks that have left the list since it was last empty. */
   #finishedCount = 0;
   #restored = { restoredCount: 0, restoredBytes: 0, lastRestored: null as string | null };
-  /** It is asked first. */
+  /** The member that helped last. It is asked first. */
   #lastHelper: string | undefined;
   #onRestartNeeded: (error: DamagedEntries) => void = () => {};
 
@@ -114,7 +114,7 @@ export class LiveRepair {
     this.#members = members;
   }
 
-  /** The listener hears, after each attempt, of damage that only a start can repair. */
+  /** After each attempt, the listener is called for damage that only a restart can repair. */
   onRestartNeeded(listener: (error: DamagedEntries) => void): void {
     this.#onRestartNeeded = listener;
   }

@@ -49,7 +49,7 @@ class Run {
   readonly #ask: (range: RepairRange) => Promise<AskOutcome>;
   readonly #peer: GroupMember;
   readonly #wanted: RepairRange;
-  /** In the order in which they are returned, answered or not. */
+  /** The reads, answered or not, in the order in which they are returned. */
   readonly #questions: Question[] = [];
   /** The range that has not been requested yet; null: none. */
   #rest: RepairRange | null;

@@ -31,7 +31,7 @@ export interface RepairLogOptions {
   readonly onEvent: (event: RepairEvent) => void;
   /** Reports each new repairer, from which other damaged nodes are served from then on. */
   readonly onRepairer: (repairer: LogRepairer) => void;
-  /** Aborted: the log stays as it is, and is closed. */
+  /** On abort, the log is left as it is and closed. */
   readonly signal: AbortSignal;
 }
 

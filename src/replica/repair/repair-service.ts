@@ -83,7 +83,7 @@ class RepairSender {
       .finally(() => {
         this.#openCount -= 1;
       });
-    // The caller of this method answers an RpcError, and ends the process for any other error.
+    // This method's caller sends an RpcError as the answer, and ends the process for any other error.
     this.#lastTurn = turn.catch(() => {});
     return turn;
   }

@@ -20,7 +20,7 @@ export interface ChunkReadsOptions {
 
 export class ChunkReads {
   readonly #options: ChunkReadsOptions;
-  /** In the order of their numbers. */
+  /** The open reads, in the order of their chunk numbers. */
   readonly #open: Promise<Answer<Uint8Array>>[] = [];
   #nextNumber: number;
   #windowCount = 1;

@@ -18,7 +18,7 @@ export const SNAPSHOT_LIMITS: SnapshotLimits = {
   periodMs: 10 * 60 * 1000,
   // Retention moves by whole segments, which a busy log fills in seconds.
   pauseMsMin: 5_000,
-  // For all receivers of one node together: half a Gbit/s.
+  // The rate for all receivers of one node together: half a Gbit/s.
   bytesPerSecondMax: 64 * MIB,
   memberGraceMs: 60 * 60 * 1000,
 };

@@ -21,7 +21,7 @@ export interface LogCompactorOptions {
   /** Entries from here on are being read by others; null: none are. */
   readonly pinnedFrom: () => LogIndex | null;
   readonly feed: (input: Input) => void;
-  /** A snapshot would let more of the log go. */
+  /** Requests a snapshot, which would allow more of the log to be removed. */
   readonly wantSnapshot: () => void;
   readonly onCompacted: (base: SnapshotDesc) => void;
   readonly onFatal: (error: unknown) => void;

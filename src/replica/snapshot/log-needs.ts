@@ -10,7 +10,7 @@ import { advance, LogIndex, type NodeId } from '../../base/units.ts';
 
 export interface MemberNeed {
   readonly nodeId: NodeId;
-  /** Known to be durable there. */
+  /** The highest index known to be durable at the member. */
   readonly matchIndex: LogIndex;
   /** Time since its last message, or since this node began to lead. */
   readonly silentMs: number;

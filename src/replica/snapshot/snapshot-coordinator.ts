@@ -74,10 +74,10 @@ class MemberContacts {
 export interface SnapshotParts {
   readonly files: SnapshotFiles;
   readonly home: DerivedHome;
-  /** Not closed before the replica is. */
+  /** The port must stay open until the replica is closed. */
   readonly port: SnapshotPort;
   readonly limits?: Partial<SnapshotLimits>;
-  /** The disk is nearly full: nothing is kept for others then. Left out: it never is. */
+  /** Whether the disk is nearly full, in which case nothing is kept for others. Default: never. */
   readonly isRoomScarce?: () => boolean;
 }
 

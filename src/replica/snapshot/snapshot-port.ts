@@ -5,7 +5,7 @@
 import type { NodeId } from '../../base/units.ts';
 import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
 
-/** `gone`: there is no such snapshot there. */
+/** `gone`: the peer has no such snapshot. */
 export type Answer<T> =
   | { readonly kind: 'answer'; readonly value: T }
   | { readonly kind: 'gone' }
@@ -19,7 +19,7 @@ export interface PeerAddress {
 
 /** The calling side. */
 export interface SnapshotPort {
-  /** Answered when the peer has all of it, durable. */
+  /** Resolves when the whole snapshot is durable at the peer. */
   offer(to: PeerAddress, offer: SnapshotOffer, timeoutMs: number): Promise<Answer<null>>;
   read(from: PeerAddress, read: SnapshotRead): Promise<Answer<Uint8Array>>;
   newest(of: PeerAddress, ask: SnapshotAsk): Promise<Answer<SnapshotOffer>>;
@@ -27,7 +27,7 @@ export interface SnapshotPort {
   close(): void;
 }
 
-/** The answering side. Nothing that a caller does makes it reject. */
+/** The answering side. No input from a caller makes its methods reject. */
 export interface SnapshotAnswers {
   offer(offer: SnapshotOffer): Promise<Answer<null>>;
   read(read: SnapshotRead): Promise<Answer<Uint8Array>>;

@@ -103,7 +103,7 @@ export class SnapshotSender {
     return { kind: 'answer', value: this.#offerOf(info, NodeId(caller.nodeId)) };
   }
 
-  /** Resolves when nobody reads from here any more. */
+  /** Resolves when no read is in progress. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#rate.close();

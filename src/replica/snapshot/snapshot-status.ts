@@ -12,7 +12,7 @@ export interface SnapshotMetrics {
   readonly newestIndex: LogIndex;
   readonly taken: number;
   readonly takeFailures: number;
-  /** How long the last one took. */
+  /** How long the last snapshot took. */
   readonly takenMs: number;
   readonly installed: number;
   /** Peers with a transfer in progress. */

@@ -17,7 +17,7 @@ export interface SnapshotTakerOptions {
   readonly files: SnapshotFiles;
   readonly limits: SnapshotLimits;
   readonly onTaken: (info: SnapshotInfo, durationMs: number) => void;
-  /** Tried again later. */
+  /** Called when a snapshot has failed. It is retried later. */
   readonly onFailed: (problem: string) => void;
   readonly onFatal: (error: unknown) => void;
 }
@@ -91,7 +91,7 @@ export class SnapshotTaker {
       });
   }
 
-  /** Resolves when none is being taken. */
+  /** Resolves when no snapshot is being taken. */
   async idle(): Promise<void> {
     await this.#taking;
   }

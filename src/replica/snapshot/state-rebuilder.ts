@@ -117,7 +117,7 @@ export class StateRebuilder {
       await beforeSwitch();
       if (this.#closed || baseIndexOf(log) > info.appliedIndex) return await staged.discard();
       await staged.activate(state);
-      // Entries behind it may have been applied while the old database was being closed.
+      // Entries after the snapshot may have been applied while the old database was being closed.
       assert(state.appliedIndex >= info.appliedIndex, 'a snapshot brings the state at its index');
       onRebuilt(info);
     } catch (error) {

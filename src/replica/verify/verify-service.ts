@@ -15,7 +15,7 @@ import { VERDICT_DELIVERY_MS } from './limits.ts';
 import { type VerifyParts, VerifyStopped, verifyReplica } from './verify-run.ts';
 
 export interface VerifyServiceOptions extends VerifyParts {
-  /** null: this node does not lead. */
+  /** @returns null if this node does not lead */
   readonly checkpoint: () => Promise<LogIndex | null>;
   /** Receives bugs and disk failures. */
   readonly onFatal: (error: unknown) => void;
@@ -47,7 +47,7 @@ export function verifyService(options: VerifyServiceOptions): VerifyService {
 class Runner {
   readonly #options: VerifyServiceOptions;
   readonly #stopping = new AbortController();
-  /** Never rejects. */
+  /** The run in progress. Never rejects. */
   #running: Promise<void> | null = null;
 
   constructor(options: VerifyServiceOptions) {

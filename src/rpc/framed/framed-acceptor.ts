@@ -28,7 +28,7 @@ export interface InboundStream {
   end(): unknown;
 }
 
-/** By the path of the gRPC method. */
+/** The handlers, by the path of the gRPC method. */
 export type StreamHandlers = ReadonlyMap<string, (stream: InboundStream) => void>;
 
 export function createFramedAcceptor(

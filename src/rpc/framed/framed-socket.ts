@@ -12,12 +12,12 @@ import { KIB, MIB } from '../../base/sizes.ts';
 
 /** `F`. HTTP/2 begins with `P` from a client and with 0 from a server, TLS with 0x16. */
 export const FRAMED_MARK = 0x46;
-/** The same as for a gRPC message at the port for peers. */
+/** The limit equals that of a gRPC message at the port for peers. */
 const FRAME_SIZE_BYTES_MAX = 32 * MIB;
 /** Pieces up to this average size are copied together, which costs less than a write of several buffers. */
 const COPIED_SIZE_BYTES_MAX = 2 * KIB;
 const KEEPALIVE_MS = 1_000;
-/** Counted in timer periods, so that a pause of this process is not taken for silence of the other. */
+/** Silence is counted in timer periods, so that a pause of this process is not mistaken for silence of the other end. */
 const SILENT_PERIODS_MAX = 3;
 const KEEPALIVE = Buffer.alloc(0);
 
@@ -49,7 +49,7 @@ export class FramedSocket extends EventEmitter {
     return this.writePieces([message], onWritten);
   }
 
-  /** One message. The pieces must not change until they are written. */
+  /** Writes one message. The pieces must not change until they are written. */
   writePieces(pieces: readonly Uint8Array[], onWritten?: () => void): boolean {
     const socket = this.#socket;
     if (!socket.writable) return false;

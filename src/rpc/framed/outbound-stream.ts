@@ -7,7 +7,7 @@ import { type ChannelOptions, Metadata, status } from '@grpc/grpc-js';
 import { nodeClient, nodeCredentials, nodeHeaders } from '../../io/node-channel.ts';
 import { FRAMED_MARK, FramedSocket } from './framed-socket.ts';
 
-/** To connect, for TLS and for the answer to the opening. */
+/** The time allowed for connecting, TLS and the answer to the opening. */
 const OPENING_MS_MAX = 6_000;
 const PORT_MAX = 65_535;
 

@@ -34,9 +34,9 @@ import { blocksIn } from './format/terms.ts';
 import { READS_AT_ONCE_MAX } from './limits.ts';
 
 export interface ArchiveKeys {
-  /** null: the archive's own copy of it is believed, which shows damage but no forgery. */
+  /** If null, the archive's own copy of the key is trusted, which detects damage but not forgery. */
   readonly publicKey: KeyObject | null;
-  /** From the key file. */
+  /** The key from the key file. */
   readonly masterKey: Uint8Array | null;
 }
 
@@ -88,7 +88,7 @@ export class Archive {
     return new Archive(store, head, masterKey);
   }
 
-  /** Its name ends with its hash. @throws CorruptionError */
+  /** Reads a record, whose name ends with its hash. @throws CorruptionError */
   async record<Form extends z.ZodType>(form: Form, name: string): Promise<z.infer<Form>> {
     const bytes = await this.store.get(name);
     if (bytes === null) throw new CorruptionError(`${name} is missing`);
@@ -126,7 +126,7 @@ export class Archive {
     const firstNames = new Map<string, string>();
     let firstDay = 0;
     for (const name of await this.namesIn(FOLDER.prunes)) {
-      // Without a damaged one, what it has removed counts as missing.
+      // A damaged prune record is skipped, so the objects that it removed count as missing.
       const prune = await orDamage(name, this.record(pruneRecord, name));
       if ('error' in prune) continue;
       firstDay = Math.max(firstDay, prune.firstDay);
@@ -146,7 +146,7 @@ export class Archive {
     }
   }
 
-  /** Those up to the given one, or all; newest first. */
+  /** The names of manifests up to `last`, or all of them; newest first. */
   async *namesBack(stream: string, last = '~'): AsyncGenerator<string> {
     const pruned = await this.pruned();
     for (const day of (await this.namesIn(`${FOLDER.manifests}/${stream}`)).toReversed()) {
@@ -156,7 +156,7 @@ export class Archive {
     }
   }
 
-  /** Reads ahead. A damaged one may be the remains of an interrupted write, so the caller decides whether it is needed. */
+  /** Reads ahead. A damaged piece may be the remains of an interrupted write, so the caller decides whether it is needed. */
   async *pieces(names: AsyncIterable<string> | Iterable<string>): AsyncGenerator<Piece | Damage> {
     const read = (name: string) => orDamage(name, this.piece(name));
     let batch: string[] = [];
@@ -229,7 +229,7 @@ export class Archive {
     );
   }
 
-  /** By id, the newest last. Empty if the archive is not encrypted. @throws ArchiveRefusal */
+  /** The data keys by id, newest last. Empty if the archive is not encrypted. @throws ArchiveRefusal */
   dataKeys(): Promise<ReadonlyMap<string, Uint8Array>> {
     this.#dataKeys ??= this.#readKeys();
     return this.#dataKeys;

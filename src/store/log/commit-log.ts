@@ -34,14 +34,14 @@ export interface StoreIdentity {
 /** An entry with its bytes as they are on every disk and on the wire: header, payload, padding. */
 export interface StoredEntry {
   readonly desc: EntryDesc;
-  /** Length `desc.sizeBytes`, except for a filler: then the header only, the rest being zeros. */
+  /** The length is `desc.sizeBytes`, except for a filler, which has only its header here; the rest is zeros. */
   readonly bytes: Uint8Array;
 }
 
 /** What a successor must know about the entry before it. Index 0 means that there is no such entry. */
 export interface Tip {
   readonly index: LogIndex;
-  /** One past its last byte. */
+  /** One past the last byte of the entry. */
   readonly end: PhysicalOffset;
   readonly term: Term;
   readonly headerCrc: number;
@@ -98,11 +98,11 @@ export interface LogWrite {
 export interface RecoveredLog {
   readonly hardState: HardState;
   readonly base: LogBase;
-  /** The old entries behind the base, which the start did not read. */
+  /** The old entries after the base, which the start did not read. */
   readonly outline: LogOutline;
   /** All later entries, in order; at least one if any entry is old. */
   readonly entries: readonly EntryDesc[];
-  /** The memberships in all config entries behind the base. */
+  /** The memberships in all config entries after the base. */
   readonly memberships: readonly LoggedMembership[];
   /** Highest index that some valid header, the base or the superblock proves committed. */
   readonly provenCommitIndex: LogIndex;
@@ -146,7 +146,7 @@ export interface CommitLog {
 
   /** CRC of the header of the last entry handed to `persist`: seed of the next chain CRC. */
   readonly lastHeaderCrc: number;
-  /** Index of that entry, or of the base. */
+  /** Index of the last entry handed to `persist`, or of the base. */
   readonly lastIndex: LogIndex;
   /** Header CRC of a recent entry or of the base, from memory; null for any other index. */
   recentHeaderCrcAt(index: LogIndex): number | null;
@@ -196,14 +196,14 @@ export interface CommitLog {
 
   /** What this node remembers about the other members (H21 to H23), durable or not. */
   readonly peers: ReadonlyMap<NodeId, RememberedPeer>;
-  /** Durable when it resolves; rejects only when the disk has failed. */
+  /** Resolves when the record is durable; rejects only when the disk has failed. */
   rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void>;
-  /** Stored with the next write of the superblock, at the latest at an orderly close. */
+  /** The record is stored with the next write of the superblock, at the latest at an orderly close. */
   notePeer(nodeId: NodeId, peer: RememberedPeer): void;
-  /** For a node that was removed for good; the superblock has limited room. Stored like `notePeer`. */
+  /** Forgets a node that was removed for good, since the superblock has limited room. Stored like `notePeer`. */
   forgetPeer(nodeId: NodeId): void;
 
-  /** Stored with the next write of the superblock; not worth an fsync of its own. */
+  /** The index is stored with the next write of the superblock; it is not worth an fsync of its own. */
   noteCommitIndex(index: LogIndex): void;
   /** Observed disk times, for metrics and the banner. */
   readonly diskStats: DiskStats;
@@ -216,9 +216,9 @@ export interface DiskStats {
   readonly writtenBytes: number;
   /** Age of the oldest unfinished write, 0 when idle (H11). */
   oldestPendingMs(): number;
-  /** For how long that write has seen the disk finish nothing: no earlier write, and no part of its segment. */
+  /** How long the oldest write has waited without the disk finishing an earlier write or a part of its segment. */
   withoutProgressMs(): number;
-  /** Whether that write waits for free space rather than for a slow disk (H10). */
+  /** Whether the oldest write waits for free space rather than for a slow disk (H10). */
   waitsForRoom(): boolean;
   /** Sync durations in ms at a quantile in [0, 1]; null before the first sync. */
   syncMsAt(quantile: number): number | null;

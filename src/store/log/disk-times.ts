@@ -15,7 +15,7 @@ const BOUNDS_MICROS = [
 const BOUNDS_MS = BOUNDS_MICROS.map((bound) => bound / MICROS_PER_MS);
 
 export class DiskTimes {
-  /** One more than the bounds: the last counts everything above. */
+  /** There is one more bucket than bounds: the last counts everything above them. */
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #count = 0;
   #sumMs = 0;

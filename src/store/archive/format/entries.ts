@@ -19,7 +19,7 @@ export interface Entry {
   readonly tip: Tip;
 }
 
-/** For a block whose hash was checked. */
+/** Decodes the entries of a block whose hash was checked. */
 export function* entriesIn(block: Uint8Array): Generator<Entry> {
   for (let at = 0; at < block.length; ) {
     const decoded = decodeEntryHeader(block, at);
@@ -62,13 +62,13 @@ export function visitRecords(entry: Entry, visitor: RecordVisitor): void {
   }
 }
 
-/** 0: it has none. It may be older than its entry, as in a copy from the catalogue. */
+/** The command's time; 0 if it has none. The time may be older than the entry, as in a copy from the catalogue. */
 export function timeOfCommand(command: Command): number {
   if (command.kind === 'admin') return command.line.atMs;
   return ('atMs' in command && command.atMs) || 0;
 }
 
-/** Whether another broker group's log depends on it, or it on that. */
+/** Whether another broker group's log depends on the command, or the command on that log. */
 export function isLink(command: Command): boolean {
   if (command.kind === 'holdEnd') return command.outcome === PASSED_ON;
   return ['holdOutbound', 'inboundAdvance', 'queueSeal', 'queueAdopt'].includes(command.kind);

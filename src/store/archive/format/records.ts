@@ -15,7 +15,7 @@ export const FOLDER = {
 
 const count = z.int().min(0);
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-/** Nothing that could lead out of the archive. */
+/** The pattern allows no name that could lead out of the archive. */
 const objectName = z.string().regex(/^[\w-]+(\/[\w-][\w.-]*)+$/);
 
 export const headRecord = z.object({
@@ -36,12 +36,12 @@ export const keysRecord = z.object({
 /** An object of blocks, one after the other. */
 const data = z.object({
   name: objectName,
-  /** null: it is not encrypted. */
+  /** null if the object is not encrypted. */
   keyId: z.string().nullable(),
   blocks: z.array(z.tuple([count, sha256])),
 });
 
-/** After an entry. `messageCount` is counted from the beginning of the run. */
+/** The position after an entry. `messageCount` is counted from the beginning of the run. */
 const position = z.object({
   index: count.transform(LogIndex),
   term: count.transform(Term),
@@ -57,7 +57,7 @@ export const manifestRecord = z.object({
   segmentSizeBytes: count,
   sequence: count,
   previous: objectName.nullable(),
-  /** It begins a run: the entries before it are missing. */
+  /** The piece begins a run: the entries before it are missing. */
   isFirst: z.boolean(),
   /** The entry before the run. */
   runIndex: count,
@@ -67,13 +67,13 @@ export const manifestRecord = z.object({
   untilMs: count,
   from: position,
   to: position,
-  /** The one in force at `from`, then those among its entries, in the JSON of backups. */
+  /** The membership in force at `from`, then those among the piece's entries, in the JSON of backups. */
   memberships: z.array(z.unknown()).min(1),
-  /** With the entries of this log at which each has joined and retired; 0: before the run. */
+  /** The broker groups, with the indexes in this log at which each joined and retired; 0: before the run. */
   brokerGroups: z.array(
     z.object({ name: z.string(), sinceIndex: count, retiredIndex: count.nullable() }),
   ),
-  /** Its blocks of entries are followed by the shards of their index. */
+  /** The object has the blocks of entries, followed by the shards of their index. */
   entries: data.extend({ lastIndexes: z.array(count), linkBlocks: z.array(count) }).nullable(),
   /** Where the live log began after these entries, as far as the run has seen it move. */
   logStartOffset: count,
@@ -144,7 +144,7 @@ export function streamOfName(name: string): string {
   return name.split('/').slice(1, 3).join('/');
 }
 
-/** In the order of Raft, so that the log after a failover comes after the one that it replaces. */
+/** Compares in Raft's order, so that the log after a failover comes after the one that it replaces. */
 export function isAfter(
   a: Pick<Position, 'term' | 'index'>,
   b: Pick<Position, 'term' | 'index'>,

@@ -76,7 +76,7 @@ export function encrypted(key: Uint8Array, plain: Uint8Array): readonly Uint8Arr
   return [nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()];
 }
 
-/** @returns null if the key is another, or the bytes were changed */
+/** @returns null if the key is wrong, or the bytes were changed */
 export function decrypted(key: Uint8Array, sealed: Uint8Array): Buffer | null {
   if (sealed.length < NONCE_SIZE_BYTES + TAG_SIZE_BYTES) return null;
   const decipher = createDecipheriv(CIPHER, key, sealed.subarray(0, NONCE_SIZE_BYTES));
@@ -86,7 +86,7 @@ export function decrypted(key: Uint8Array, sealed: Uint8Array): Buffer | null {
     decipher.final();
     return plain;
   } catch {
-    // It fails only for a wrong tag, and has no error code.
+    // Decryption fails only for a wrong tag, and the error has no code.
     return null;
   }
 }

@@ -7,16 +7,16 @@ import { viewOf } from '../../../base/bytes.ts';
 const ROW_SIZE_BYTES = 5;
 const SHARD_ROW_COUNT = 256;
 const SHARD_COUNT_MAX = 32;
-/** Commands about so many neighbours in a queue share a term. */
+/** Commands about this many neighbouring offsets of a queue share a term. */
 const OFFSETS_PER_TERM = 128;
-/** A command about more of them counts as one about the whole topic. */
+/** A command that spans more terms than this counts as one about the whole topic. */
 const TERMS_PER_RANGE_MAX = 64;
 
-/** Message ids and keys are terms as they are. These begin with a character that those hardly have. */
+/** Message ids and keys are used as terms unchanged. The terms below begin with a character that those rarely have. */
 export const TERM = {
   /** The block has a message of the topic. */
   topic: (topic: string) => `\u0001t ${topic}`,
-  /** It has a command that may concern any message of the topic. */
+  /** The block has a command that may concern any message of the topic. */
   wholeTopic: (topic: string) => `\u0001w ${topic}`,
   hold: (holdId: number) => `\u0001h ${holdId}`,
   place: (topic: string, queueId: number, queueOffset: number) =>
@@ -24,7 +24,7 @@ export const TERM = {
   logStart: '\u0001s',
 } as const;
 
-/** For the offsets between the two, in either order. */
+/** The terms for the offsets between `a` and `b`, in either order. */
 export function termsOfRange(
   topic: string,
   queueId: number,
@@ -39,7 +39,7 @@ export function termsOfRange(
   return terms;
 }
 
-/** @param hashes for each block */
+/** @param hashes the hashes of each block */
 export function shardsOf(hashes: readonly (readonly number[])[]): readonly Uint8Array[] {
   const rowCount = hashes.reduce((sum, { length }) => sum + length, 0);
   const shardCount = Math.min(SHARD_COUNT_MAX, Math.ceil(rowCount / SHARD_ROW_COUNT));

@@ -55,7 +55,7 @@ export async function* piecesFrom(
   if (damage !== null) throw damage.error;
 }
 
-/** @param numbers of blocks; absent: all */
+/** @param numbers the blocks to read; all if absent */
 export async function entriesOf(
   archive: Archive,
   { entries }: Piece,

@@ -8,13 +8,13 @@ import { TIME_SLACK_MS } from '../limits.ts';
 import { chainBack, entriesOf, lastPieceOf } from './chain.ts';
 
 export interface Cut {
-  /** The position is its `from`, or after one of its entries. */
+  /** The position is the piece's `from`, or after one of its entries. */
   readonly piece: Piece;
   readonly position: Position;
 }
 
 export interface TimedCut extends Cut {
-  /** The entries up to this one have no time, and may be from before the moment too. */
+  /** The entries from the position up to this index have no time, so they may also precede the requested moment. */
   readonly indexMax: number;
 }
 
@@ -27,7 +27,7 @@ export async function cutAtTime(
   const piece = await pieceAt(archive, stream, atMs);
   if (piece === null) return null;
   if (piece.untilMs <= atMs) return { piece, position: piece.to, indexMax: piece.to.index };
-  // An entry without a time counts only if a later one proves that it was there: it could be the mistake.
+  // An entry without a time counts only if a later one proves that it existed then: it could be the mistake to undo.
   let [position, indexMax] = [piece.from, piece.from.index];
   for (const each of await positionsOf(archive, piece)) {
     if (each.atMs > atMs) break;
@@ -74,12 +74,12 @@ export async function cutAtIndex(
   return null;
 }
 
-/** After each entry, with its time; 0 if it has none. */
+/** The position after each entry, with the entry's time; 0 if it has none. */
 async function positionsOf(archive: Archive, piece: Piece) {
   let { messageCount } = piece.from;
   return (await entriesOf(archive, piece)).map((entry) => {
     let atMs = 0;
-    // Store times never fall, so they stay ahead after a clock was.
+    // Store times never decrease, so they stay too high after a clock has run ahead.
     const note = (timeMs: number): void => {
       if (timeMs <= piece.untilMs + TIME_SLACK_MS) atMs = Math.max(atMs, timeMs);
     };

@@ -14,7 +14,7 @@ async function dayNames(archive: Archive): Promise<readonly string[]> {
   return (await archive.namesIn(FOLDER.days)).filter((name) => name.endsWith('.json'));
 }
 
-/** The newest one that is whole. */
+/** The newest closed day that is undamaged. */
 export async function lastClosedDay(archive: Archive): Promise<ClosedDay | null> {
   for (const name of (await dayNames(archive)).toReversed()) {
     const record = await orDamage(name, archive.record(dayRecord, name));
@@ -23,7 +23,7 @@ export async function lastClosedDay(archive: Archive): Promise<ClosedDay | null>
   return null;
 }
 
-/** @returns null if the archive does not have it @throws CorruptionError */
+/** @returns null if the archive does not have the day @throws CorruptionError */
 export async function closedDay(archive: Archive, day: number): Promise<ClosedDay | null> {
   const names = (await dayNames(archive)).filter((name) => name.startsWith(`${dayStemOf(day)}-`));
   const records = await Promise.all(

@@ -21,7 +21,7 @@ import { READS_AT_ONCE_MAX, TIME_SLACK_MS } from '../limits.ts';
 import { entriesOf, piecesFrom } from './chain.ts';
 import { type Range, timeIn } from './messages.ts';
 
-/** Records and events of one message. One that fails for ever has more, and its trace ends there. */
+/** The most records and events of one message. The trace of a message that keeps failing is cut off here. */
 const TRACE_LENGTH_MAX = 1_000;
 
 export interface Query extends Range {
@@ -41,7 +41,7 @@ export interface Found {
   } | null;
 }
 
-/** @returns in the order of the log, and whether more were left out */
+/** @returns the messages found, in log order, and whether more were left out */
 export async function findIn(archive: Archive, stream: string, query: Query) {
   const search = new Search(query);
   let batch: Piece[] = [];
@@ -82,7 +82,7 @@ class Trace {
     return this.copies.find((each) => isSameHold(each, copy)) ?? copy;
   }
 
-  /** @returns the terms of the commands about it */
+  /** @returns the terms of the commands about the copy */
   addCopy(copy: StoredMessage, orderKey: number, { desc }: Entry): readonly string[] {
     const { physicalOffset, queueId, queueOffset, topic } = copy;
     this.copies.push({ ...copy, body: new Uint8Array(0) });

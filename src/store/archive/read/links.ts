@@ -19,14 +19,14 @@ import { TIME_SLACK_MS } from '../limits.ts';
 import { chainBack, entriesOf, piecesFrom } from './chain.ts';
 import { type Cut, cutAtIndex, type TimedCut } from './cut.ts';
 
-/** Holds that one appended command ends. */
+/** The most holds that one appended command ends. */
 const ENDED_HOLDS_MAX = 256;
 
 interface Link {
   readonly command: Command;
-  /** The end of its entry. */
+  /** The end of the command's entry. */
   readonly tip: Tip;
-  /** A hold has the offset after its command as its id. */
+  /** The offset after the command. A hold uses it as its id. */
   readonly endOffset: number;
 }
 
@@ -43,7 +43,7 @@ async function linksOf(archive: Archive, piece: Piece): Promise<readonly Link[]>
   return links;
 }
 
-/** As the receiver of a hold knows it. */
+/** The offset as the receiver of a hold knows it. */
 function shownOffset(offset: number, { term }: Pick<Tip, 'term'>): number {
   return offset + PHYSICAL_OFFSETS_PER_INCARNATION * incarnationOf(term);
 }
@@ -57,7 +57,7 @@ export async function agreedCuts(
   const cuts = new Map(wanted);
   const near = new Map<string, readonly Link[]>();
   for (const [group, cut] of cuts) near.set(group, await linksNear(archive, cut, atMs));
-  // Ends, because a cut that has moved back never moves forward again.
+  // The loop ends, because a cut that has moved back never moves forward again.
   for (let move = nextMove(cuts, near); move !== null; move = nextMove(cuts, near)) {
     const { group, index } = move;
     const before = cuts.get(group);

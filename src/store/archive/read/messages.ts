@@ -14,7 +14,7 @@ import type { Extent } from './moment.ts';
 
 export interface Range {
   readonly fromMs: number;
-  /** Not included. */
+  /** The end of the range, exclusive. */
   readonly toMs: number;
   /** The run that begins with this piece follows entries that were never archived. */
   readonly onGap: (piece: Piece) => void;
@@ -28,12 +28,12 @@ export interface ArchivedMessage {
   readonly atMs: number;
 }
 
-/** Its store time, unless that is from a clock that was far off. So each message is in one range of time only. */
+/** A message's store time, corrected if its clock was far off, so that each message is in only one range of time. */
 export function timeIn({ fromMs, untilMs }: Piece, storeTimestampMs: number): number {
   return Math.min(Math.max(storeTimestampMs, fromMs - TIME_SLACK_MS), untilMs);
 }
 
-/** Those that were in a queue. A delayed or transactional one has the time of its release. */
+/** Yields the messages that were in a queue. A delayed or transactional one has the time of its release. */
 export async function* messagesOf(
   archive: Archive,
   { ends }: Extent,

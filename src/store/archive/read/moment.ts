@@ -14,7 +14,7 @@ export interface Extent {
   readonly retired: ReadonlySet<string>;
   /** Every broker group that has not retired reaches this time. */
   readonly untilMs: number;
-  /** Manifests after the ends. */
+  /** Damaged manifests that follow those in `ends`. */
   readonly damaged: readonly string[];
 }
 
@@ -45,7 +45,7 @@ export async function extentOf(archive: Archive): Promise<Extent> {
   return { ends, groups, retired, untilMs, damaged };
 }
 
-/** The broker groups that the archive knows of, and has nothing of. */
+/** The broker groups that the archive knows of, but holds nothing from. */
 export function unarchivedGroups({ groups, retired }: Extent): readonly string[] {
   const names = [...groups.values()].flatMap(({ brokerGroups }) =>
     brokerGroups.map(({ name }) => name),
@@ -58,8 +58,8 @@ export function isoOf(atMs: number): string {
 }
 
 /**
- * By broker group, before they are made to agree (links.ts).
- * @param only null: all that the cluster had
+ * The cut of each broker group, before the cuts are made to agree (links.ts).
+ * @param only null: all broker groups that the cluster had
  * @throws ArchiveRefusal if the archive lacks one of them at that time
  */
 export async function cutsAt(
@@ -90,7 +90,7 @@ export async function cutsAt(
   for (const name of needed) {
     if (cuts.has(name) || retired.has(name)) continue;
     const last = extent.groups.get(name);
-    // Its retirement has waited for the archive, and was recorded a moment later.
+    // The group's retirement waited for the archive, and was recorded a moment after the last piece.
     const isEnded =
       last !== undefined &&
       extent.retired.has(name) &&

@@ -20,7 +20,7 @@ import { isoOf, lacks } from './moment.ts';
 export interface SourceOptions {
   readonly archive: Archive;
   readonly cut: Cut;
-  /** One for each of the broker groups that are restored together. */
+  /** The cut of each broker group that is part of the restore. */
   readonly cuts: ReadonlyMap<string, Cut>;
   readonly atMs: number;
   readonly signal: AbortSignal;
@@ -67,7 +67,7 @@ export async function archiveSource(
       topicCount: snapshot.topicCount,
       groupCount: snapshot.groupCount,
     },
-    // Nothing of the branch is in it, so that every archiver's copy of this moment gives the same stores.
+    // The manifest holds nothing specific to the branch, so every archiver's copy of this moment gives the same stores.
     files: [{ path: 'log', sizeBytes: last.end - start.position.end, sha256: '' }],
   };
   async function* snapshotChunks() {

@@ -16,13 +16,13 @@ import {
 } from '../format/records.ts';
 import { dayStemOf } from './days.ts';
 
-/** So many are named; all are counted. */
+/** At most this many objects are named; all are counted. */
 const NAMED_MAX = 1_000;
 const DATA_NAME = /\/\d[\d-]+-[0-9a-f]{64}\.bin$/;
 
 export interface StreamReport {
   readonly stream: string;
-  /** The times that can be restored. More than one follows a gap. */
+  /** The time ranges that can be restored. Each gap begins a new one. */
   readonly runs: { fromMs: number; untilMs: number }[];
   readonly last: Piece;
 }

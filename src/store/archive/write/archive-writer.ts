@@ -48,7 +48,7 @@ export class ArchiveWriter {
       (name) => name !== HEAD_NAME && name !== FOLDER.keys,
     );
     const open = () => Archive.open(store, { publicKey: null, masterKey });
-    // While it holds nothing else, a damaged head is what an interrupted beginning has left.
+    // If the store holds nothing else, a damaged head is left over from an interrupted creation.
     let archive = await open().catch((error: unknown) =>
       error instanceof CorruptionError && others.length === 0 ? null : Promise.reject(error),
     );
@@ -77,7 +77,7 @@ export class ArchiveWriter {
     return new ArchiveWriter(archive, signingKey);
   }
 
-  /** @returns its name */
+  /** @returns the record's name */
   putRecord(stem: string, record: object): Promise<string> {
     return putRecord(this.archive.store, this.#signingKey, stem, record);
   }

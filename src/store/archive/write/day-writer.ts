@@ -4,7 +4,7 @@ import { ARCHIVE_LIMITS } from '../limits.ts';
 import { type ClosedDay, dayStemOf } from '../read/days.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 
-/** @param parts one for each topic; it becomes a line */
+/** @param parts one for each topic; each becomes a line */
 export async function putDay(
   writer: ArchiveWriter,
   day: number,

@@ -25,10 +25,10 @@ export interface FollowerOptions {
   readonly url: string;
   /** Names this process. */
   readonly archiver: string;
-  /** false: it writes even while another archiver has the turn. */
+  /** If false, this archiver writes even while another archiver has the turn. */
   readonly takesTurns: boolean;
   readonly ask: (request: ArchiveReportRequest) => Promise<ArchiveStanding>;
-  /** Preferred ones first. */
+  /** The nodes to read from, preferred ones first. */
   readonly nodes: () => Promise<readonly BackupNode[]>;
   readonly limits: ArchiveLimits;
   readonly clock: Clock;
@@ -38,7 +38,7 @@ export interface FollowerOptions {
 
 export type FollowerEvent =
   | { readonly kind: 'written'; readonly piece: Piece }
-  /** The entries between the two have expired before they were archived. */
+  /** The entries between the two indexes expired before they were archived. */
   | { readonly kind: 'gap'; readonly afterIndex: number; readonly firstIndex: number }
   /** A failover has lost the archived entries after this one. They stay in the archive, beside the chain. */
   | { readonly kind: 'forked'; readonly afterIndex: number }
@@ -244,7 +244,7 @@ export class Follower {
       await stream.copy(node, holder, start, standing);
     };
     const { tip } = stream;
-    // Reads under another name than `begin` keep no pin alive.
+    // Reads keep no pin alive if their holder name differs from the one given to `begin`.
     await (tip === null ? beginRun() : stream.copy(node, `${holder}+`, tip, standing)).catch(
       (error: unknown) => {
         const isGone = error instanceof BackupNodeFailure && error.reason === 'gone';

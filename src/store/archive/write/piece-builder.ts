@@ -27,7 +27,7 @@ export type Carried = Pick<
 const KEY_SEPARATOR = 0x20;
 /** Queues of pulling groups whose last saved offset is remembered. */
 const SAVED_OFFSETS_MAX = 20_000;
-/** It waits for an entry with a time until it has so many times its blocks. */
+/** A piece waits for an entry with a time until it has this multiple of `blockCountMax` blocks. */
 const BLOCK_COUNT_FACTOR_MAX = 2;
 
 export function savedOffsets(): LruCache<string, number> {
@@ -36,7 +36,7 @@ export function savedOffsets(): LruCache<string, number> {
 
 export class PieceBuilder implements RecordVisitor {
   readonly from: Position;
-  /** The latest time in its entries. */
+  /** The latest time in the piece's entries. */
   latestMs: number;
   readonly #limits: ArchiveLimits;
   readonly #saved: LruCache<string, number>;
@@ -83,7 +83,7 @@ export class PieceBuilder implements RecordVisitor {
     return this.#carried;
   }
 
-  /** It rather ends with an entry that has a time, which then holds for all of it. */
+  /** A piece should end with an entry that has a time, because that time then holds for the whole piece. */
   get isFull(): boolean {
     const { blockCountMax } = this.#limits;
     return this.#blocks.length >= (this.#isTimed ? 1 : BLOCK_COUNT_FACTOR_MAX) * blockCountMax;
@@ -108,7 +108,7 @@ export class PieceBuilder implements RecordVisitor {
     if (this.#open.sizeBytes >= this.#limits.blockSizeBytes) this.#closeBlock();
   }
 
-  /** @returns null if it has no entry */
+  /** @returns null if the piece has no entry */
   finish() {
     if (this.#open.entries.length > 0) this.#closeBlock();
     if (this.#blocks.length === 0) return null;

@@ -1,4 +1,4 @@
-/** Removes what no moment after a time needs. The signed record of that comes first, so an interruption harms nothing. */
+/** Removes what no restore after a given time needs. The signed prune record is written first, so an interruption is safe. */
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { dayText } from '../../../base/parse-day.ts';
 import { dayOf } from '../../../protocol/requests/account.ts';
@@ -15,7 +15,7 @@ export interface PrunePlan {
   readonly record: Prune;
   readonly streams: readonly {
     readonly stream: string;
-    /** What stays begins at this time; null: the whole stream goes. */
+    /** The retained part begins at this time; null if the whole stream is removed. */
     readonly firstMs: number | null;
     readonly manifestCount: number;
   }[];
@@ -63,14 +63,14 @@ export async function planPrune(
   };
 }
 
-/** The piece in which the log begins that a restore of that time takes; null if there is none. */
+/** The piece that holds the start of the log for a restore to `atMs`; null if there is none. */
 async function firstNeeded(
   archive: Archive,
   stream: string,
   last: Piece,
   atMs: number,
 ): Promise<Piece | null> {
-  // From well after that time, so that the walk back is on the branch that went on.
+  // Start well after `atMs`, so that the walk back follows the branch that continued.
   let later = last;
   for await (const piece of piecesFrom(archive, stream, atMs + TIME_SLACK_MS)) {
     later = piece;

@@ -32,7 +32,7 @@ export interface StreamOptions {
   readonly writer: ArchiveWriter;
   readonly limits: ArchiveLimits;
   readonly signal: AbortSignal;
-  /** After each manifest. @returns whether to go on */
+  /** Called after each manifest. @returns whether to go on */
   readonly onWritten: (piece: Piece) => Promise<boolean>;
 }
 
@@ -60,7 +60,7 @@ export function beginningOf(offer: BackupOffer, { brokerGroups }: ArchiveStandin
 type Contents = Pick<ManifestRecord, 'from' | 'untilMs' | 'entries' | 'snapshot' | 'lastSnapshot'> &
   Beginning;
 
-/** After a failure it must be replaced: it may have gathered more than it has written. */
+/** A writer must be replaced after a failure, because it may have gathered more than it has written. */
 export class StreamWriter {
   tip: Piece | null;
   discarded: readonly string[];
@@ -103,7 +103,7 @@ export class StreamWriter {
         isFirst,
         before,
       );
-      // Its failure is thrown by the next `write`, or below.
+      // A failure of `next` is thrown by the following `write`, or below.
       next.catch(() => undefined);
       writing = [before, next];
       builder = builderAfter(builder.carried, untilMs);

@@ -29,7 +29,7 @@ export interface EntryRange {
   readonly last: Tip;
   /** Where the first entry starts. */
   readonly offset: PhysicalOffset;
-  /** Without the zeros of a filler. */
+  /** The size excludes the zeros of a filler. */
   readonly sizeBytes: number;
 }
 
@@ -114,9 +114,9 @@ export class EntryLocator {
     this.index.resetTo(base, paths);
   }
 
-  /** Continues a log that ends with a segment by the stored index of the next one. */
+  /** Extends a log that ends at a segment boundary with the stored index of the next segment. */
   adopt(segment: SegmentIndex): void {
-    // That index was made of committed entries, so those before them are committed too.
+    // The adopted index was made of committed entries, so the entries before them are committed too.
     this.#indexUpTo(this.table.end);
     this.index.adopt(segment);
     this.table.resetTo(segment.last);
@@ -164,7 +164,7 @@ export class EntryLocator {
     }
   }
 
-  /** Up to the end of one page of marks. */
+  /** The spans from `place` to the end of its page of marks. */
   async #oldSpans(place: EntryPlace): Promise<Iterable<EntryRange>> {
     const segment = this.index.segmentAt(place);
     const page = await this.index.pageAt(segment, place);

@@ -35,7 +35,7 @@ export interface IndexHead {
   readonly before: Tip;
   /** The last indexed entry. */
   readonly last: Mark;
-  /** Not 0 if that entry is a filler. */
+  /** The size of the last indexed entry if it is a filler; otherwise 0. */
   readonly fillerSizeBytes: number;
   readonly termStarts: readonly EntryId[];
   readonly configs: readonly ConfigPayload[];
@@ -123,7 +123,7 @@ export function decodePage(bytes: Uint8Array, before: Mark): Marks | null {
   return page;
 }
 
-/** Relative to the entry before the segment, so that 32 bits are enough. */
+/** Writes the mark relative to the entry before the segment, so that 32 bits are enough. */
 function writeMark(out: ByteBuilder, mark: Mark, before: Mark): ByteBuilder {
   return out
     .u32(mark.index - before.index)
