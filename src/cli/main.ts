@@ -20,7 +20,7 @@ import { type Effect, openInvocation, parseDurationMs, type Run } from './invoca
 import { noteUnaskedGroups, requireAllGroups } from './invocation/silent-groups.ts';
 import { findTodoOf } from './invocation/target.ts';
 
-/** @param args without the program's own name. Rejects only for bugs. */
+/** Rejects only for bugs. @param args the arguments, without the program's own name */
 export async function runCli(
   args: readonly string[],
   environment: CliEnvironment,
@@ -119,7 +119,7 @@ function doingOf(command: Command, environment: CliEnvironment, effect: Effect):
   return { what, isWrite: effect !== 'none', ...topic, program, findTodo };
 }
 
-/** Without `firstArgument` it has the whole tree of commands. */
+/** Without `firstArgument`, the program has the whole tree of commands. */
 export async function buildProgram(
   environment: CliEnvironment,
   run: Run,

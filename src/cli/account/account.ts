@@ -108,7 +108,7 @@ async function account(
     if (!options.losses)
       return showAccount(invocation, await readAccount(source, query), options.output);
     const found = await readLosses(source, query, ACCOUNT_LIMITS.keptLossCount);
-    // Losses outlive their topic and group, so a misspelt name or a day to come would look like a clean record.
+    // Losses outlive their topic and group, so a misspelt name or a future day would look like a clean record.
     if (found.losses.length === 0 && invocation.silentGroups.size === 0)
       await readAccountPage(source, query);
     return showLosses(invocation, found, query, source.brokerGroups.length > 1, options.output);
@@ -136,7 +136,7 @@ async function showArchived(
   const isWanted = ({ group }: { readonly group: string }) => (query.group ?? group) === group;
   for await (const { account, losses, topic } of topics) {
     if (topic !== query.topic) continue;
-    // Every group has lost a held message.
+    // The loss of a held message counts for every consumer group.
     const own = losses.losses.filter((loss) => isWanted(loss) || loss.queueId === null);
     if (options.losses)
       return showLosses(invocation, { ...losses, losses: own }, query, false, options.output);
@@ -179,7 +179,7 @@ async function archiveOf(
       ? null
       : url;
   } catch (error) {
-    // The brokers then say what they still have.
+    // The brokers are then asked for what they still have.
     if (error instanceof BrokerError && ['unsupported', 'forbidden'].includes(error.code))
       return null;
     throw error;

@@ -27,7 +27,7 @@ export async function* archivedDay(
         why: null,
         todo: null,
       });
-    // Its signature has been checked, so it is what an archiver wrote.
+    // The day's signature has been checked, so the lines are what an archiver wrote.
     for await (const line of linesOfDay(archive, closed)) yield JSON.parse(line) as TopicDay;
   } catch (error) {
     throw explainArchiveError(error, url);

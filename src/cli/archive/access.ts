@@ -1,4 +1,4 @@
-/** From the words of a command to an open archive, and from its failures to messages. */
+/** Opens the archive that a command names, and turns its failures into messages. */
 
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -39,13 +39,13 @@ export const SIGNING_KEY_OPTION = [
 const KEY_LENGTH_MIN = 32;
 const [SECRET_MODE, PUBLIC_MODE] = [0o600, 0o644];
 
-/** As the setting `archive` has it. */
+/** Normalises the text to the form that the setting `archive` has. */
 export function archiveUrlOf(text: string): string {
   const given = text.trim().replace(/^s3:\/\//i, 's3://');
   const isRemote = /^[a-z][\w+]*:\/\//i.test(given) && !given.startsWith('file://');
   const url = isRemote ? given.replace(/\/+$/, '') : resolve(given.replace(/^file:\/\//, ''));
   if (given !== '' && isArchiveUrl(url) && !/^s3:.*\?/.test(url)) return url;
-  // It is not repeated, because it may hold a secret.
+  // The error does not repeat the text, because it may hold a secret.
   throw usageError(
     'An archive is a directory, or s3://BUCKET/PREFIX',
     'the endpoint and the credentials of S3 come from AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
@@ -58,7 +58,7 @@ export async function storeAt({ environment }: Invocation, url: string): Promise
     : directoryStore(environment.stores.writable, url);
 }
 
-/** For commands that take a backup too. */
+/** Tells an archive from a backup, for commands that accept both. */
 export async function isArchive({ environment }: Invocation, text: string): Promise<boolean> {
   return (
     /^[a-z]\w*:\/\//i.test(text.trim()) ||
@@ -86,7 +86,7 @@ export async function openArchive(
   });
 }
 
-/** For an archive that exists. */
+/** Opens a writer for an existing archive. */
 export async function openWriter(
   invocation: Invocation,
   url: string,
@@ -99,7 +99,7 @@ export async function openWriter(
   );
 }
 
-/** Begins the archive if there is none, and then also makes the signing key if there is none. */
+/** Creates the archive if there is none, and in that case also the signing key if it is missing. */
 export async function beginWriter(
   invocation: Invocation,
   url: string,
@@ -158,7 +158,7 @@ export function masterKeyIn(invocation: Invocation, path: string | undefined): U
   if (path === undefined) return null;
   const todo = 'a key file is made with: openssl rand -base64 32';
   const text = textIn(invocation, path, todo);
-  // Bytes that are no text would be decoded to fewer different keys.
+  // Decoding bytes that are not text would map different keys to the same one.
   if (text.length < KEY_LENGTH_MIN || !/^[!-~]+$/.test(text))
     throw usageError(
       `${printable(path)} is not one line of at least ${KEY_LENGTH_MIN} random characters`,

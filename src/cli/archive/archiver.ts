@@ -19,10 +19,10 @@ import { jsonLine } from '../output/json.ts';
 import { beginWriter, explainArchiveError, type KeyOptions } from './access.ts';
 import { closeDays } from './close-days.ts';
 
-/** Long enough for an election. */
+/** The timeout is long enough for an election. */
 const REPORT_TIMEOUT_MS = 10_000;
 const DAYS_PERIOD_MS = 60_000;
-/** With --once, rounds in a row in which no node could give the entries. */
+/** With --once, the most consecutive rounds in which no node could supply the entries. */
 const FAILED_ROUNDS_MAX = 4;
 
 export async function runArchiver(
@@ -63,7 +63,7 @@ class Archiver {
   readonly #failed = new AbortController();
   readonly #signal: AbortSignal;
   readonly #nodes = new Map<string, BackupNodeClient>();
-  /** The last thing that was said about each subject. */
+  /** The last message that was printed about each subject. */
   readonly #said = new Map<string, string>();
   #standing: ArchiveStanding;
   /** The time of the newest entries in any broker group. */
@@ -138,7 +138,7 @@ class Archiver {
     }
   }
 
-  /** A signal is its ordinary end. */
+  /** Runs until a signal arrives, which is the normal end. */
   async forEver(): Promise<CliExit> {
     const running = new Map<string, Promise<void>>();
     let wanted: readonly string[] = [];
@@ -176,7 +176,7 @@ class Archiver {
         DAYS_PERIOD_MS,
         () => true,
         async () => {
-          // An archiver that stands by leaves the days to the other.
+          // An archiver on standby leaves the days to the active one.
           await pause(this.#invocation.environment.clock, ARCHIVE_LIMITS.periodMs, this.#signal);
           return this.#isWriting
             ? (await closeDays(this.#invocation, this.#writer)).sentence
@@ -189,7 +189,7 @@ class Archiver {
     return CLI_EXIT.ok;
   }
 
-  /** Says how the step went whenever that changes. Never rejects. */
+  /** Reports the outcome of the step whenever it changes. Never rejects. */
   async #repeat(
     subject: string,
     periodMs: number,

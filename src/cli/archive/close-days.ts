@@ -8,7 +8,7 @@ import type { ArchiveWriter } from '../../store/archive/write/archive-writer.ts'
 import { putDay } from '../../store/archive/write/day-writer.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 
-/** Entries with a time before midnight are applied by then. */
+/** This long after midnight, all entries with an earlier time are applied. */
 const SETTLED_MS = 10_000;
 
 export async function closeDays({ client, note, signal }: Invocation, writer: ArchiveWriter) {

@@ -35,7 +35,7 @@ export async function find(
   const { note, output, print } = invocation;
   const archive = await openArchive(invocation, url, options);
   const range = await rangeOf(invocation, archive, options);
-  // What some broker groups have after the common end is worth finding too.
+  // The search includes what some broker groups have after the common end.
   const toMs = options.to === undefined ? Number.POSITIVE_INFINITY : range.toMs;
   let [count, hasMore] = [0, false];
   for (const [stream, { untilMs }] of range.extent.ends) {

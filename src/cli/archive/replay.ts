@@ -29,16 +29,16 @@ export interface ReplayOptions extends KeyOptions, RangeOptions {
 
 const BATCH = { countMax: 512, sizeBytesMax: 16 * 1024 * 1024 };
 const SENDS_AT_ONCE_MAX = 64;
-/** Long enough for an election. */
+/** The timeout is long enough for an election. */
 const SEND_TIMEOUT_MS = 30_000;
 const FILE_MODE = 0o600;
 
 const progressForm = z.object({
   runId: z.string(),
-  /** Fixed by the first attempt, because an age and the end of the archive move. */
+  /** The first attempt fixes the range, because a relative time and the end of the archive move. */
   fromMs: z.number(),
   toMs: z.number(),
-  /** By stream, the term and offset of the last message that is sent. */
+  /** For each stream, the term and offset of the last message that is sent. */
   ends: z.record(z.string(), z.tuple([z.number(), z.number()])),
   sentCount: z.number(),
   isDone: z.boolean(),
@@ -154,7 +154,7 @@ async function* batchesOf(
   if (batch.length > 0) yield batch;
 }
 
-/** It has a new id, because two archived messages can have the same one. A delay or a transaction has passed. */
+/** The message gets a new id, because two archived messages can share one. It loses its delay or transaction, which is over. */
 function outgoingOf(
   { message, stream, term }: ArchivedMessage,
   topic: string,

@@ -24,7 +24,7 @@ export const TO_OPTION = [
 
 export interface ReadRange extends Range {
   readonly extent: Extent;
-  /** What the archive lacks of the range, as far as it has been read. Each has been noted. */
+  /** The parts of the range that the archive lacks, as far as it has been read. Each has been reported. */
   readonly lacks: ReadonlySet<string>;
 }
 

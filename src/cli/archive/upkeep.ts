@@ -17,7 +17,7 @@ export interface PruneOptions extends KeyOptions {
   readonly yes?: true;
 }
 
-/** Years are those of the calendar. */
+/** Years are calendar years. */
 export function keptFromMsOf(keep: string, nowMs: number): number {
   const years = /^(\d{1,3})\s*(y|yrs?|years?|年)$/i.exec(keep.normalize('NFKC').trim())?.[1];
   const date = new Date(nowMs);

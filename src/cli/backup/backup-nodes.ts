@@ -31,7 +31,7 @@ export class BackupNodes {
     const { environment, signal, timeoutMs } = this.#invocation;
     const { clock } = environment;
     const untilMs = clock.monotonicMs() + (isPatient ? Infinity : Math.max(timeoutMs, MARK_MS_MIN));
-    // Ends with an answer or at the deadline.
+    // The loop ends with an answer or at the deadline.
     for (;;) {
       const why: string[] = [];
       const known = await this.#known();
@@ -70,7 +70,7 @@ export class BackupNodes {
     return null;
   }
 
-  /** Followers first, because the leader carries the live traffic. */
+  /** Followers come first, because the leader carries the live traffic. */
   async inOrder(): Promise<readonly BackupNodeClient[]> {
     const sources = await this.#sources();
     const [refusal, ...more] = sources.map(({ raft }) => this.#refusals.get(raft));
@@ -158,7 +158,7 @@ function forbidden(why: string): CliError {
   return new CliError({ exit: CLI_EXIT.refused, what: 'backup: permission denied', why, todo });
 }
 
-/** Long enough to outlast an election. */
+/** This minimum is long enough to outlast an election. */
 const MARK_MS_MIN = 10_000;
 
 function noLeader(why: readonly string[]): CliError {

@@ -85,7 +85,7 @@ export class CopyMeter {
     if (this.#entries !== null) {
       const { from, at, of } = this.#entries;
       parts.push(`entry ${at} of ${of}`, rateText(this.#phaseSizeBytes, tookMs));
-      // Only an estimate: entries differ in size.
+      // This is only an estimate: entries differ in size.
       if (at > from) parts.push(`${durationText(((of - at) * tookMs) / (at - from))} left`);
     }
     return parts.join(', ');

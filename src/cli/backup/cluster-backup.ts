@@ -11,7 +11,7 @@ import { manifestIn } from './backup-directory.ts';
 export const CLUSTER_FILE = 'CLUSTER.json';
 const SIZE_BYTES_MAX = 1_000_000;
 
-/** null: the directory is no backup of a cluster. @throws CorruptionError */
+/** @returns null if the directory is not a backup of a cluster @throws CorruptionError */
 export async function groupsOfBackup(
   disk: Pick<Disk, 'sizeOf' | 'read'>,
   directory: string,
@@ -39,7 +39,7 @@ function isGroupName(name: unknown): name is string {
   return typeof name === 'string' && NODE_ID.test(name);
 }
 
-/** Written first, so that a backup without some group is known to be incomplete. @throws CorruptionError */
+/** The list is written first, so that a backup that lacks a group is known to be incomplete. @throws CorruptionError */
 export async function beginClusterBackup(
   disk: Pick<Disk, 'makeDirectory' | 'writeFile'>,
   directory: string,
@@ -71,10 +71,10 @@ async function endsOf(disk: BackupDisk, directory: string, brokerGroups: readonl
 }
 
 /**
- * A broker group remembers for a day which held messages it has passed on. If its backup is later than that of the
- * receiver by more, such a message is in neither.
+ * A broker group remembers for a day which held messages it has passed on. If its backup is over a day later than
+ * the receiver's, such a message is in neither backup.
  *
- * @param nowMs a further part is about to be taken
+ * @param nowMs the time at which a further part is about to be taken
  * @throws CliError
  */
 export async function requireOneDay(
@@ -94,7 +94,7 @@ export async function requireOneDay(
   });
 }
 
-/** The same for one part that is about to be restored. @throws CliError */
+/** Like `requireOneDay`, for one part that is about to be restored. @throws CliError */
 export async function requireWithinDay(disk: BackupDisk, directory: string, brokerGroup: string) {
   const ends = await endsOf(disk, directory, (await groupsOfBackup(disk, directory)) ?? []);
   const own = ends.find(({ name }) => name === brokerGroup);

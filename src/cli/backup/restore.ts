@@ -181,7 +181,7 @@ async function restore(
 interface Restored {
   readonly plan: RestorePlan;
   readonly configIndex: number;
-  /** null: no folders were written. */
+  /** null if no folders were written. */
   readonly machines: readonly WrittenMachine[] | null;
   readonly protection: Protection | null;
   readonly nameServers: readonly string[];
@@ -329,7 +329,7 @@ function mintedId(oldId: string, newId: () => string): string {
   return `${clusterNameOf(oldId).slice(0, ID_LENGTH_MAX - ending.length)}${ending}`;
 }
 
-/** The backups of the groups are not of one instant. The suffix makes each compare its queues with the others. */
+/** The groups' backups were taken at different times. The suffix makes each group compare its queues with the others. */
 function idAmongGroups(chosen: string | null, oldId: string): string {
   if (chosen === null) {
     const todo =

@@ -61,7 +61,7 @@ export function benchResultText(
   return `${table}\n${paint(verdict, missingCount === 0 ? 'good' : 'bad')}\n`;
 }
 
-/** @param result null: a dry run */
+/** @param result null for a dry run */
 export function benchJson(plan: BenchPlan, result: LoadResult | null): string {
   const { batchSize, consumerCount, inFlight, isTopicTemporary, mode, perSecond, topic } = plan;
   return jsonLine({

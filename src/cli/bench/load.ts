@@ -17,7 +17,7 @@ import { type Measurement, Meter } from './meter.ts';
 
 const RECEIVE_BATCH_SIZE = 32;
 const POLL_MS = 200;
-/** Short, so that a delivery whose answer was lost in a failover comes again within the run. */
+/** The time is short, so that a delivery whose answer was lost in a failover comes again within the run. */
 const INVISIBLE_MS = 10_000;
 /** A message that has not arrived after this much silence is missing. */
 const SILENCE_MS_MAX = 15_000;
@@ -44,7 +44,7 @@ export interface LoadPlan {
 export interface LoadResult {
   readonly produced: Measurement | null;
   readonly consumed: Measurement | null;
-  /** Only for an end-to-end run that was not interrupted. */
+  /** Set only for an end-to-end run that was not interrupted. */
   readonly delivery: { readonly missingCount: number; readonly duplicateCount: number } | null;
 }
 

@@ -137,7 +137,7 @@ export class ClusterAuthority {
     const { files } = this.#world;
     const { cert, key } = createAuthority(this.#validity(AUTHORITY_VALIDITY_MS));
     const previous = stillTrusted.map(({ certificate }) => certificate.toString()).join('');
-    // In this order, an interruption never leaves a signer that is not trusted.
+    // The trust file is written first, so an interruption never leaves a signer that is not trusted.
     files.write(this.trustPath, cert + previous, PUBLIC_MODE);
     files.write(this.keyPath, cert + key, SECRET_MODE);
   }

@@ -70,7 +70,7 @@ export interface ChangeKind {
   readonly waitMs?: number;
   /** Risks accepted through dedicated flags such as --allow-even. */
   readonly allow?: readonly Allowance[];
-  /** The command takes risks by --allow only. */
+  /** The command accepts risks only through --allow. */
   readonly hasNoRiskFlags?: true;
   /** The command only prints a plan. */
   readonly isPlanOnly?: true;

@@ -138,7 +138,7 @@ async function planOf(invocation: Invocation, wish: Wish): Promise<MovePlan> {
   }
 }
 
-/** A move that can be undone by another needs no confirmation, unless the program has chosen it. */
+/** A move that another move can undo needs no confirmation, unless the program has chosen it. */
 async function confirm(
   invocation: Invocation,
   wish: Wish,
@@ -162,7 +162,7 @@ async function confirm(
       details,
     });
   }
-  // The waits come with the progress.
+  // The waits are shown later, with the progress.
   const text = movePlanText(wish, { ...plan, waits: [] }, invocation.paint);
   if (!isShown && invocation.output === 'table') invocation.print(text);
 }
@@ -184,7 +184,7 @@ async function watch(invocation: Invocation, wish: Wish, waitMs: number): Promis
         if (!isForNow || failureCount++ >= POLL_FAILURES_MAX) throw error;
       }
       if (latest.isDone || clock.monotonicMs() >= deadlineAtMs) return latest;
-      // Once for each cause, not for each of its counts.
+      // Each cause is printed once, not again whenever its counts change.
       const causes = new Map(
         latest.waits.map((wait) => [wait.what.replace(/\b\d+ \w+/g, ''), wait]),
       );

@@ -1,11 +1,11 @@
-/** For `check`: after the loss of a region, this command line must still find the standbys. Only it knows its name servers. */
+/** Checks that this command line can still find the standbys after the loss of a region. Only it knows its name servers. */
 import type { Check } from '../../protocol/admin/admin-plan.ts';
 import type { CheckReport, MembersReport } from '../../protocol/admin/admin-report.ts';
 import { regionsOfNameServer } from '../../protocol/name-server-list.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import type { Context } from '../invocation/contexts.ts';
 
-/** One for each region that has standbys and a name server. */
+/** One check for each region that has standbys and a name server. */
 export function contextChecks(
   context: Context,
   report: CheckReport,

@@ -38,7 +38,7 @@ import {
 const POLL_INTERVAL_MS = 1_000;
 /** Polls may fail during an election or after a lost connection. */
 const FAILURES_MAX = 30;
-/** Time for a restarted process to answer. Like the next one, it begins anew whenever a task of the node advances. */
+/** Time for a restarted process to answer. Like `GATE_MS_MAX`, it restarts whenever a task of the node advances. */
 const RESTART_MS_MAX = 10 * 60_000;
 /** Time for a restarted node to catch up. */
 const GATE_MS_MAX = 60 * 60_000;

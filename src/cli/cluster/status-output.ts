@@ -124,7 +124,7 @@ function groupLines(
 /** Why a node does not answer, and its long tasks. */
 function activityLines(node: MemberStatus): readonly string[] {
   const { nodeId, report, why, tasks = [] } = node;
-  // The reason of a starting node names its task too.
+  // For a starting node, the reason already names the task.
   const isRepeated = tasks.length > 0 && stateOf(node, null) === 'starting';
   const reasons = report === null && !isRepeated ? [why] : [];
   return [...reasons, ...tasks.map(taskText)].map((line) => `  ${nodeId}: ${line}`);

@@ -32,7 +32,7 @@ export interface CommandNode {
 export interface Flag {
   readonly names: readonly string[];
   readonly description: string;
-  /** null: it takes no value. */
+  /** null if the flag takes no value. */
   readonly value: Offer | null;
 }
 
@@ -91,7 +91,7 @@ function flagOf(option: Option): Flag {
   return { names, description, value: required ? valueOffer(option) : null };
 }
 
-/** Chosen by the value's placeholder in the help. */
+/** Chooses the completions by the value's placeholder in the help. */
 function valueOffer({ flags, long, argChoices }: Option): Offer {
   if (argChoices !== undefined) return { kind: 'words', words: argChoices };
   const placeholder = /<([^>]+)>/.exec(flags)?.[1] ?? '';

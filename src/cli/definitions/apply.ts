@@ -34,7 +34,7 @@ export async function objectionsTo(
       await check(invocation, step);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      // The name of a new topic has passed its check by then.
+      // A new topic gets this error only after its name has passed the check.
       if (error.code === 'topicNotFound' && step.action === 'create') return;
       if (!OBJECTIONS.includes(error.code)) throw error;
       objections.add(`${subjectOf(step)}: ${error.message}`);
@@ -147,7 +147,7 @@ function quotaRequest({ after, name }: StepIn<'quotas'>): QuotaPutRequest {
 
 function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): TopicChangeRequest {
   const { liteExpiry, maxRetention, minRetention, name, permission, queues } = entry;
-  // Setting the same types again would make them bind classic producers.
+  // Setting the same types again would enforce them for classic producers.
   const types = entry.types === before?.types ? '' : (entry.types ?? '');
   const named = EVERY_TYPE.filter((type) => types.split(',').includes(messageTypeName(type)));
   return {

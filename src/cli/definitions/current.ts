@@ -12,7 +12,7 @@ import {
   userEntry,
 } from './model.ts';
 
-/** By broker group. */
+/** Definitions by broker group. */
 export type Current = ReadonlyMap<string, Definitions>;
 
 /** Topics that the broker creates by itself: not exported, and never pruned. */
@@ -46,7 +46,7 @@ export async function readCurrent(
   );
 }
 
-/** Sorted by name. An entry names its broker groups unless it is the same in all of them. */
+/** The entries, sorted by name. An entry names its broker groups unless it is the same in all of them. */
 export function exportedEntries(current: Current, section: Section): readonly Entry[] {
   const variants = new Map<string, { readonly entry: Entry; readonly brokerGroups: string[] }>();
   for (const [brokerGroup, definitions] of current) {

@@ -10,7 +10,7 @@ const MARKS = { create: ['+', 'good'], update: ['~', 'accent'], delete: ['-', 'b
 const PLAIN =
   /^(?!(true|false|null|yes|no|on|off|y|n)$)([a-z][\w.+*-]*|\d+(ms|[smhd])(\.\.\w+)?)$/i;
 
-/** Written directly: the shape is fixed, and a YAML library is slow for 10,000 topics. */
+/** Writes the YAML directly: the shape is fixed, and a YAML library is slow for 10,000 topics. */
 export function definitionsYaml(sections: Readonly<Record<string, readonly Entry[]>>): string {
   const parts = Object.entries(sections).map(([section, entries]) =>
     entries.length === 0

@@ -137,7 +137,7 @@ async function apply(
       details,
     });
   }
-  // Printed first, so that a run that is cut off leaves no user with an unknown secret.
+  // Secrets are printed first, so that a run that is cut off leaves no user with an unknown secret.
   for (const [user, secret] of secrets.generated) {
     print(
       output === 'json'
@@ -190,7 +190,7 @@ function newSecrets(
   return { given, generated, problems };
 }
 
-/** Unknown for a client certificate. */
+/** The calling user; unknown for a client certificate. */
 function userOf({ credentials }: Invocation): string | undefined {
   if (credentials === null || 'certificatePath' in credentials) return undefined;
   return 'token' in credentials ? parseToken(credentials.token)?.user : credentials.user;

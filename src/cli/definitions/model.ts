@@ -34,7 +34,7 @@ interface Settings {
   readonly quotas: Record<(typeof QUOTA_KEYS)[QuotaMeasure], number | 'none'>;
 }
 
-/** A setting that is absent stays as it is. Without `brokerGroups` an entry is for all of them. */
+/** A setting that is absent stays as it is. Without `brokerGroups`, an entry applies to all broker groups. */
 export type Entry<S extends Section = Section> = {
   readonly name: string;
   readonly brokerGroups?: readonly string[];

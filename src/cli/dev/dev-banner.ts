@@ -23,7 +23,7 @@ export interface DevView {
   readonly version: { readonly mqRaft: string; readonly node: string };
   /** What the user types to start this program: for hints that can be copied. */
   readonly program: string;
-  /** As the user wrote it. */
+  /** The directory as the user wrote it. */
   readonly directory: string;
   /** Commands in this directory find the cluster by themselves. */
   readonly isDefaultDirectory: boolean;

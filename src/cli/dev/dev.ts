@@ -8,7 +8,7 @@ const PORT_MAX = 65_535;
 const GROUP_COUNT_MAX = 3;
 /** Three groups of five nodes with four ports each, and two name servers. */
 const PORT_COUNT_MAX = 62;
-/** The same with five standbys in each group. */
+/** Like `PORT_COUNT_MAX`, with five standbys in each group. */
 const PORT_COUNT_WITH_STANDBYS_MAX = 122;
 const SEGMENT_SIZE_BYTES_DEFAULT = 64 * 1024 * 1024;
 const SEGMENT_SIZE_BYTES_MIN = 64 * 1024;

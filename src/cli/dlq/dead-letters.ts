@@ -44,7 +44,7 @@ export function parseLetters(texts: readonly string[]): LetterChoice {
   return { ranges: merged(ranges), ids, names, isEmpty: ranges.length === 0 && ids.size === 0 };
 }
 
-/** Runs the work in every broker group, unless the choice has numbers: those belong to one, which must be named. */
+/** Runs the work in every broker group, unless the choice has numbers: those belong to one group, which must be named. */
 export function amongLetters(
   invocation: Invocation,
   { ranges }: LetterChoice,
@@ -65,7 +65,7 @@ function merged(ranges: readonly LetterRange[]): readonly LetterRange[] {
   return kept;
 }
 
-/** The group's latest dead letters, oldest first. A shared topic may hold many of other groups between them. */
+/** The group's latest dead letters, oldest first. In a shared topic, many letters of other groups may lie between them. */
 export async function latestLetters(
   invocation: Invocation,
   consumerGroup: string,

@@ -92,7 +92,7 @@ class ReplayRun {
       await this.#runIn(one, choice, missing);
       return CLI_EXIT.ok;
     });
-    // A silent broker group may have them.
+    // A silent broker group may have the missing dead letters.
     if (this.#invocation.silentGroups.size === 0) this.#tally.gone += missing.size;
   }
 
@@ -100,7 +100,7 @@ class ReplayRun {
     const { rate, dryRun = false } = this.#options;
     const batchSize = Math.max(1, Math.min(BATCH_MAX, Math.floor(rate / BATCHES_PER_SECOND)));
     const chosen = choice.isEmpty ? undefined : choice;
-    // A replay needs the leader, so it takes no list from a node that has none.
+    // A replay needs the leader, so it accepts no list from a node without a leader.
     const invocation = { ...one, reading: { signal: one.signal } };
     const pages = lettersOf(invocation, this.#consumerGroup, chosen?.ranges, chosen?.ids);
     for await (const page of pages) {

@@ -6,9 +6,9 @@ export interface GroupState {
   /** Running consumers; null: unknown. */
   readonly hereCount: number | null;
   readonly thereCount: number;
-  /** All that it has consumed here is exported, and its offsets at RocketMQ have passed what they may. */
+  /** Everything that the group has consumed here is exported, and its offsets at RocketMQ have advanced as far as allowed. */
   readonly isSet: boolean;
-  /** Messages that it has finished here and gets again at RocketMQ, because they lie after one that it has not. */
+  /** Messages that the group has finished here and gets again at RocketMQ, because they lie after an unfinished one. */
   readonly repeatedCount: number;
 }
 
@@ -22,7 +22,7 @@ export interface Waiting {
 }
 
 export interface ExportState {
-  /** By this process. */
+  /** Messages copied by this process. */
   readonly copiedCount: number;
   /** Messages that the export has yet to read. Imported ones may be among them. */
   readonly behindCount: number;
@@ -39,8 +39,8 @@ export interface ExportState {
 }
 
 /**
- * here, there, both: where it has consumers. unknown: a node that may have some is silent. following: it has stopped,
- * and its offsets are being set. ready: it may start at RocketMQ.
+ * here, there, both: where the group has consumers. unknown: a node that may have some is silent. following: the group
+ * has stopped, and its offsets are being set. ready: it may start at RocketMQ.
  */
 export type GroupPhase = 'here' | 'there' | 'both' | 'unknown' | 'following' | 'ready';
 

@@ -13,14 +13,17 @@ import { groupOfRetryTopic } from '../../protocol/reserved-topics.ts';
 
 /** Sends to one queue go one after the other, to keep their order, so batches decide the rate. */
 const BATCH_COUNT_MAX = 256;
-/** Far below RocketMQ's `maxMessageSize`, which applies to a whole batch. */
+/** This limit is far below RocketMQ's `maxMessageSize`, which applies to a whole batch. */
 const BATCH_SIZE_BYTES_MAX = 256 * 1024;
-/** RocketMQ gives a batch one born time, so that of a message may change by this much. */
+/** RocketMQ gives a batch one born time, so a message's born time may change by this much. */
 const BORN_SLACK_MS = 1_000;
 /** RocketMQ's default limit. A larger body stays compressed, which only gRPC consumers can read. */
 const PLAIN_SIZE_BYTES_MAX = Math.min(4 * 1024 * 1024, EXPANDED_SIZE_BYTES_MAX);
 
-/** RocketMQ would delay the message again, hold it as a transaction or choose another queue; or only mq-raft reads them. */
+/**
+ * Properties that only mq-raft reads, or that would make RocketMQ delay the message, hold it as a transaction or change
+ * its queue.
+ */
 const DROPPED = [
   MESSAGE_PROPERTY.delayLevel,
   MESSAGE_PROPERTY.delayMs,
@@ -39,7 +42,7 @@ const DROPPED = [
 
 export interface Batch extends SentBatch {
   readonly messages: [SentMessage, ...SentMessage[]];
-  /** Those of the messages here. */
+  /** The offsets that the messages have here. */
   readonly offsets: number[];
 }
 

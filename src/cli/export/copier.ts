@@ -23,7 +23,7 @@ import type { World } from './world.ts';
 
 /** A queue without new messages is checked this often for a loss at RocketMQ. */
 const IDLE_CHECK_MS = 60_000;
-/** RocketMQ answers a send before it adds the message to its queue, so a message that is not there gets this long. */
+/** RocketMQ answers a send before it adds the message to its queue, so a missing message is looked for this many times. */
 const DISPATCH_TRIES_MAX = 5;
 const DISPATCH_PAUSE_MS = 200;
 /** Offsets that a backward search reads at a time. */
@@ -39,7 +39,7 @@ interface Memory {
 }
 
 export class Copier {
-  /** By this process. */
+  /** Messages copied by this process. */
   copiedCount = 0;
   readonly #world: World;
   readonly #memories = new Map<string, Memory>();
@@ -73,7 +73,7 @@ export class Copier {
     memory.checkedAtMs = null;
     let progress = await this.#afterLoss(part, saved);
     if (progress.next < saved.next) {
-      // Other queues have lost messages too, and an earlier span of this one must be sent first.
+      // Other queues have lost messages too, and an earlier span of this queue must be sent first.
       for (const each of this.#memories.values()) each.checkedAtMs = null;
       return progress;
     }

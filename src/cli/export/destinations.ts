@@ -56,7 +56,7 @@ export async function createGroups(
   surveys: readonly GroupSurvey[],
 ): Promise<void> {
   const groups = await groupsHere(here);
-  // Here every group gets the messages of a message group in order; there only one with this setting does.
+  // Here every group gets the messages of a message group in order; at RocketMQ only a group with this setting does.
   const topics = surveys.flatMap((at) => at.topics.filter(({ hasOrder }) => hasOrder));
   const readers = topics.flatMap(({ queues }) => queues[0]?.groups ?? []);
   const ordered = new Set(readers.map(({ group }) => group));
@@ -97,7 +97,7 @@ export async function createMissingTopic(
 /**
  * Saves the destination of each queue that has none, before any of its messages is sent.
  *
- * @param parts of one topic
+ * @param parts the queue parts of one topic
  */
 export async function beginQueues(
   { there, run }: World,
@@ -110,7 +110,7 @@ export async function beginQueues(
   await mapBounded(unbegun, QUEUES_AT_ONCE_MAX, async (part) => {
     const to = chooseQueue(planned, parts, part.queue.queueId);
     const end = await there.end({ ...to, topic: planned.topic });
-    // A queue that is younger than the export owes every message, also one that is gone already.
+    // A queue that is younger than the export is exported from its start, including messages that are gone already.
     const { createdAtMs, queues } = part.topic;
     const isYounger = createdAtMs > beganAtMs || queues.some(({ exported }) => exported !== null);
     const first = isYounger ? 0 : part.queue.min;

@@ -7,7 +7,7 @@ import { type ExportState, nextStep, phaseOf, phaseText, waitingText } from './a
 
 const LABEL_WIDTH = 7;
 
-/** What of the state is worth printing it again. */
+/** The parts of the state whose change is worth printing the state again. */
 export function outlineOf(state: ExportState): string {
   const { groups, waiting, lostCount, repeatedCount } = state;
   const phases = groups.map((each) => [each.group, phaseOf(each)]);

@@ -22,12 +22,12 @@ import { Run } from './progress.ts';
 import { countsOf } from './tally.ts';
 import type { ExportOptions } from './world.ts';
 
-/** The pause between rounds when all is copied, which a new message may have to wait. */
+/** The pause between rounds when everything is copied. A new message may have to wait this long. */
 const IDLE_MS = 250;
 const ERROR_PAUSE_MS = 1_000;
 /** How often offsets are set and changes are reported. */
 const POLL_PERIOD_MS = 3_000;
-/** With many queues and groups a look takes long. At most one part in so many of the time goes into looks. */
+/** With many queues and groups a poll takes long. Polls take at most 1 / POLL_SHARE of the time. */
 const POLL_SHARE = 3;
 /** With --once, trouble that lasts this long ends the command. */
 const ONCE_ERROR_MS_MAX = 30_000;

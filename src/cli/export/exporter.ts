@@ -31,9 +31,9 @@ export function isPassing(error: unknown): error is Error {
 }
 
 export interface Round {
-  /** Everything that its survey has shown is copied. */
+  /** Everything that the round's survey has shown is copied. */
   readonly isCaughtUp: boolean;
-  /** What has kept it from a broker or a queue. */
+  /** Errors that kept the round from a broker or a queue. */
   readonly errors: readonly Error[];
 }
 
@@ -41,7 +41,7 @@ export class Exporter {
   readonly #world: World;
   readonly #copier: Copier;
   readonly #mover: GroupMover;
-  /** By topic and queue id: the highest rank in the last survey. */
+  /** The highest rank in the last survey, by topic and queue id. */
   #ranks: ReadonlyMap<string, number> = new Map();
   /** Topics whose names RocketMQ uses for itself, and retry topics of deleted groups. */
   readonly #refused = new Set<string>();
@@ -67,12 +67,12 @@ export class Exporter {
     return this.#copier.copiedCount;
   }
 
-  /** null: not known. */
+  /** @returns null if the count is not known */
   get behindCount(): number | null {
     return this.#goalCount === null ? null : Math.max(0, this.#goalCount - this.copiedCount);
   }
 
-  /** One round. A broker that is down, here or there, holds up only the queues that need it. */
+  /** Runs one round. A broker that is down, on either side, holds up only the queues that need it. */
   async copy(): Promise<Round> {
     const errors: Error[] = [];
     const trying = async <T>(work: () => Promise<T>): Promise<T | null> => {
@@ -153,7 +153,7 @@ export class Exporter {
     return true;
   }
 
-  /** @returns whether it has caught up */
+  /** @returns whether the lane has caught up */
   async #copyLane(parts: readonly QueuePart[], rankMax: number, untilMs: number): Promise<boolean> {
     const progresses = new Map(parts.map((part) => [part, progressOf(part)]));
     const stretches = stretchesOf(parts);
@@ -170,7 +170,7 @@ export class Exporter {
 
 type Trying = <T>(work: () => Promise<T>) => Promise<T | null>;
 
-/** By topic and queue id. */
+/** Groups the parts by topic and queue id. */
 function lanesOf(
   surveys: readonly GroupSurvey[],
   isExported: (topic: string) => boolean,

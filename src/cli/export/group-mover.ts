@@ -14,11 +14,11 @@ import { QUEUES_AT_ONCE_MAX, type World } from './world.ts';
 
 interface Standing extends Pick<GroupState, 'group' | 'hereCount' | 'thereCount'> {
   isSet: boolean;
-  /** Messages that it has been given here, and that lie at or after its offsets at RocketMQ. */
+  /** Messages that the group has been given here, and that lie at or after its offsets at RocketMQ. */
   givenCount: number;
-  /** Messages that it has been given here and has not finished. */
+  /** Messages that the group has been given here and has not finished. */
   openCount: number;
-  /** Messages from its first unfinished ones on that it has been given here, and has passed at RocketMQ. */
+  /** Messages, from the first unfinished ones on, that the group has been given here and has passed at RocketMQ. */
   passedCount: number;
 }
 
@@ -38,7 +38,7 @@ export class GroupMover {
   /** @param workMs after this long each queue only finishes its page. @throws BrokerError, SourceTrouble */
   async move(workMs: number, isExported: (topic: string) => boolean) {
     const { here, clock } = this.#world;
-    // The members are read before the offsets: those of a group that has stopped are final then.
+    // The members are read before the offsets, so that the offsets of a stopped group are final.
     const standings = await this.#standings();
     const surveys = await here.surveyAll();
     const there = await surveyThere(this.#world);
@@ -119,7 +119,7 @@ export class GroupMover {
     }
   }
 
-  /** After offsets have gone back and before they go forward, so that a kill leaves no move back unnoticed. */
+  /** Runs after offsets have gone back and before they go forward, so that a kill leaves no move back unnoticed. */
   async #savePositions(parts: readonly QueuePart[], standings: Standings): Promise<void> {
     const rows = new Map<GroupSurvey, ExportRow[]>();
     for (const part of parts) {
@@ -152,7 +152,7 @@ export class GroupMover {
 
 interface ReadQueue {
   readonly shared: SharedQueue;
-  /** At RocketMQ, of the groups that consume its topic here; null: the group has none. */
+  /** The offsets at RocketMQ of the groups that consume the queue's topic here; null if a group has none. */
   readonly offsets: Map<string, number | null>;
 }
 
@@ -183,7 +183,7 @@ function settle(part: QueuePart, standings: Standings): void {
   }
 }
 
-/** An unfinished message that comes again is no repeat. Each passed message may be such a one, and does not come. */
+/** An unfinished message that comes again is not a repeat. Any passed message may be unfinished, and does not come again. */
 function stateOf({ givenCount, openCount, passedCount, ...state }: Standing): GroupState {
   const dueCount = Math.max(0, openCount - Math.max(0, passedCount));
   return { ...state, repeatedCount: Math.max(0, givenCount - dueCount) };

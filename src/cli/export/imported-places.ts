@@ -1,4 +1,4 @@
-/** Translates a position here into the offset at RocketMQ before which all imported messages lie behind it. */
+/** Translates a position here into the offset at RocketMQ before which all imported messages precede that position. */
 
 import { messagesThere } from '../../client/rocketmq/queue-messages.ts';
 import type { SourceQueue } from '../../client/rocketmq/source-cluster.ts';
@@ -8,7 +8,7 @@ import { messageIdOf, type StoredMessage } from '../../protocol/message/message-
 import { keyOf } from './origin.ts';
 import type { World } from './world.ts';
 
-/** Answers that are remembered; at this bound all are forgotten. */
+/** The most answers to cache; at this bound the cache is cleared. */
 const KNOWN_MAX = 100_000;
 
 /** A queue of RocketMQ, and where it was imported to. */
@@ -18,7 +18,7 @@ export interface Imported {
   readonly row: ImportProgress;
 }
 
-/** No imported message lies in [from, at) here. The one at `at` has this offset at RocketMQ. */
+/** No imported message lies in [from, at) here. The message at `at` has `sourceOffset` at RocketMQ. */
 interface Known {
   readonly from: number;
   readonly at: number;
@@ -33,7 +33,7 @@ export class ImportedPlaces {
     this.#world = world;
   }
 
-  /** @param reader whose position it is; positions of one reader mostly rise, so its last answer often holds again */
+  /** @param reader the owner of the position; a reader's positions mostly rise, so its last answer often holds again */
   async sourceOffsetAt(imported: Imported, position: number, reader: string): Promise<number> {
     const { part, row } = imported;
     const from = Math.max(position, row.first);

@@ -5,16 +5,16 @@ import type { QueuePart } from '../../client/stored-queues.ts';
 export interface Stretch {
   readonly part: QueuePart;
   readonly end: number;
-  /** Lower ranks were stored earlier. The spans of a fixed queue have their epoch. */
+  /** Lower ranks were stored earlier. The rank of a fixed queue's span is its epoch. */
   readonly rank: number;
-  /** It may get more messages than the survey shows, and the later ranks must wait for those. */
+  /** The stretch may get more messages than the survey shows, and the later ranks must wait for those. */
   readonly isOpen: boolean;
 }
 
-/** A closed broker group has the older messages of a key, and so has one that a topic left when it became fixed. */
+/** A closed broker group has the older messages of a key, as does a group that the topic left when it became fixed. */
 const CLOSED = -1;
 
-/** @param parts those of one topic that have the same queue id */
+/** @param parts the parts of one topic that have the same queue id */
 export function stretchesOf(parts: readonly QueuePart[]): readonly Stretch[] {
   const stretches = parts.flatMap((part): readonly Stretch[] => {
     const { topic, queue } = part;
@@ -30,8 +30,8 @@ export function stretchesOf(parts: readonly QueuePart[]): readonly Stretch[] {
 }
 
 /**
- * The broker groups are asked at different moments, so a survey can show a span and miss the one before it. It shows
- * all that are earlier than a span of an earlier survey.
+ * The broker groups are asked at different moments, so a survey can show a span and miss the one before it. It does
+ * show all spans that precede a span of an earlier survey.
  *
  * @param rankMax the highest rank in a survey before the last one that all broker groups have answered
  */

@@ -24,20 +24,20 @@ const PASSED_COUNT_MIN = 256;
 export interface Reader {
   readonly group: string;
   readonly isStopped: boolean;
-  /** At RocketMQ; null: it has none in the topic. */
+  /** The group's offset at RocketMQ; null if it has none in the topic. */
   readonly offset: number | null;
 }
 
-/** Messages from a group's offset on. They are counted only if it has stopped. */
+/** Messages from a group's offset on. They are counted only if the group has stopped. */
 interface Given {
-  /** It has been given these here. */
+  /** Messages that the group has been given here. */
   readonly givenCount: number;
-  /** Those of them that it may not have finished: they are not before its first unfinished message here. */
+  /** Given messages that the group may not have finished: they are not before its first unfinished message here. */
   readonly unsettledCount: number;
 }
 
 export interface Outcome extends Given {
-  /** false: the time was over, or RocketMQ has not yet shown all exported messages. */
+  /** false if the time was over, or RocketMQ has not yet shown all exported messages. */
   readonly isSet: boolean;
 }
 
@@ -57,7 +57,7 @@ export function isRewound(part: QueuePart, group: string): boolean {
 export class Offsets {
   readonly #world: World;
   readonly #places: ImportedPlaces;
-  /** By queue and group: the outcome, and all that it depends on. Saves idle groups a read of each queue. */
+  /** The outcome for each queue and group, with all that it depends on. Saves idle groups a read of each queue. */
   #known = new Map<string, { readonly facts: string; readonly outcome: Outcome }>();
   #knownBefore = this.#known;
 
@@ -75,7 +75,7 @@ export class Offsets {
   /**
    * Moves a stopped group back to the first message that its offset has passed and that it is owed again.
    *
-   * @returns its offset
+   * @returns the group's offset
    */
   async rewind(shared: SharedQueue, group: string, offset: number): Promise<number> {
     const { there } = this.#world;
@@ -95,7 +95,7 @@ export class Offsets {
     return back;
   }
 
-  /** Moves the groups forward, with one read of the queue for all. @returns by group */
+  /** Moves the groups forward, with one read of the queue for all. @returns the outcome of each group */
   async advance(
     shared: SharedQueue,
     readers: readonly Reader[],

@@ -32,7 +32,7 @@ export function originOf(exportId: string, message: StoredMessage): Origin | nul
   };
 }
 
-/** @returns null if the message is of another queue, or if a failover or a restore has lost it here */
+/** @returns null if the message is from another queue, or if a failover or a restore has lost it here */
 export function offsetIn({ at, topic, queue }: QueuePart, origin: Origin | null): number | null {
   if (origin === null || origin.queueId !== queue.queueId) return null;
   if (origin.brokerGroup !== at.brokerGroup || origin.history !== at.history) return null;
@@ -42,7 +42,7 @@ export function offsetIn({ at, topic, queue }: QueuePart, origin: Origin | null)
 }
 
 /**
- * Whether an operator has done away with the message here: its topic was deleted, or its broker group has retired, which
+ * Whether an operator has discarded the message here: its topic was deleted, or its broker group has retired, which
  * waits for the consumers.
  *
  * @param surveys of all broker groups
@@ -58,7 +58,7 @@ export function isGivenUp(
   return at.topics.every((topic) => topic.topicNumber !== topicNumber);
 }
 
-/** Changes when the offsets of the queue begin to mean other messages. */
+/** A key that changes when the offsets of the queue begin to mean other messages. */
 export function keyOf({ at, topic, queue }: QueuePart): string {
   return [at.brokerGroup, at.history, at.incarnation, topic.topicNumber, queue.queueId].join(' ');
 }

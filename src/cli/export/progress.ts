@@ -18,12 +18,12 @@ export interface QueueProgress {
   /** Offsets here: where the export began, and the first message that it has not copied. */
   readonly first: number;
   readonly next: number;
-  /** Never changes, or the messages of a key would leave their order. */
+  /** The destination queue. It never changes, or the messages of a key would be reordered. */
   readonly to: Omit<SourceQueue, 'topic'>;
   /** Offsets at RocketMQ: the end of the queue when the export began, and one past the last exported message. */
   readonly thereFirst: number;
   readonly thereNext: number;
-  /** Offsets at RocketMQ that it has lost and may have used again. An import may have passed them before that. */
+  /** Offsets that RocketMQ has lost and may have used again. An import may have passed them before that. */
   readonly reused?: { readonly from: number; readonly to: number };
   /** Messages that left the queue here before they were copied. Imported ones may be among them. */
   readonly lostCount: number;
@@ -53,7 +53,7 @@ export class Run {
   readonly #here: StoredQueues;
   readonly #run: ExportRun;
 
-  /** @param surveys of all broker groups */
+  /** @param surveys the surveys of all broker groups */
   constructor(here: StoredQueues, surveys: readonly GroupSurvey[]) {
     const runs = surveys.flatMap(({ run }) => run ?? []).sort((a, b) => b.number - a.number);
     this.#here = here;
@@ -67,7 +67,7 @@ export class Run {
     return this.#run.exportId;
   }
 
-  /** Before this run sends a message of the broker group. @throws CliError if a later run has begun */
+  /** Must run before this export sends a message of the broker group. @throws CliError if a later run has begun */
   async claim(at: GroupSurvey): Promise<void> {
     const number = at.run?.number ?? 0;
     if (number < this.#run.number) await this.#save(at, [], false);
@@ -85,7 +85,7 @@ export class Run {
     return this.#save(at, [], true);
   }
 
-  /** @throws BrokerError busy if it is refused; the next survey tells why */
+  /** @throws BrokerError busy if the save is refused; the next survey tells why */
   async #save(at: GroupSurvey, rows: readonly ExportRow[], isEnd: boolean): Promise<void> {
     const { askedAs, brokerGroup, incarnation } = at;
     const request = { kind: 'exportSave', run: this.#run, incarnation, rows, isEnd } as const;

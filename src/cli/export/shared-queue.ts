@@ -12,10 +12,10 @@ import { isGivenUp, offsetIn, originOf } from './origin.ts';
 import { progressOf, type QueueProgress } from './progress.ts';
 import type { World } from './world.ts';
 
-/** A line through the queues here: for each, an offset of a consumer group. */
+/** A line through the queues here: one offset of a consumer group in each queue. */
 export type Line = 'first' | 'next' | 'exportedFirst';
 
-/** Where a message of RocketMQ is here. `source`: it is RocketMQ's own, and may be imported. */
+/** Where a message of RocketMQ is here. `source`: the message was first stored at RocketMQ, and may have been imported. */
 export type Place =
   | { readonly kind: 'exported'; readonly part: QueuePart; readonly offset: number }
   | { readonly kind: 'source'; readonly offset: number; readonly isReused: boolean }
@@ -25,7 +25,7 @@ export function positionOf({ queue }: QueuePart, group: string): GroupPosition |
   return queue.groups.find((each) => each.group === group) ?? null;
 }
 
-/** Until offsets were set for it, what a group has been given here counts as passed there. */
+/** Until a group's offsets were set, the messages that it has been given here count as passed at RocketMQ. */
 export function offsetOn(line: Line, part: QueuePart, group: string): number {
   const position = positionOf(part, group);
   return position === null ? 0 : (position[line] ?? position.next);
@@ -39,7 +39,7 @@ export class SharedQueue {
   readonly #surveys: readonly GroupSurvey[];
   readonly #parts: readonly QueuePart[];
 
-  /** @param parts of its topic */
+  /** @param parts the queue parts of the queue's topic */
   constructor(
     world: World,
     surveys: readonly GroupSurvey[],
@@ -65,7 +65,7 @@ export class SharedQueue {
     });
   }
 
-  /** The queues here that share messages with it. */
+  /** The queues here that share messages with this RocketMQ queue. */
   get linked(): readonly QueuePart[] {
     return [...this.imported, ...this.exported].map(({ part }) => part);
   }
@@ -108,9 +108,9 @@ export interface Range {
   readonly to: number;
 }
 
-/** @param sources `sourcesBefore` the same line */
+/** @param sources the result of `sourcesBefore` for the same line */
 export function isBefore(place: Place, line: Line, group: string, sources: Range): boolean {
-  // The import may never have seen it, so it is not known to be finished.
+  // The import may never have seen the message, so it is not known to be finished.
   if (place.kind === 'source' && place.isReused && line === 'first') return false;
   if (place.kind === 'source') return place.offset >= sources.from && place.offset < sources.to;
   if (place.kind === 'exported') return place.offset < offsetOn(line, place.part, group);

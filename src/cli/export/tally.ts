@@ -63,7 +63,7 @@ function storedCountOf({ queue }: QueuePart): number {
   return queue.next - queue.min;
 }
 
-/** For the group that has most left. */
+/** The unconsumed count of the group that has the most messages left. */
 function unconsumedCountOf(part: QueuePart): number {
   const { groups, next } = part.queue;
   if (groups.length === 0) return storedCountOf(part);

@@ -15,7 +15,7 @@ export interface GroupState {
   readonly isAhead: boolean;
   /** Why it is not known whether the group has stopped at RocketMQ. */
   readonly doubt?: string;
-  /** What the group has still to consume at RocketMQ, and this import does not bring. */
+  /** What the group has yet to consume at RocketMQ, and this import does not cover. */
   readonly lack?: string;
   readonly isPaused?: boolean;
 }
@@ -26,7 +26,7 @@ export interface MigrationState {
   readonly isBehindKnown: boolean;
   /** Messages that arrived at RocketMQ since the last poll. */
   readonly arrivedCount: number;
-  /** These are in no queue of RocketMQ yet (client/rocketmq/waiting.ts). They are imported once they are. */
+  /** Messages that are in no queue of RocketMQ yet (client/rocketmq/waiting.ts). They are imported once they reach one. */
   readonly delayedCount: number;
   readonly timerCount: number;
   readonly transactionCount: number;
@@ -34,7 +34,7 @@ export interface MigrationState {
   readonly abandonedCount: number;
   /** The producer groups of the open transactions. */
   readonly transactionGroups: readonly string[];
-  /** Those of them that RocketMQ cannot ask. */
+  /** The groups in `transactionGroups` that RocketMQ cannot ask. */
   readonly absentGroups: readonly string[];
   /** Producer groups that are connected to RocketMQ. */
   readonly producerGroups: readonly string[];
@@ -48,7 +48,7 @@ export interface MigrationState {
 }
 
 /**
- * there: consumes at RocketMQ. both: consumes here too, and gets messages twice. unknown: may consume at RocketMQ.
+ * there: the group consumes at RocketMQ. both: consumes here too, and gets messages twice. unknown: may consume at RocketMQ.
  * following: stopped at RocketMQ, its last messages are being imported. partial: would miss messages here. ready: may
  * start here. here: has started here.
  */
@@ -129,7 +129,7 @@ export function nextStep(state: MigrationState): string {
   if (there.length > 0) {
     return `stop the consumers of one group there (${namesText(there)}), and start them here when it may start`;
   }
-  // What has only just arrived is no backlog.
+  // Messages that have only just arrived are not a backlog.
   if (state.behindCount > state.arrivedCount)
     return `wait: ${state.behindCount} messages are still to come`;
   // Retries of a group that consumes here can still be on their way.

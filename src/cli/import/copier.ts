@@ -29,7 +29,7 @@ export const LONG_POLLS_MAX = 128;
 /** RocketMQ's 16 retries take 4 h 46 min, so a retried message is younger than this unless the group was lagging. */
 const RETRIES_MS = 5 * 3_600_000;
 
-/** Differs from every session of this run. */
+/** A placeholder session that differs from every session of this run. */
 const EARLIER_RUN = {};
 
 export interface CopierOptions {
@@ -48,7 +48,7 @@ export interface Follower {
   readonly topic: string;
   readonly retriesOf: string | null;
   readonly queue: PlannedQueue;
-  /** Offsets at RocketMQ: where its import began, where it goes on, and the queue's end as last seen. */
+  /** Offsets at RocketMQ: where the import began, where it continues, and the queue's end as last seen. */
   readonly first: number;
   next: number;
   end: number;
@@ -103,7 +103,7 @@ export class Copier {
     return follower;
   }
 
-  /** Whether it may have messages to copy: also if RocketMQ may have replaced some, and has as many as before. */
+  /** Whether the queue may have messages to copy. RocketMQ may have replaced some, even if it has as many as before. */
   hasWork(follower: Follower): boolean {
     if (follower.next !== follower.end) return true;
     const session = this.#anchors.get(follower)?.session;
@@ -112,7 +112,7 @@ export class Copier {
     );
   }
 
-  /** Copies until it has caught up. @param goesOn false ends it early */
+  /** Copies until the queue has caught up. @param goesOn returns false to end the copy early */
   async catchUp(follower: Follower, goesOn: () => boolean): Promise<void> {
     const { signal } = this.#options;
     let isCaughtUp = false;
@@ -127,7 +127,7 @@ export class Copier {
     try {
       return (await this.#longPolls.run(poll)).records.length > 0;
     } catch (error) {
-      // No message is known to be left behind. If one is, the next look finds it, and its pull meets the trouble.
+      // No message is known to be left behind. If one is, the next look finds it, and its pull gets the error.
       if (error instanceof SourceError) return false;
       throw error;
     }
@@ -137,7 +137,7 @@ export class Copier {
     return this.#store(follower, offset, []);
   }
 
-  /** @returns whether it has caught up */
+  /** @returns whether the queue has caught up */
   async #step(follower: Follower): Promise<boolean> {
     const { source, note } = this.#options;
     const { queue, next: before } = follower;
@@ -179,7 +179,7 @@ export class Copier {
     return true;
   }
 
-  /** Leaves out what `mq-raft export` has copied from this cluster. The copies of another cluster are messages like any. */
+  /** Leaves out what `mq-raft export` has copied from this cluster. Copies from another cluster are ordinary messages. */
   async #withoutExported(parts: readonly Buffer[]): Promise<readonly Buffer[]> {
     if (!parts.some((part) => part.includes(MARK_NAME))) return parts;
     // An export saves its id before it sends, and never changes it.
@@ -191,7 +191,7 @@ export class Copier {
 
   /**
    * A broker that flushes asynchronously loses its last messages in a crash, and gives their offsets to new ones.
-   * @returns the offset of the first new one; null if the last message that was copied is still there
+   * @returns the offset of the first new message; null if the last message that was copied is still there
    */
   async #lostFrom(follower: Follower): Promise<number | null> {
     const { source } = this.#options;
@@ -201,13 +201,13 @@ export class Copier {
     const { offset, storedAtMs } = anchor;
     const { records } = await source.pull(queue, offset, 0, { countMax: 1 });
     const found = records.length === 0 ? null : decodeMessageRecord(records);
-    // Retention or compaction may have removed it.
+    // Retention or compaction may have removed the message.
     const isReplaced = found?.queueOffset === offset && found.storeTimestampMs !== storedAtMs;
     if (offset < end && !isReplaced) {
       this.#anchors.set(follower, { ...anchor, session });
       return null;
     }
-    // If all its messages are older, RocketMQ 4 answers with the last one.
+    // If all messages of the queue are older, RocketMQ 4 answers with the last one.
     const newer = Math.max(await source.first(queue), await source.atTime(queue, storedAtMs + 1));
     const { records: first } = await source.pull(queue, newer, 0, { countMax: 1 });
     const isOld = first.length > 0 && decodeMessageRecord(first).storeTimestampMs <= storedAtMs;
@@ -232,7 +232,7 @@ export class Copier {
     return parts.length === 1 ? first : { ...last, records: Buffer.concat(parts) };
   }
 
-  /** @returns false if the import was at another position; `follower.next` then has that one */
+  /** @returns false if the import was at another position; `follower.next` then has that position */
   async #storeAll(
     follower: Follower,
     next: number,
@@ -276,7 +276,7 @@ export class Copier {
       sourceNext,
       records: Buffer.concat(parts),
     });
-    // It differs from `sourceNext` if another importer has advanced it.
+    // The stored position differs from `sourceNext` if another importer has advanced it.
     follower.next = progressOf(progress, queue)?.sourceNext ?? expected;
     if (follower.next !== sourceNext) return false;
     this.copiedCount += parts.length;

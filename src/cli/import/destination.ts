@@ -39,11 +39,11 @@ export interface PlacedTopic extends PlannedTopic {
 
 /**
  * A restriction (read-only, paused) is carried over when the topic or group first comes here, and is lifted when
- * RocketMQ lifts it. A later one is not: operators fence RocketMQ that way once their applications have moved.
+ * RocketMQ lifts it. A later restriction is not: operators fence RocketMQ that way once their applications have moved.
  */
 export class Destination {
   readonly #options: DestinationOptions;
-  /** As they were at RocketMQ at the last look. */
+  /** The consumer groups as they were at RocketMQ at the last look. */
   readonly #groups = new Map<string, PlannedGroup>();
   readonly #readOnlyTopics = new Set<string>();
   /** Consumer groups that this run has found or left paused here. */
@@ -58,7 +58,7 @@ export class Destination {
     return client.askGroup(brokerGroup, request, { timeoutMs: TIMEOUT_MS, signal });
   }
 
-  /** null: this cluster has never exported. */
+  /** @returns null if this cluster has never exported */
   exportId(): Promise<string | null> {
     const request = { kind: 'exportSurvey', afterTopic: '', withoutTopics: true } as const;
     return orWithout(
@@ -116,7 +116,7 @@ export class Destination {
     return shaped.map((each) => (spread.has(each.topic) ? { ...each, keepsKeys: false } : each));
   }
 
-  /** The topics of which producers see queues in other broker groups too. */
+  /** The topics for which producers also see queues in other broker groups. */
   async #openElsewhere(): Promise<ReadonlySet<string>> {
     const { client, otherGroups, signal } = this.#options;
     const lists = await mapBounded(otherGroups, REQUESTS_AT_ONCE_MAX, (brokerGroup) =>

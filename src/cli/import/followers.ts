@@ -30,14 +30,14 @@ interface FollowersOptions {
 }
 
 interface FollowedTopic {
-  /** Changes when the topic has to be placed again. */
+  /** A value that changes when the topic has to be placed again. */
   readonly form: string;
   readonly placed: PlacedTopic;
   readonly followers: Map<string, Follower>;
 }
 
 export class Followers {
-  /** In order of their names. One that cannot be reached stays as it was last seen. */
+  /** The RocketMQ brokers, in order of their names. An unreachable broker stays as it was last seen. */
   brokers: readonly SourceBroker[] = [];
   plan: ImportPlan = { topics: [], groups: [], omitted: [] };
   /** The parts of RocketMQ that the last refresh could not read, in words. */
@@ -82,11 +82,11 @@ export class Followers {
   /** Reads the topics, groups and offsets of RocketMQ, and takes up whatever is new. */
   async refresh(): Promise<void> {
     const { selection, source } = this.#options;
-    // An empty spare queue has no destination yet, because RocketMQ may soon open it to producers. Whether it has, is
-    // read after its first message was seen.
+    // An empty spare queue has no destination yet, because RocketMQ may soon open it to producers. That is checked
+    // after the queue's first message was seen.
     const filled = await this.#filledSpares();
     await this.#survey();
-    // All messages of what appears later are new.
+    // All messages of a topic or queue that appears later are new.
     const isLate = this.#hasBegun && selection.beginning === 'latest';
     const beginning = isLate ? 'unconsumed' : selection.beginning;
     const plan = planImport(
@@ -138,7 +138,7 @@ export class Followers {
     this.unseen = unseen;
   }
 
-  /** Says once what will differ here. A topic that is fenced after its import has begun stops nothing. */
+  /** Reports once what will differ here. A topic that is fenced after its import has begun stops nothing. */
   #report(plan: ImportPlan): void {
     const fresh = configFindings(this.brokers, plan).filter(
       (each) => !this.#reported.has(findingText(each)),

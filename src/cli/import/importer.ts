@@ -18,7 +18,7 @@ import { Followers, type Selection } from './followers.ts';
 import { Outlook, type Presence } from './outlook.ts';
 import { type PlannedGroup, type PlannedQueue, RETRY } from './plan.ts';
 
-/** Between looks. A large cluster gets longer pauses, so that looking takes at most a third of the time. */
+/** The pause between looks. A large cluster gets longer pauses, so that looking takes at most a third of the time. */
 const PAUSE_MS = { min: 1_000, max: 5_000, perPollMs: 2 } as const;
 
 export interface ImporterOptions extends CopierOptions, DestinationOptions {
@@ -37,14 +37,14 @@ export class Importer {
   readonly #ends = new WeakMap<Follower, number>();
   /** For each group that has stopped at RocketMQ, where the queues of its topics ended then. */
   readonly #stops = new Map<string, ReadonlyMap<Follower, number>>();
-  /** Passing troubles that were reported, since the last look that had none. */
+  /** Transient errors that were reported since the last look without errors. */
   readonly #errors = new Set<string>();
   #errorCount = 0;
   #last: MigrationState | null = null;
 
   constructor(given: ImporterOptions) {
     const options = { ...given, signal: AbortSignal.any([given.signal, this.#ended.signal]) };
-    // Each request in flight listens, and their number is bounded.
+    // Each request in flight listens to the signal, and their number is bounded.
     setMaxListeners(Number.POSITIVE_INFINITY, options.signal);
     this.#options = options;
     this.#destination = new Destination(options);
@@ -58,8 +58,8 @@ export class Importer {
   }
 
   /**
-   * Between looks. Without retries, which their groups still consume at RocketMQ.
-   * Only a look that has found RocketMQ at rest vouches for 0.
+   * The backlog between looks. It omits retries, which their groups still consume at RocketMQ.
+   * Only a look that has found RocketMQ at rest confirms a backlog of 0.
    */
   get behind(): Behind {
     const last = this.#last;
@@ -86,12 +86,12 @@ export class Importer {
     });
   }
 
-  /** Copies until it is interrupted or fails. @param show gets the state after each look */
+  /** Copies until the run is interrupted or fails. @param show gets the state after each look */
   follow(show: (state: MigrationState) => void): Promise<never> {
     return this.#run<never>(async (state, lookMs) => {
       if (state !== null) show(state);
       for (const each of this.#followers.all) {
-        // `#run` awaits it at its end.
+        // `#run` awaits this promise before it ends.
         if (this.#copier.hasWork(each)) void this.#wake(each, () => this.#isDue(each), true);
       }
       await this.#pause(lookMs);
@@ -128,7 +128,7 @@ export class Importer {
     return delay(clock, pauseMs, signal);
   }
 
-  /** Reports an error that may pass, and ends the run with any other. */
+  /** Reports a transient error, and ends the run on any other. */
   #meet(error: unknown): null {
     if (this.#options.signal.aborted) return null;
     if (!isPassing(error)) this.#ended.abort(error);
@@ -140,7 +140,7 @@ export class Importer {
     return null;
   }
 
-  /** Never rejects. After a trouble the queue rests until the next look. */
+  /** Never rejects. After an error the queue waits for the next look. */
   #wake(follower: Follower, isWanted: () => boolean, waitsForMore: boolean): Promise<void> {
     const goesOn = (): boolean =>
       !this.#options.signal.aborted && this.#followers.has(follower) && isWanted();
@@ -216,7 +216,7 @@ export class Importer {
       try {
         const nextBefore = follower.next;
         const end = await this.#options.source.end(follower.queue);
-        // The copy may have got further meanwhile. An end below where it was means that RocketMQ has lost messages.
+        // The copy may have advanced meanwhile. An end below its earlier position means that RocketMQ has lost messages.
         follower.end = end < nextBefore ? end : Math.max(end, follower.next);
         const before = this.#ends.get(follower) ?? (this.#last === null ? end : follower.first);
         if (isNoRetry(follower)) arrivedCount += Math.max(0, end - before);
@@ -293,7 +293,7 @@ export class Importer {
     return count === 0 ? null : `${plural(count, 'older message')}: let it consume them there`;
   }
 
-  /** @returns whether the group has stopped at RocketMQ; its retries then go on behind those that it has consumed */
+  /** @returns whether the group has stopped at RocketMQ; the import of its retries then continues after the consumed ones */
   async #noteStop(
     group: string,
     { memberCount, doubt }: Presence,

@@ -1,4 +1,4 @@
-/** What goes on at RocketMQ outside its queues: who is connected, and which messages still wait. */
+/** The state of RocketMQ outside its queues: which clients are connected, and which messages still wait. */
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { ConsumerCensus } from '../../client/rocketmq/consumers.ts';
 import { PROXY_CLIENT_ID, producersAt } from '../../client/rocketmq/producers.ts';
@@ -24,7 +24,7 @@ export class Outlook {
   readonly #census: ConsumerCensus;
   readonly #bootedAt = new Map<string, string>();
   #restarted = { broker: '', untilMs: Number.NEGATIVE_INFINITY };
-  /** The offsets of groups without visible consumers, and until when a move of them casts doubt. */
+  /** The offsets of groups without visible consumers, and until when a change in them suggests that a consumer runs. */
   readonly #idle = new Map<string, { readonly offsetSum: number; readonly untilMs: number }>();
 
   constructor(source: SourceCluster, clock: Clock) {
@@ -48,8 +48,8 @@ export class Outlook {
   }
 
   /**
-   * @param members from `members`, before `offsetSum` was read
-   * @param offsetSum of all the group's offsets
+   * @param members the result of `members`, from before `offsetSum` was read
+   * @param offsetSum the sum of all the group's offsets
    */
   presenceOf(
     group: string,

@@ -13,9 +13,9 @@ export interface SourceBroker {
   readonly broker: string;
   readonly topics: readonly SourceTopic[];
   readonly groups: readonly SourceGroup[];
-  /** By `topic@group`, then by queue. */
+  /** Consumer offsets by `topic@group`, then by queue. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<number, number>>;
-  /** It takes no messages, whatever its topics allow. */
+  /** The broker takes no messages, whatever its topics allow. */
   readonly isClosed?: boolean;
 }
 
@@ -28,7 +28,9 @@ export interface PlannedQueue extends SourceQueue {
   readonly source: string;
   /** The destination queue in mq-raft. */
   readonly toQueueId: number;
-  /** Producers do not see it. It shares its destination, because a queue of its own would change the queue of each key. */
+  /**
+   * Producers do not see this queue. It shares its destination, because a queue of its own would change the queue of each key.
+   */
   readonly isSpare: boolean;
   readonly begins: Beginning;
   /** The lowest consumer offset at RocketMQ. */
@@ -39,20 +41,20 @@ export interface PlannedTopic {
   readonly topic: string;
   readonly queueCount: number;
   readonly messageTypes: readonly number[];
-  /** Those that producers see come first, in the order in which they see them. */
+  /** The queues that producers see come first, in the order in which they see them. */
   readonly queues: readonly PlannedQueue[];
   /** The group whose retries the queue holds; null for ordinary messages and dead letters. */
   readonly retriesOf: string | null;
-  /** No broker takes messages for it. */
+  /** No broker takes messages for the topic. */
   readonly isReadOnly: boolean;
 }
 
 export interface PlannedGroup {
   readonly group: string;
   readonly maxAttempts: number;
-  /** No broker lets it consume. */
+  /** No broker lets the group consume. */
   readonly isPaused: boolean;
-  /** The topics in which it has offsets, imported or not, without its retries. */
+  /** The topics in which the group has offsets, imported or not, without its retry topics. */
   readonly topics: readonly string[];
 }
 
@@ -84,7 +86,7 @@ interface Part {
   readonly broker: string;
   readonly isClosed: boolean;
   readonly config: SourceTopic;
-  /** Those of each consumer group, by queue. */
+  /** The offsets of each consumer group, by queue. */
   readonly offsets: readonly ReadonlyMap<number, number>[];
 }
 
@@ -132,13 +134,13 @@ export function planImport(
   return { topics, groups: [...groups.values()], omitted: [...omitted].sort() };
 }
 
-/** A producer picks from the write queues of all writable brokers, in order of broker name. So do the queues here. */
+/** A producer picks from the write queues of all writable brokers, in order of broker name. The queues here keep that order. */
 function planTopic(topic: string, parts: readonly Part[], beginning: Beginning): PlannedTopic {
   const allowed = parts.filter(
     ({ config }) => (config.permission & MAY_WRITE) !== 0 && config.writeQueueCount > 0,
   );
   const isReadOnly = allowed.length === 0;
-  // Brokers that are all closed are a fence for the migration, and say nothing about the topic.
+  // If all brokers are closed, they are a fence for the migration, and say nothing about the topic.
   const isFenced = allowed.every(({ isClosed }) => isClosed);
   const isWritable = (part: Part): boolean =>
     allowed.includes(part) && (isFenced || !part.isClosed);
@@ -177,7 +179,7 @@ function planTopic(topic: string, parts: readonly Part[], beginning: Beginning):
 }
 
 /**
- * A queue whose import has begun keeps its destination, or its messages would leave their order. Another gets its
+ * A queue whose import has begun keeps its destination, or its messages would be reordered. Any other queue gets its
  * planned destination, or the lowest free one if a queue that has begun holds that.
  */
 export function placeQueues(
@@ -203,7 +205,7 @@ export function placeQueues(
 /**
  * Whether a producer that selects queues finds a key's imported messages in the queue that it selects here.
  *
- * @param queueCount how many queues it sees here
+ * @param queueCount how many queues the producer sees here
  */
 export function keepsKeys({ queues }: PlannedTopic, queueCount: number): boolean {
   const seen = queues.filter(({ isSpare }) => !isSpare);

@@ -33,7 +33,7 @@ export interface Finding {
   readonly todo: string;
   /** The import refuses to start. */
   readonly isBlocking?: true;
-  /** The topic that it concerns. */
+  /** The topic that the finding concerns. */
   readonly topic?: string;
 }
 
@@ -47,7 +47,7 @@ export function blockerError({ subject, problem, todo }: Finding): CliError {
   return new CliError({ exit: CLI_EXIT.refused, what, why: problem, todo });
 }
 
-/** Those about topics and consumer groups. */
+/** Findings about topics and consumer groups. */
 export function configFindings(
   brokers: readonly SourceBroker[],
   plan: ImportPlan,
@@ -132,7 +132,7 @@ function groupRemarks({ group, hasOwnDelays, hasForbiddenTopics }: SourceGroup):
   ].filter((each) => each !== undefined);
 }
 
-/** Those about the settings of the brokers. */
+/** Findings about the settings of the brokers. */
 export async function settingFindings(
   source: SourceCluster,
   brokers: readonly SourceBroker[],
@@ -211,7 +211,7 @@ function settingRemarks(settings: ReadonlyMap<string, string>): readonly Remark[
   return [...larger, ...assessed, ...others, ...hidden];
 }
 
-/** Those about the clients that are connected now. */
+/** Findings about the clients that are connected now. */
 export async function clientFindings(
   source: SourceCluster,
   clock: Clock,

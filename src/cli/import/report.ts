@@ -91,7 +91,7 @@ export async function showPlan(
   print(`${lines.join('\n')}\n`);
 }
 
-/** Equal for states that differ only in their counts. */
+/** A text that is equal for states that differ only in their counts. */
 export function outlineOf(state: MigrationState): string {
   const phases = state.groups.map((each) => [each.group, phaseOf(each)]);
   const texts = [nextStep(state), ...waitingTexts(state), ...state.unknown];

@@ -22,7 +22,7 @@ interface ImportedRules {
   readonly notes: readonly string[];
 }
 
-/** Case-insensitive, as in RocketMQ; null if nothing matches. */
+/** Matches case-insensitively, as RocketMQ does. @returns null if nothing matches */
 export function wordOf<Word extends string>(value: unknown, words: readonly Word[]): Word | null {
   return words.find((word) => typeof value === 'string' && word === value.toLowerCase()) ?? null;
 }

@@ -24,7 +24,7 @@ export function keysIn(variables: Readonly<Record<string, string | undefined>>):
 /** @returns the brokers in order of their names. @throws SourceTrouble */
 export async function survey(source: SourceCluster): Promise<readonly SourceBroker[]> {
   const brokers = await source.findBrokers();
-  // Without one of them, the queues of the others would get the wrong numbers.
+  // If one broker is missing, the queues of the others would get the wrong numbers.
   if (source.masterless.length > 0)
     throw new SourceError(`${source.masterless.join(', ')} has no master`);
   return Promise.all(brokers.map((each) => surveyBroker(source, each)));
@@ -37,7 +37,7 @@ export async function surveyBroker(source: SourceCluster, broker: string): Promi
     source.groups(broker),
     source.offsets(broker),
     source.settings(broker).catch((error: unknown) => {
-      // Access control may hide them. The readiness report says so.
+      // Access control may hide the settings. The readiness report says so.
       if (error instanceof SourceError && error.remedy !== null) return null;
       throw error;
     }),
@@ -61,7 +61,7 @@ export function explainSourceError(
   return new CliError({ exit: CLI_EXIT.refused, what: `${where} refuses`, why, todo: remedy });
 }
 
-/** For a repeatable option that names topics. */
+/** Collects the values of a repeatable option that names topics. */
 export function collected(value: string, before: readonly string[]): readonly string[] {
   return [...before, ...value.split(',').filter((name) => name !== '')];
 }

@@ -11,7 +11,7 @@ import type { ImportedUsers, UserWithSecret } from './users-file.ts';
 const SECRET_LENGTH = { min: 8, max: 256 } as const;
 
 interface Outcome {
-  /** null: left out. */
+  /** null if the user is left out. */
   readonly user: UserWithSecret | null;
   readonly notes: readonly string[];
 }

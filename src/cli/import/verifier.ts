@@ -22,12 +22,12 @@ import {
 import { survey } from './source.ts';
 import { type Finding, QueueComparison, type QueueReport } from './verify-queue.ts';
 
-/** Each holds a page of either side. */
+/** Each queue that is being compared holds a page from both sides in memory. */
 const QUEUES_AT_ONCE_MAX = 8;
 const TOPICS_AT_ONCE_MAX = 4;
 /** Findings that are listed; all are counted. */
 export const FINDINGS_MAX = 1_000;
-/** A running import is a moment behind. It gets so many pauses to reach the ends that RocketMQ had at the start. */
+/** A running import is slightly behind. It gets this many pauses to reach the ends that RocketMQ had at the start. */
 const GRACE_PAUSES_MAX = 5;
 const GRACE_PAUSE_MS = 1_000;
 
@@ -40,8 +40,8 @@ export interface VerifierOptions {
 }
 
 /**
- * absent: it has no position here, and may begin at the end. skips: it has passed messages here that it has consumed
- * nowhere. ahead: it has consumed more here. behind: it gets messages again.
+ * absent: the group has no position here, and may begin at the end. skips: it has passed messages here that it has
+ * consumed nowhere. ahead: it has consumed more here. behind: it gets messages again.
  */
 export type Standing = 'absent' | 'skips' | 'ahead' | 'behind' | 'same';
 
@@ -49,7 +49,7 @@ export interface PositionReport {
   readonly group: string;
   readonly topic: string;
   readonly standing: Standing;
-  /** The messages that the standing speaks of. */
+  /** The number of messages that the standing refers to. */
   readonly count: number;
 }
 
@@ -58,7 +58,7 @@ export interface UnseenQueue {
   readonly topic: string;
   readonly source: string;
   readonly queueId: number;
-  /** false: its broker answers, so its topic was deleted there. */
+  /** false if the queue's broker answers, so its topic was deleted there. */
   readonly isBrokerAbsent: boolean;
 }
 
@@ -91,11 +91,11 @@ export class Verifier {
     const { source, planOf, clock } = this.#options;
     const startedAtMs = clock.wallMs();
     const before = await survey(source);
-    // First, because a message that leaves these is then found in its queue.
+    // Waiting messages are read first, because a message that stops waiting is then found in its queue.
     const waiting = await this.#waiting(before);
     const ranges = await this.#ranges(planOf(before));
     const surveys = await this.#surveyWhenCaughtUp(ranges);
-    // The offsets there are read last, or those of a running group would be older than its position here.
+    // The offsets at RocketMQ are read last, or those of a running group would be older than its position here.
     const brokers = await survey(source);
     const plan = planOf(brokers);
     const parts = partsByTopic(surveys);
@@ -129,7 +129,7 @@ export class Verifier {
     };
   }
 
-  /** Messages that are still to come are the ends of their queues, which a count describes. */
+  /** Messages that are still to come are not listed: they are at the ends of their queues, so a count describes them. */
   #note(finding: Finding): void {
     if (finding.fault !== 'toCome' && this.#findings.length < FINDINGS_MAX)
       this.#findings.push(finding);
@@ -226,7 +226,7 @@ export class Verifier {
     });
   }
 
-  /** By the topic's account. What an imported offset or a reset has passed is not among them. */
+  /** Counts by the topic's account, which omits messages that an imported offset or a reset has passed. */
   async #finishedCount(parts: readonly QueuePart[], group: string): Promise<number> {
     let count = 0;
     for (const { at, topic } of parts.filter(({ queue }) => queue.queueId === 0)) {
@@ -245,7 +245,7 @@ function keyOf(
   return `${topic} ${queueId} ${source}`;
 }
 
-/** By group. Retries have no position here: they are redelivered as their originals. */
+/** The offsets by group. Retries have no position here: they are redelivered as their originals. */
 function offsetsIn(
   brokers: readonly SourceBroker[],
   { groups }: ImportPlan,

@@ -18,7 +18,7 @@ export type Fault = 'missing' | 'changed' | 'surplus' | 'toCome';
 export interface Finding {
   readonly fault: Fault;
   readonly queue: PlannedQueue;
-  /** At RocketMQ. */
+  /** The message's offset at RocketMQ. */
   readonly offset: number;
   readonly messageId: string;
 }
@@ -31,27 +31,27 @@ export interface Side {
 
 /** Why messages were not compared. */
 export interface Uncompared {
-  /** Not imported, because every group had consumed them, or because of `--from latest`. */
+  /** Messages that were not imported, because every group had consumed them, or because of `--from latest`. */
   notWanted: number;
-  /** By retention or a purge. */
+  /** Messages removed by retention or a purge. */
   removedHere: number;
   removedThere: number;
-  /** First stored here. */
+  /** Messages that were first stored here. */
   exported: number;
 }
 
 /** How a group's position here differs from its offset at RocketMQ. */
 export interface Shift {
   readonly offset: number;
-  /** Messages that it has consumed there and not passed here. */
+  /** Messages that the group has consumed at RocketMQ and not passed here. */
   behindCount: number;
-  /** Messages that it has passed here and not consumed there. */
+  /** Messages that the group has passed here and not consumed at RocketMQ. */
   aheadCount: number;
 }
 
 export interface QueueReport {
   readonly queue: PlannedQueue;
-  /** The queue here that has its messages; null: none has. */
+  /** The queue here that has the messages of the RocketMQ queue; null if there is none. */
   readonly hereQueueId: number | null;
   /** The offsets at RocketMQ that were read. */
   readonly from: number;
@@ -60,7 +60,7 @@ export interface QueueReport {
   readonly here: Side;
   readonly faults: Readonly<Record<Fault, number>>;
   readonly uncompared: Readonly<Uncompared>;
-  /** By group. */
+  /** The shift of each group. */
   readonly shifts: ReadonlyMap<string, Readonly<Shift>>;
 }
 
@@ -73,9 +73,9 @@ export interface QueueFacts {
   readonly isRetry: boolean;
   /** Offsets at RocketMQ, by group. */
   readonly offsets: ReadonlyMap<string, number>;
-  /** The queues of its topic here. */
+  /** The queues of the same topic here. */
   readonly parts: readonly QueuePart[];
-  /** Those of this cluster. */
+  /** The export ids of this cluster. */
   readonly exportIds: readonly string[];
 }
 
@@ -105,7 +105,7 @@ export class QueueComparison {
   readonly #shifts = new Map<string, Shift>();
   /** The first offset that must be here. */
   readonly #wantedFrom: number;
-  /** What the import says that it has copied, and how many messages have left the queue into which it did. */
+  /** The range that the import claims to have copied, and how many messages have left the destination queue. */
   readonly #claimed: { readonly from: number; readonly to: number; readonly removedCount: number };
   #hereQueueId: number | null = null;
   #from: number | null = null;
@@ -130,7 +130,7 @@ export class QueueComparison {
     this.#wantedFrom = facts.isRetry ? queue.unconsumed : starts[queue.begins];
   }
 
-  /** Takes the next message here that says that it was imported from `offset` of this queue. */
+  /** Takes the next message here that is marked as imported from `offset` of this queue. */
   async take(part: QueuePart, copy: StoredMessage, offset: number): Promise<void> {
     const { min, end } = this.#facts;
     this.#hereQueueId ??= part.queue.queueId;
@@ -152,7 +152,7 @@ export class QueueComparison {
     if (!isSame || Buffer.compare(original.body, copy.body) !== 0) this.#fault('changed', original);
   }
 
-  /** After all queues of the topic here. */
+  /** Must run after all queues of the topic here were read. */
   async end(): Promise<QueueReport> {
     const { queue, end } = this.#facts;
     await this.#readUntil(end);
@@ -169,7 +169,7 @@ export class QueueComparison {
     };
   }
 
-  /** Passes the messages before the offset, none of which is here. @returns the next one */
+  /** Passes the messages before the offset, none of which is here. @returns the next message */
   async #readUntil(offset: number): Promise<StoredMessage | null> {
     const { queue, min, end } = this.#facts;
     if (this.#messages === null) {

@@ -36,7 +36,7 @@ const LABEL_WIDTH = 9;
  */
 export type Verdict = 'different' | 'incomplete' | 'partlyCompared' | 'equal';
 
-/** As it was given to the import. */
+/** The selection that was given to the import. */
 interface Choice {
   readonly topic: readonly string[];
   readonly withoutTopic: readonly string[];

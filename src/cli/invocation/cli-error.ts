@@ -148,7 +148,7 @@ export function errorText({ what, why, todo }: ErrorReport, columns: number | nu
   return `${lines.join('\n')}\n`;
 }
 
-/** @returns null if it is not an admin error */
+/** @returns null if the error is not an admin error */
 function reportOfAdminError(error: unknown, doing: Doing): ErrorReport | null {
   if (error instanceof GroupUnclear) {
     const names = error.groups.join(', ');

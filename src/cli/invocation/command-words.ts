@@ -9,7 +9,7 @@ export interface NodeWords {
   readonly node: string;
   /** Host of the node's raft address. */
   readonly host: string;
-  /** Its broker group. */
+  /** The node's broker group. */
   readonly group: string;
 }
 
@@ -17,7 +17,7 @@ const PLACE = /\{([^{}]*)\}/g;
 const isKnown = (name: string): name is keyof NodeWords => ['node', 'host', 'group'].includes(name);
 
 export interface NodeCommand {
-  /** As it was given. */
+  /** The command as it was given. */
   readonly text: string;
   for(node: NodeWords): readonly string[];
 }
@@ -51,7 +51,7 @@ export function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Quoted only where a shell needs it. */
+/** Quotes the text only if a shell needs it. */
 export function shellWord(text: string): string {
   return /^[\w./:,@=-]+$/.test(text) ? text : quoted(text);
 }

@@ -24,7 +24,7 @@ export interface Context {
 export interface Contexts {
   /** null: none is in use. */
   readonly current: string | null;
-  /** Sorted by name. */
+  /** The contexts, sorted by name. */
   readonly contexts: readonly Context[];
 }
 

@@ -16,20 +16,20 @@ import { Progress } from './progress.ts';
 type Work = (invocation: Invocation) => Promise<number>;
 
 export interface EachGroupOptions {
-  /** 1: the work may stream, show progress and ask the user. More: its output is shown when it has ended. */
+  /** With 1, the work may stream, show progress and ask the user. With more, its output is shown when it has ended. */
   readonly atOnceMax?: number;
   /** No further group is begun after one has failed. */
   readonly stopsAtFailure?: true;
-  /** The work uses `client`, not `admin`. Each asks the name servers, and one lookup is enough. */
+  /** The work uses `client`, not `admin`. Both ask the name servers, and one lookup is enough. */
   readonly usesClient?: true;
-  /** Only the groups that may have this node. */
+  /** Limits the work to the groups that may have this node. */
   readonly nodeId?: string;
   /** The catalogue's group comes first. */
   readonly beginsAtCatalogue?: true;
 }
 
 export const IN_TURN: EachGroupOptions = { atOnceMax: 1 };
-/** For work that reads whole logs. Groups may share machines. */
+/** Options for work that reads whole logs. Groups may share machines. */
 export const FEW_AT_ONCE: EachGroupOptions = { atOnceMax: 4 };
 
 export function forEachGroup(run: Run, options: EachGroupOptions = {}): Run {
@@ -37,7 +37,7 @@ export function forEachGroup(run: Run, options: EachGroupOptions = {}): Run {
     run(command, (invocation) => inEachGroup(invocation, options, work), effect);
 }
 
-/** With a named group, or a cluster of one, it only runs the work. */
+/** With a named group, or a cluster of one group, the work runs once, unchanged. */
 export async function inEachGroup(invocation: Invocation, options: EachGroupOptions, work: Work) {
   const groups = await severalGroups(invocation, options);
   if (groups === null) {
@@ -60,7 +60,7 @@ export async function inEachGroup(invocation: Invocation, options: EachGroupOpti
   return inGroups(invocation, names, options, work);
 }
 
-/** Any group may be the one that was restored to a time before the catalogue, so all are asked until one knows. */
+/** Any group may have been restored to a time before the catalogue, so all are asked until one knows the catalogue's group. */
 async function catalogueHomeOf({ client, signal }: Invocation, names: readonly string[]) {
   for (const name of names) {
     try {
@@ -74,7 +74,7 @@ async function catalogueHomeOf({ client, signal }: Invocation, names: readonly s
   return null;
 }
 
-/** null: the command is about one group. If no name server answers, the command's own request says so. */
+/** Returns null if the command is about one group. If no name server answers, the command's own request reports that. */
 export async function severalGroups(
   invocation: Invocation,
   { usesClient }: EachGroupOptions = {},
@@ -164,7 +164,7 @@ class Sections {
       print: (text) => show(() => this.#print(brokerGroup, text)),
       note: (text) => show(() => whole.note(`${brokerGroup}: ${text}`)),
     };
-    // Not a spread, which would evaluate the getters that choose the cluster: some commands need none.
+    // A spread would evaluate the getters that choose the cluster, and some commands need no cluster.
     const members = Object.getOwnPropertyDescriptors(whole);
     return Object.assign(Object.defineProperties({}, members) as Invocation, own);
   }

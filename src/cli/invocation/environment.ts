@@ -41,7 +41,7 @@ export interface LockHolder {
 /** Directories of nodes on this machine. */
 export interface StoreAccess {
   readonly disk: ReadDisk;
-  /** For the few commands that change a directory, offline and under its lock. */
+  /** The disk for the few commands that change a directory, offline and under its lock. */
   readonly writable: Disk;
   /** Runs `work` with an empty temporary database, then closes and deletes it. */
   scratch<T>(work: (store: KvStore) => Promise<T>): Promise<T>;
@@ -51,7 +51,7 @@ export interface StoreAccess {
 
 /** Small files of the user: configuration, contexts, reports. */
 export interface UserFiles {
-  /** null: no such file. @throws UserFileError */
+  /** @returns null if there is no such file @throws UserFileError */
   read(path: string): string | null;
   /** Writes atomically, and creates parent directories. @throws UserFileError */
   write(path: string, contents: string | Uint8Array, mode: number): void;
@@ -71,7 +71,7 @@ export class UserFileError extends Error {
 export interface CliEnvironment {
   readonly stdout: Output;
   readonly stderr: Output;
-  /** null: standard input is not a terminal. */
+  /** null if standard input is not a terminal. */
   readonly keyboard: Keyboard | null;
   /** Environment variables. */
   readonly variables: Readonly<Record<string, string | undefined>>;
@@ -90,7 +90,7 @@ export interface CliEnvironment {
   signAs(credentials: CallCredentials): void;
   openClient(target: Target, timeoutMs: number): MqClient;
   openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
-  /** @param raftAddress of a node; the caller closes it */
+  /** The caller closes the client. @param raftAddress the address of a node */
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;
   /** @param url `s3://bucket/prefix` */
   openBucket(url: string): Promise<ObjectStore>;
@@ -124,10 +124,10 @@ export class Interrupted extends Error {
 /** The validated options of `mq-raft dev`, with defaults filled in. */
 export interface DevOptions {
   readonly directory: string;
-  /** In each group. */
+  /** Nodes in each group. */
   readonly nodeCount: 1 | 3 | 5 | null;
   readonly groupCount: number | null;
-  /** In each group. */
+  /** Standbys in each group. */
   readonly standbyCount: 1 | 3 | 5 | null;
   /** null: the well-known ports. */
   readonly basePort: number | null;
@@ -142,7 +142,7 @@ export interface DevOptions {
 
 export type Target =
   | { readonly kind: 'nameServers'; readonly addresses: readonly string[] }
-  /** Ports for peers and administration. */
+  /** Addresses of the ports for peers and administration. */
   | { readonly kind: 'endpoints'; readonly addresses: readonly string[] };
 
 export interface TlsChoice {

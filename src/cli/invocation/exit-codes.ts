@@ -22,7 +22,7 @@ export const CLI_EXIT = {
 } as const;
 export type CliExit = (typeof CLI_EXIT)[keyof typeof CLI_EXIT];
 
-/** For help and docs. */
+/** The meaning of each exit code, for help and docs. */
 export const EXIT_MEANINGS: readonly (readonly [CliExit, string])[] = [
   [CLI_EXIT.ok, 'done, or nothing to do'],
   [CLI_EXIT.failure, 'failure'],

@@ -36,7 +36,7 @@ export interface GroupFailure {
 export interface Invocation {
   readonly environment: CliEnvironment;
   readonly output: 'table' | 'json';
-  /** For stdout. */
+  /** Styles text for stdout. */
   readonly paint: Paint;
   readonly timeoutMs: number;
   /** Whether the user gave --timeout. */
@@ -44,7 +44,7 @@ export interface Invocation {
   readonly signal: AbortSignal;
   /** The selected context; null if the cluster was chosen another way. */
   readonly context: Context | null;
-  /** null: requests are not signed. */
+  /** null if requests are not signed. */
   readonly credentials: Identity | null;
   /** The authority that the command trusts; null: it uses plain text, or public authorities. */
   readonly caPath: string | null;
@@ -64,7 +64,7 @@ export interface Invocation {
   admin(): AdminClient;
   /** Options for reads that a node without a leader may answer. The first such answer prints a warning. */
   readonly reading: CallOptions;
-  /** Whether such an answer came: the results may be incomplete. */
+  /** Whether a node without a leader has answered, so that the results may be incomplete. */
   isUnconfirmed(): boolean;
   /** Options for reads that only show something, and can do without some broker groups. They follow `--group`. */
   readonly viewing: CallOptions;
@@ -74,7 +74,7 @@ export interface Invocation {
   sawOneGroup(): boolean;
   /** Options for a request that needs every broker group. With node addresses it reaches one, which is then reported. */
   readonly everywhere: CallOptions;
-  /** For error messages. */
+  /** What the command is doing, for error messages. */
   doing(): Doing;
   print(text: string): void;
   note(text: string): void;
@@ -242,7 +242,7 @@ function targetFlagsOf(options: GlobalOptions): string {
   return given.join('') + (options.tls === true ? ' --tls' : '');
 }
 
-/** For suggested commands about the same broker group. With a leading space; empty if none is named. */
+/** The flag for suggested commands about the same broker group, with a leading space; empty if no group is named. */
 export function groupFlag({ brokerGroup: { brokerGroup } }: Invocation): string {
   return brokerGroup === undefined ? '' : ` --group ${shellWord(brokerGroup)}`;
 }

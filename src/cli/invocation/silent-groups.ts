@@ -28,14 +28,14 @@ async function unaskedGroups({ client, signal }: Invocation): Promise<readonly s
   }
 }
 
-/** For a search or a count, whose result is wrong without the other broker groups. The command then ends with an error. */
+/** Guards a search or a count, whose result is wrong without the other broker groups. The command then ends with an error. */
 export async function requireWholeCluster(invocation: Invocation): Promise<void> {
   for (const name of await unaskedGroups(invocation)) {
     invocation.silentGroups.set(name, { exit: CLI_EXIT.unknown, why: UNASKED });
   }
 }
 
-/** After any other command that has read for the whole cluster. */
+/** Warns of a partial result, after any other command that has read for the whole cluster. */
 export async function noteUnaskedGroups(invocation: Invocation): Promise<void> {
   const { sawOneGroup, signal, silentGroups } = invocation;
   if (!sawOneGroup() || silentGroups.size > 0 || signal.aborted) return;
@@ -43,7 +43,7 @@ export async function noteUnaskedGroups(invocation: Invocation): Promise<void> {
   if (names.length > 0) invocation.note(`warning: partial result; ${names.join(', ')} ${UNASKED}`);
 }
 
-/** The exit code is the one that the first failure has alone. @throws CliError */
+/** The exit code is the one that the first failure would have alone. @throws CliError */
 export function requireAllGroups({ doing, environment, silentGroups }: Invocation): void {
   const [first] = silentGroups.values();
   if (first === undefined) return;

@@ -88,7 +88,7 @@ function givenOf(options: TargetOptions, variables: CliEnvironment['variables'])
   return null;
 }
 
-/** `host:port` separated by commas or, as RocketMQ has it, semicolons. */
+/** Parses a list of `host:port`, separated by commas or, as in RocketMQ, semicolons. */
 export function parseAddresses(name: string, text: string): readonly string[] {
   const addresses = text
     .split(/[,;]/)

@@ -8,7 +8,7 @@ export interface TlsFlags {
   readonly ca?: string;
 }
 
-/** null if no TLS flag is given. */
+/** @returns null if no TLS flag is given */
 export function tlsOfFlags({ tls, ca }: TlsFlags): TlsChoice | null {
   if (ca !== undefined) return { caPath: resolve(ca) };
   return tls === true ? { caPath: null } : null;

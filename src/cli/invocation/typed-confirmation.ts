@@ -7,7 +7,7 @@ export interface Destruction {
   /** What is about to be done, as the command names it. */
   readonly what: string;
   readonly word: string;
-  /** Why it needs confirmation, if not because it destroys something. */
+  /** Why the action needs confirmation, if not because it destroys something. */
   readonly risk?: string;
   readonly isAgreed: boolean;
   /** Shown before the question, on standard error. */

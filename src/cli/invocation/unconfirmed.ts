@@ -3,7 +3,7 @@ import { CliError } from './cli-error.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 import type { Invocation } from './invocation.ts';
 
-/** Call it before claiming either. @throws CliError */
+/** Must run before a command claims that something is absent or that a list is complete. @throws CliError */
 export function requireConfirmed({ environment, isUnconfirmed }: Invocation, what: string): void {
   if (!isUnconfirmed()) return;
   throw new CliError({

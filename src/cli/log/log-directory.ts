@@ -7,7 +7,7 @@ import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 
 export interface StoreDirectory {
-  /** Without a trailing slash. */
+  /** The path, without a trailing slash. */
   readonly directory: string;
   /** @throws CliError if a process has opened the store since, so that what was read may be inconsistent */
   readonly stillUnused: () => Promise<void>;
@@ -22,7 +22,7 @@ export async function openStoreDirectory(
   { environment, note }: Invocation,
   name: string,
   isLive: boolean,
-  /** The advice if a process uses it. */
+  /** The advice to give if a process uses the directory. */
   todo = 'stop the broker, or read while it runs with --live',
 ): Promise<StoreDirectory> {
   const directory = directoryOf(name);

@@ -32,7 +32,7 @@ const COLUMNS: readonly DumpColumn[] = [
   { title: 'commit', width: 10, of: ({ header }) => String(header.leaderCommit) },
   { title: 'payload', width: 8, of: ({ header }) => hex32(header.desc.payloadCrc) },
 ];
-/** Added on wide terminals. */
+/** Columns that are added on wide terminals. */
 const MORE_COLUMNS: readonly DumpColumn[] = [
   { title: 'chain', width: 8, of: ({ header }) => hex32(header.chainCrc) },
   { title: 'header', width: 8, of: ({ header }) => hex32(header.headerCrc) },

@@ -203,7 +203,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'used', align: 'right' },
   { title: 'state', align: 'left' },
 ];
-/** Dropped on narrow terminals; the first and last index imply it. */
+/** This column is dropped on narrow terminals; the first and last index imply it. */
 const ENTRIES_COLUMN = 1;
 
 function segmentLines(
@@ -278,7 +278,7 @@ export function infoJson(inspection: Inspection, directory: string): string {
   });
 }
 
-/** null if the start of the log is unknown. */
+/** @returns null if the start of the log is unknown */
 function baseJson({ found }: BaseView): object | null {
   if (found.kind === 'refuse') return null;
   const { generation, base } = found.record;

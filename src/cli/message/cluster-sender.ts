@@ -12,7 +12,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 
 export class ClusterSender {
   readonly #invocation: Invocation;
-  /** Broker groups that have left a send unanswered. They get no more while there is another. */
+  /** Broker groups that have left a send unanswered. They get no more sends while another group is available. */
   readonly #silent = new Set<string>();
 
   constructor(invocation: Invocation) {
@@ -34,7 +34,7 @@ export class ClusterSender {
     }
   }
 
-  /** null: there is one broker group, or none is known yet. */
+  /** @returns null if there is one broker group, or none is known yet */
   async #groupFor({ topic, messageId }: OutgoingMessage): Promise<string | null> {
     const { directory } = this.#invocation.client();
     const { brokerGroup: named } = this.#invocation.brokerGroup;

@@ -27,10 +27,10 @@ const BATCH_SIZE_MAX = 16;
 const LONG_POLL_MS = 10_000;
 /** After this long without a message, `--until-empty` asks every broker group whether one waits. */
 const EMPTY_AFTER_MS = 1_000;
-/** It gives up on messages that wait, but are not delivered. Longer than an election. */
+/** How long `--until-empty` waits for pending messages that are not delivered. This is longer than an election. */
 const WITHHELD_MS_MAX = 15_000;
 const INVISIBLE_DEFAULT_MS = 30_000;
-/** RocketMQ's default; then a message goes to the dead-letter topic. */
+/** RocketMQ's default; after this many attempts a message goes to the dead-letter topic. */
 const MAX_ATTEMPTS = 16;
 
 interface ConsumeOptions {

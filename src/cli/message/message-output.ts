@@ -47,12 +47,12 @@ export interface SendSummary {
   readonly topic: string;
   readonly sentCount: number;
   readonly duplicateCount: number;
-  /** Definitely not stored. */
+  /** Messages that were definitely not stored. */
   readonly refusedCount: number;
-  /** Timed out; may or may not be stored. */
+  /** Messages that timed out, and may or may not be stored. */
   readonly unknownCount: number;
   readonly tookMs: number;
-  /** null: nothing was sent. */
+  /** null if nothing was sent. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly bodySizeBytes: number;

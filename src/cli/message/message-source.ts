@@ -15,7 +15,7 @@ import { duplicateMemberIn } from '../invocation/json-duplicates.ts';
 
 interface Piece {
   readonly text: string;
-  /** Where it starts, from 1. */
+  /** The line on which the piece starts, counted from 1. */
   readonly lineNumber: number;
 }
 

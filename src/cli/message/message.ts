@@ -137,13 +137,13 @@ function partsOf(queue: Queue): readonly Queue[] {
   return queue.fixed.holders.map((brokerGroup) => ({ ...queue, brokerGroup }));
 }
 
-/** For a request about one queue. */
+/** The fields that address a request to one queue. */
 function placeOf({ brokerGroup, queueId }: Located<{ readonly queueId: number }>) {
   return { queueId, ...(brokerGroup !== undefined && { brokerGroup }) };
 }
 
 interface Cursor {
-  /** Absent if the cluster has only one. */
+  /** Absent if the cluster has only one broker group. */
   readonly brokerGroup?: string;
   readonly queueId: number;
   next: number;
@@ -219,7 +219,7 @@ async function startOf(
     .offsetAtTime({ topic, ...placeOf(queue), atMs: from.atMs }, invocation.reading);
 }
 
-/** Per queue, because `latest` keeps the messages of all queues in memory to sort them. */
+/** A limit per queue, because `latest` keeps the messages of all queues in memory to sort them. */
 const LATEST_MAX = 1_000;
 
 async function restOf(

@@ -127,7 +127,7 @@ function quotaWaiter(invocation: Invocation): NonNullable<CallOptions['waitOut']
   };
 }
 
-/** Shared by the lanes; an async generator serialises concurrent calls of `next`. */
+/** The lanes share one async generator, which serialises concurrent calls of `next`. */
 async function* asyncOf<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T, void> {
   yield* items;
 }

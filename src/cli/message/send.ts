@@ -28,7 +28,7 @@ const COUNT_MAX = 100_000_000;
 const IN_FLIGHT_DEFAULT = 64;
 const IN_FLIGHT_MAX = 1024;
 const RATE_MAX = 1_000_000;
-/** As clients send it: 31 bits. */
+/** Clients send a priority in 31 bits. */
 const PRIORITY_MAX = 2 ** 31 - 1;
 
 interface SendOptions {

@@ -1,4 +1,4 @@
-/** Whether messages wait for a consumer group. An empty receive does not tell: it passes over a broker group that is slow. */
+/** Whether messages wait for a consumer group. An empty receive proves nothing: it skips a broker group that is slow. */
 import { partsOf } from '../../client/every-group.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -7,7 +7,7 @@ import { requireWholeCluster } from '../invocation/silent-groups.ts';
 export interface Waiting {
   /** The broker groups that have a message to deliver now. */
   readonly brokerGroups: readonly string[];
-  /** It rises while a filter passes over messages. */
+  /** The sum rises while a filter skips messages. */
   readonly offsetSum: number;
 }
 

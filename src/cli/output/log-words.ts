@@ -9,7 +9,7 @@ export function entryCountText(count: number): string {
   return `${count} ${count === 1 ? 'entry' : 'entries'}`;
 }
 
-/** Relative to the store's directory. */
+/** The path relative to the store's directory. */
 export function relativePath(path: string, directory: string): string {
   const prefix = `${directory}/`;
   return path.startsWith(prefix) ? path.slice(prefix.length) : path;

@@ -127,7 +127,7 @@ export function rightColumns(...titles: readonly string[]): readonly Column[] {
 
 const TIME_CHARACTERS = 'yyyy-mm-dd hh:mm:ss'.length;
 
-/** In UTC, to the second. */
+/** Formats a time in UTC, to the second. */
 export function timeText(atMs: number): string {
   return new Date(atMs).toISOString().replace('T', ' ').slice(0, TIME_CHARACTERS);
 }

@@ -18,7 +18,7 @@ export function signingKeyPair(): { readonly privateKey: string; readonly public
 const UNIT_NAME = 'mq-raft-archive.service';
 const NAME = 'archiver';
 
-/** Whether its folder was written for other name servers, or another URL. */
+/** Whether the archiver's folder was written for other name servers, or another URL. */
 export function isArchiverOutdated(
   directory: ProductionDirectory,
   files: UserFiles,

@@ -19,11 +19,11 @@ export interface NewBroker extends Member, Location {
   /** Parent of the node's data directory. */
   readonly dataDir: string;
   readonly namesrv: readonly string[];
-  /** Only for the founders of a production group. Later members follow the group. */
+  /** Set only for the founders of a production group. Later members follow the group. */
   readonly keepsUnconsumed?: boolean;
-  /** For a node of a cluster that exists: the values that it must bring. Absent: it founds one. */
+  /** The values that a node of an existing cluster must have; absent if the node founds a cluster. */
   readonly settings?: readonly SettingRow[] | undefined;
-  /** For a founder of a cluster: the values that it records. Absent: the file suggests some. */
+  /** The values that a founder of a cluster records; if absent, the file suggests some. */
   readonly founds?: readonly SettingRow[];
   readonly origin:
     | { readonly members: readonly Member[]; readonly segmentSizeBytes: number }
@@ -70,7 +70,7 @@ ${'members' in origin ? segmentText(origin.segmentSizeBytes) : ''}
 ${settingsText(broker)}`;
 }
 
-/** The listen address of all interfaces. That of IPv6 takes IPv4 connections too. */
+/** The listen address of all interfaces. The IPv6 form takes IPv4 connections too. */
 export function anyHostFor(address: string): string {
   return address.startsWith('[') ? '[::]' : '0.0.0.0';
 }

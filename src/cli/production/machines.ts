@@ -7,7 +7,7 @@ import { anyHostFor, brokerConfigText, type NewBroker, scalar } from './broker-c
 import { brokerUnit, CONFIG_DIRECTORY, nameServerUnit } from './units.ts';
 
 export interface Machine {
-  /** The name of its broker, or else of its name server. */
+  /** The name of the machine's broker, or else of its name server. */
   readonly name: string;
   readonly host: string;
   readonly broker: MachineBroker | null;
@@ -15,11 +15,11 @@ export interface Machine {
 }
 
 export interface MachineBroker extends NewBroker {
-  /** The directory that `restore` has made for it. */
+  /** The directory that `restore` has made for the broker. */
   readonly restoredAt?: string;
 }
 
-/** One for each host. @throws CliError (usage) if a host is to run two servers of a kind */
+/** One machine for each host. @throws CliError (usage) if a host is to run two servers of a kind */
 export function machinesOf(
   brokers: readonly MachineBroker[],
   nameServers: readonly string[],
@@ -42,12 +42,12 @@ export function machinesOf(
 
 export function machineHostOf(address: string): string {
   const host = parseHost('The address', address);
-  // It becomes an argument of ssh.
+  // The host becomes an argument of ssh.
   if (/^[\w:]/.test(host)) return host;
   throw usageError(`'${host}' is not the name of a machine`);
 }
 
-/** By file name. Certificates and the cluster key are not among them. */
+/** The machine's files, by name. Certificates and the cluster key are not among them. */
 export function machineFiles(machine: Machine): Readonly<Record<string, string>> {
   const { broker, nameServer } = machine;
   return {
@@ -129,7 +129,7 @@ systemctl enable --now ${units.join(' ')}
 
 function dataLines({ dataDir, nodeId, restoredAt }: MachineBroker): string {
   const directory = `${dataDir}/${nodeId}`;
-  // Only the node's own directory changes hands: the one above may be shared.
+  // Only the node's own directory changes its owner: the parent may be shared.
   const above = `(umask 022; mkdir -p ${dataDir})\n`;
   if (restoredAt === undefined)
     return `${above}install -d -m 700 -o mq-raft -g mq-raft ${directory}\n`;

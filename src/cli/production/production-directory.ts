@@ -47,7 +47,7 @@ export class ProductionDirectory {
     this.#world = world;
   }
 
-  /** @throws CliError unless `init --production` has written it */
+  /** @throws CliError unless `init --production` has written the directory */
   static open(path: string, world: World): ProductionDirectory {
     const directory = new ProductionDirectory(path, world);
     const [missing] = directory.#missing();
@@ -176,7 +176,7 @@ export class ProductionDirectory {
     };
   }
 
-  /** @returns its path; it is issued unless it exists */
+  /** Issues the certificate unless it exists. @returns its path */
   #certificate(identity: CertificateIdentity, hosts: readonly string[]): string {
     const path = this.authority.issuedPath(identity.name);
     if (this.hasIssued(identity.name)) return path;

@@ -7,7 +7,7 @@ import { ProductionDirectory, type WrittenMachine } from './production-directory
 
 /**
  * Checks before anything is restored.
- * @returns what writes the folders and the context; null without --cluster-dir
+ * @returns the function that writes the folders and the context; null without --cluster-dir
  */
 export function restoredFolders(
   { environment }: Invocation,

@@ -15,15 +15,15 @@ export interface Protection extends Security {
   readonly hasCertificate: boolean;
 }
 
-/** null: the node has no security to pass on. */
+/** @returns null if the node has no security to pass on */
 export function protectionOfNode(report: SecurityReport | undefined): Protection | null {
   if (report === undefined) return null;
   return { ...inForce(report), hasKey: report.keyId !== '', hasCertificate: report.hasCertificate };
 }
 
 /**
- * A backup does not know the settings of its nodes. One with users and no required access mode may have been enforced
- * by them, and a copy that is too strict does less harm than an open one.
+ * A backup does not know the settings of its nodes. They may have enforced access control if the backup has users but no
+ * required access mode, and a copy that is too strict does less harm than an open one.
  */
 export function protectionOfBackup({
   required,
@@ -42,7 +42,7 @@ export function protectionOfBackup({
   };
 }
 
-/** Grouped into lines. */
+/** The flags, grouped into lines. */
 export function securityFlags(protection: Protection | null, nodeId: string): readonly string[] {
   if (protection === null) return [];
   const { accessMode, tlsMode, tlsClientAuth, hasKey, hasCertificate } = protection;

@@ -24,8 +24,8 @@ export interface ServingFlags {
 }
 
 /**
- * @param raftAddress as other nodes reach it
- * @param nameServers as this machine reaches them
+ * @param raftAddress the address at which other nodes reach the node
+ * @param nameServers the addresses at which this machine reaches the name servers
  * @param place index among the nodes that start on one machine; null if others already run there
  */
 export function servingFlags(

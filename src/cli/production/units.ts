@@ -37,7 +37,7 @@ WantedBy=multi-user.target
 `;
 }
 
-/** @param hasSecrets it has a configuration file, and runs as the user who may read its key and certificate */
+/** @param hasSecrets the name server has a configuration file, and runs as the user who may read its key and certificate */
 export function nameServerUnit(hasSecrets: boolean): string {
   const [user, settings] = hasSecrets
     ? ['User=mq-raft\nGroup=mq-raft', `--config ${CONFIG_DIRECTORY}/namesrv.yaml`]
@@ -66,7 +66,7 @@ WantedBy=multi-user.target
 
 export const ARCHIVE_CONFIG_DIRECTORY = '/etc/mq-raft-archive';
 
-/** @param url has no character that systemd or a shell would read */
+/** @param url must have no character that is special to systemd or a shell */
 export function archiverUnit(url: string, nameServers: readonly string[]): string {
   const etc = ARCHIVE_CONFIG_DIRECTORY;
   const [mounted, writable] = url.startsWith('/')

@@ -16,7 +16,7 @@ import {
 
 export interface QuotaChange extends Pick<Quota, 'scope' | 'name'> {
   readonly isDryRun: boolean;
-  /** 0: no limit. */
+  /** A value of 0 means no limit. */
   readonly changes: readonly {
     readonly measure: QuotaMeasure;
     readonly before: number;

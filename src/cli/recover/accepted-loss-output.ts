@@ -201,7 +201,7 @@ function offsetRangeJson({ from, to }: OffsetRange): object {
   return { from: String(from), to: String(to) };
 }
 
-/** As `mq-raft log dump --bodies text -o json` has it, with messages only; null: the entry has none. */
+/** The entry's messages as `mq-raft log dump --bodies text -o json` prints them; null if the entry has none. */
 export function givenUpLine(entry: WalkedEntry, directory: string): string | null {
   if (entry.header.desc.type !== 'data' || entry.body.kind === 'bad') return null;
   const decoded = decodedRecords(entry.body.payload);

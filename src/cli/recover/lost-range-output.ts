@@ -39,7 +39,7 @@ export function lossText(verdict: Extract<LossVerdict, { kind: 'lost' }>, column
   ].join('\n');
 }
 
-/** @param plan null: there is none */
+/** @param plan null if there is no plan */
 export function lossJsonLine(
   holdings: readonly Holding[],
   verdict: LossVerdict,

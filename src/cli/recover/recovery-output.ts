@@ -21,7 +21,7 @@ const COLUMNS: readonly Column[] = [
 ];
 const LABEL_AT = 12;
 
-/** Best first. */
+/** Lists the survivors, best first. */
 export function survivorsText(ranking: readonly Survivor[], paint: Paint): string {
   const rows = ranking.map((survivor, i) => [
     cell(i === 0 ? '*' : '', 'good'),

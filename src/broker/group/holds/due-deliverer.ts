@@ -28,7 +28,7 @@ import { allOutcomes, firstEntryOf, sizeBytesOf } from './hold-batch.ts';
 interface DueMessage {
   readonly hold: Hold;
   readonly record: Uint8Array;
-  /** As in the held record; `queueOfHeld` interprets them. */
+  /** The queue fields of the held record; `queueOfHeld` interprets them. */
   readonly queueId: number;
   readonly queueOffset: number;
 }
@@ -48,7 +48,7 @@ export class DueDeliverer {
     const topics = replica.state.holds.topicsDue(HOLD_KIND.delivery, nowMs);
     let outcome: 'done' | 'failed' = 'failed';
     for (let at = 0; at < topics.length; ) {
-      // Topics with few due messages go together, or each would wait for a commit of its own.
+      // Topics with few due messages are delivered together, or each would wait for a commit of its own.
       const deliveries: Promise<boolean>[] = [];
       let [count, sizeBytes] = [0, 0];
       do {
@@ -78,7 +78,7 @@ export class DueDeliverer {
    */
   async #deliverFirst(topic: string, nowMs: number, first: readonly Hold[]): Promise<boolean> {
     try {
-      // Terminates: each batch starts after the previous one.
+      // The loop ends, because each batch starts after the previous one.
       for (
         let due = first;
         due.length > 0;

@@ -18,7 +18,7 @@ export interface DueTimesOptions {
   readonly work: () => Promise<'done' | 'failed'>;
 }
 
-/** `adminApplied` may be the end of a pause. */
+/** Results that can make a hold due; `adminApplied` may be the end of a pause. */
 const WAKING_RESULTS = new Set<RecordResult['kind']>([
   'held',
   'holdPostponed',

@@ -15,7 +15,7 @@ export function sizeBytesOf(holds: readonly Hold[]): number {
   return holds.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
-/** As `Promise.all`, but it fails only when all have settled: holds stay locked until every outcome is known. */
+/** Like `Promise.all`, but rejects only when all have settled: holds stay locked until every outcome is known. */
 export async function allOutcomes<T>(promises: readonly Promise<T>[]): Promise<readonly T[]> {
   await Promise.allSettled(promises);
   return Promise.all(promises);

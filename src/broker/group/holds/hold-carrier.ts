@@ -33,7 +33,7 @@ export class HoldCarrier {
       const topics = [...new Set(batch.map(({ topic }) => topic))];
       const sizes = await allOutcomes(topics.map((topic) => this.#carry(topic, batch)));
       const sizeBytes = sizes.reduce((sum, each) => sum + each, 0);
-      // All of them are locked right now.
+      // Every hold of the batch is locked right now.
       if (sizeBytes === 0) return false;
       leftBytes -= sizeBytes;
     }

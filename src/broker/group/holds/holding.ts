@@ -10,7 +10,7 @@ import { DueTimes } from './due-times.ts';
 import { passOutbound } from './outbox.ts';
 
 export class Holding implements LeaderTask {
-  /** One for each kind. */
+  /** One timer for each kind of hold. */
   readonly #times: readonly DueTimes[];
 
   constructor(context: GroupContext) {

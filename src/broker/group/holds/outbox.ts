@@ -1,7 +1,7 @@
 /**
  * Passes outbound holds (store/state/features/holds/outbound.ts) to the broker group that each names, oldest first for
  * each queue. That group takes them whatever happens to the queue: if it has moved on, they become its outbound holds.
- * So a hold has one addressee for ever, and only that one has to recognise a repetition.
+ * So a hold never changes its addressee, and only the addressee has to recognise a repetition.
  */
 
 import { viewOf } from '../../../base/bytes.ts';

@@ -75,7 +75,7 @@ async function store(context: GroupContext, request: ImportMessagesRequest): Pro
     (each) => each.source === source && each.sourceQueueId === sourceQueueId,
   );
   if (known !== undefined && known.sourceNext !== expected) return false;
-  // The importer of 0.3.0 chooses another queue when RocketMQ has got more of them.
+  // The importer of 0.3.0 chooses another queue when the topic has gained queues at RocketMQ.
   const queueId = known?.queueId ?? request.queueId;
   gate.requireRoom();
   // RocketMQ lost messages that are here already: its offsets begin again before `expected`.

@@ -1,8 +1,8 @@
 /**
  * Advances a consumer group to the offsets that it had reached in RocketMQ.
  *
- * Invariant: it skips no message that it has not consumed there. It starts at the first such message of each queue, so
- * where messages of other producers or source queues lie between the imported ones, it gets some again.
+ * Invariant: the group skips no message that it has not consumed there. It starts at the first such message of each queue,
+ * so it gets some messages again where those of other producers or source queues lie between the imported ones.
  */
 
 import { QueueOffset } from '../../../base/units.ts';
@@ -17,7 +17,7 @@ import { groupNotFound } from '../metadata/metadata.ts';
 import type { GroupOffsets } from '../pull/group-offsets.ts';
 import { progressOf } from './import-messages.ts';
 
-/** What one request reads, and reads at once, to find the place of a consumer group among mixed sources. */
+/** Bytes that one request reads, in total and per step, to find a consumer group's place among mixed sources. */
 const WALK = { sizeBytesMax: 64 * 1024 * 1024, stepSizeBytes: 256 * 1024 } as const;
 
 type MovedQueue = AnswerTo<ImportOffsetsRequest>['queues'][number];
@@ -30,7 +30,7 @@ interface Stop {
   readonly at: number;
   /** The source of the message at that offset, if it is known. */
   readonly source: Source | null;
-  /** The request has read as much as it may; the next one goes on. */
+  /** The request has reached its read limit; the next request continues. */
   readonly isCutShort: boolean;
 }
 
@@ -68,7 +68,7 @@ async function move(
   const { min, next } = state.queueRange(topic, queueId);
   const counted = Math.max(...sources.map(countedPlaceOf));
   const saved = offsets.get(queue);
-  // The message before the group's offset tells whether an import has put it there, or a consumer.
+  // The message before the group's offset shows whether an import or a consumer set that offset.
   const from = Math.max(min, counted, (saved ?? 0) - 1);
   const walked = await walk(context, queue, sources, from, budget);
   const stop = walked.at > from ? walked : { ...walked, at: counted };
@@ -78,7 +78,7 @@ async function move(
   if (queueOffset > before) {
     await offsets.put({ kind: 'offsetPut', ...queue, queueOffset }, { cause: 'import' });
   } else if (offsets.get(queue) === null && !isAhead) {
-    // Without an offset, its members would treat it as a new consumer group, which may start at the end.
+    // Without an offset, members would treat the consumer group as new, and might start at the end.
     const save = { kind: 'offsetSave', ...queue, queueOffset: before } as const;
     const command = { ...save, ...accountTime({ state, time }) };
     await proposer.proposeCommand(proposer.requireTerm(), command);
@@ -137,7 +137,7 @@ const evenEndOf = ({ next, unevenFrom = next }: ImportProgress): number =>
 const consumedCountOf = ({ sourceOffset, sourceFirst, sourceNext }: Source): number =>
   Math.max(0, Math.min(sourceOffset, sourceNext) - sourceFirst);
 
-/** As far as the messages of one source lie without gaps, the place follows from their number. */
+/** The group's place, found by counting. This works as far as the messages of the source lie without gaps. */
 function countedPlaceOf(source: Source): number {
   return Math.min(source.first + consumedCountOf(source), evenEndOf(source));
 }

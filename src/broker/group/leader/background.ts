@@ -4,7 +4,7 @@
  */
 import { isExpected } from '../../common/leadership-lost.ts';
 
-/** Its proposals end at the latest when the replica closes. */
+/** Nothing awaits the work: its proposals end at the latest when the replica closes. */
 export function runInBackground(act: () => Promise<void>): void {
   // A rejection stays unhandled on purpose: it ends the process.
   void guarded(act);

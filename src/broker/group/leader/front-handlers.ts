@@ -1,4 +1,4 @@
-/** Other nodes and tools ask these on the raft port; the front of this node has the answers. */
+/** Handlers for requests that other nodes and tools send to the raft port, and that this node's front answers. */
 import type { AskFront, FrontKind } from '../../common/front-requests.ts';
 import { decided, type Handlers } from './handlers.ts';
 

@@ -98,7 +98,7 @@ export class GroupCommitQueue<Job, Result> {
     if (this.#openCount === 0 && this.#waiting.length === 0) this.#onIdle();
   }
 
-  /** As much as fits in one entry, at least one job. */
+  /** Takes as many jobs as fit in one entry, and at least one. */
   #take(): readonly WaitingJob<Job, Result>[] {
     let count = 0;
     let sizeBytes = 0;

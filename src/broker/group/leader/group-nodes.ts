@@ -30,7 +30,7 @@ export class GroupNodes implements OtherNodes {
     return peers.flatMap(({ nodeId, connected }) => (connected && nodeId !== ownId ? nodeId : []));
   }
 
-  /** null: no answer. */
+  /** @returns null if the node does not answer */
   async ask<R extends BrokerRequest>(nodeId: NodeId, request: R): Promise<AnswerTo<R> | null> {
     const address = this.#replica.addressesOf(nodeId)?.raft ?? null;
     if (address === null || this.#transport === null) return null;

@@ -15,7 +15,7 @@ export interface ServeContext {
   readonly isRetry: boolean;
 }
 
-/** Methods, not functions: the broker dispatches by kind. */
+/** The members are methods, not function properties, because the broker dispatches by kind. */
 export interface Handler<R, A> {
   answer(request: R, context: ServeContext): Promise<A> | A;
   /** Whether the answer rests only on this node's state. If so, a majority must confirm that it is current. */
@@ -27,17 +27,17 @@ export type Handlers<Kind extends BrokerRequest['kind'] = BrokerRequest['kind']>
 };
 export type AnyHandler = Handler<BrokerRequest, BrokerResponse>;
 
-/** For an answer that is decided in the log, or whose freshness the service confirms itself. */
+/** A handler whose answer is decided in the log, or confirmed as current by the service itself. */
 export function decided<R, A>(answer: Handler<R, A>['answer']): Handler<R, A> {
   return { answer, isOnlyRead: () => false };
 }
 
-/** For an answer from derived state alone (hazard H24). */
+/** A handler whose answer comes from derived state alone (hazard H24). */
 export function read<R, A>(answer: Handler<R, A>['answer']): Handler<R, A> {
   return { answer, isOnlyRead: () => true };
 }
 
-/** For an answer that is decided in the log if something changed, and only read otherwise. */
+/** A handler whose answer is decided in the log if something changed, and only read otherwise. */
 export function changed<R, A>(
   answer: Handler<R, A>['answer'],
   hasChanged: (answer: A) => boolean,

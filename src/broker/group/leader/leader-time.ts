@@ -106,8 +106,8 @@ export class LeaderTime {
   }
 
   /**
-   * If two halves disagree, keeps the one chosen before; otherwise takes the earlier, by which nothing is delivered
-   * early.
+   * If two halves of the clocks disagree, keeps the clock chosen before. Otherwise takes the earlier clock, so that nothing
+   * is delivered early.
    */
   #choose(ownMs: OriginMs): OriginMs {
     // Fast path: every send passes here, and the clocks nearly always agree.

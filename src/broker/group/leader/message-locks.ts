@@ -64,7 +64,7 @@ export class MessageLocks {
   }
 }
 
-/** Held from a question to the earlier owners of a fixed queue until the release of a span is recorded. */
+/** The lock that is held from the query to a fixed queue's earlier owners until the release of a span is recorded. */
 export function spanReleaseKey(group: string, topic: string): string {
   return `release of spans ${group} ${topic}`;
 }
@@ -81,7 +81,7 @@ export function holdKey({
   return `${topic} ${holdId}`;
 }
 
-/** Held while a reset is on its way into the log. */
+/** The lock that is held while a reset is on its way into the log. */
 export function resetKey(group: string, topic: string): string {
   return `reset of ${group} in ${topic}`;
 }

@@ -37,7 +37,7 @@ export interface Drafts {
 export interface AppendJob {
   /** The leadership in which it was decided that these messages are new. */
   readonly term: Term;
-  /** Bytes are the record of a held message. */
+  /** An item that is a byte array is the record of a held message. */
   readonly messages: readonly (((place: QueuePlace) => StoredMessage) | Uint8Array)[];
   /** Appended after `messages`. */
   readonly drafts?: Drafts;
@@ -45,7 +45,7 @@ export interface AppendJob {
   readonly sizeBytes: number;
   /**
    * If the queue is fixed and not open here, the job is refused. `passOn`: its messages become outbound holds instead,
-   * and none is among the stored ones. `ignore`: it has nothing to do with the queue.
+   * and none is among the stored ones. `ignore`: the job does not depend on the queue.
    */
   readonly whenMoved?: 'passOn' | 'ignore';
 }
@@ -154,7 +154,7 @@ export class QueueAppender {
     );
   }
 
-  /** Nothing enters the queue. Each job is refused or goes on without it. */
+  /** Appends nothing to the queue. Each job is refused, or proceeds without the queue. */
   async #flushFenced(
     topic: string,
     to: Addressee,
@@ -178,7 +178,7 @@ export class QueueAppender {
     });
   }
 
-  /** Fails as a whole: jobs of one batch were decided in the same leadership or are all outdated. */
+  /** The batch fails as a whole: its jobs were decided in the same leadership or are all outdated. */
   async #flush(topic: string, queueId: number, batch: AppendBatch): Promise<readonly Appended[]> {
     const { jobs, tail } = batch;
     if (jobs.some((job) => job.term !== tail.term)) throw new LeadershipLost();

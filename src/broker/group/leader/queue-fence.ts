@@ -13,7 +13,7 @@ export interface QueueFenceOptions {
   readonly state: DerivedState;
   readonly proposer: Proposer;
   readonly groupId: string;
-  /** The log was restored, so its spans may have been sealed since. */
+  /** Whether the log was restored, so that its spans may have been sealed since. */
   readonly awaitsRejoin: () => boolean;
 }
 
@@ -21,14 +21,14 @@ type Seal = Pick<QueueSealRequest, 'topic' | 'queues' | 'to'>;
 
 export class QueueFence {
   readonly #options: QueueFenceOptions;
-  /** Proposed and not applied yet, oldest first. */
+  /** Seals that are proposed and not applied yet, oldest first. */
   readonly #seals = new Set<Seal>();
 
   constructor(options: QueueFenceOptions) {
     this.#options = options;
   }
 
-  /** null: the queue is open here, or is not fixed. */
+  /** @returns null if the queue is open here, or is not fixed */
   ownerElsewhere(topic: string, queueId: number): Owner | null {
     const { state, groupId, awaitsRejoin } = this.#options;
     const queue = state.layout(topic)?.queues[queueId];

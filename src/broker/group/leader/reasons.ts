@@ -1,4 +1,4 @@
-/** What a command carries for the account, once the group's feature level allows it. */
+/** The fields that a command carries for the account, once the group's feature level allows them. */
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { ACCOUNT_LIMITS, type LossCause } from '../../../protocol/requests/account.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
@@ -11,7 +11,7 @@ interface Sources {
 
 export interface Reason {
   readonly cause: LossCause;
-  /** Absent: the broker itself. */
+  /** Absent if the broker itself acted. */
   readonly actor?: string | undefined;
 }
 

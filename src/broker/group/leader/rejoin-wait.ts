@@ -1,4 +1,4 @@
-/** Why a broker group awaits its rejoin, for the sentences that refuse requests meanwhile. */
+/** Why a broker group awaits its rejoin, worded for the errors that refuse requests meanwhile. */
 import { worded } from '../../../protocol/failures/reasons.ts';
 import type { Replica } from '../../../replica/replica.ts';
 

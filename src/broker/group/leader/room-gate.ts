@@ -8,14 +8,14 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import { verbatim, type Worded } from '../../../protocol/failures/reasons.ts';
 import type { BrokerError, RoomReport } from '../../common/broker-api.ts';
 
-/** What copies of stored messages may take on a full disk: a share of the reserve, and room for the largest message. */
+/** Space that copies of stored messages may use on a full disk: a share of the reserve, and room for the largest message. */
 const COPIES = { reserveShare: 0.5, sizeBytesMin: 8 * MIB } as const;
 
 export class RoomGate {
   readonly #room: () => RoomReport | null;
   #also = (): void => undefined;
   #explanation = (): Worded => verbatim('');
-  /** Counted since the disk became full. */
+  /** Bytes copied since the disk became full. */
   #copiedBytes = 0;
 
   /** @param room the state of this node's disk; null if unknown */
@@ -42,8 +42,8 @@ export class RoomGate {
   }
 
   /**
-   * For a retry, a dead letter or a commit, which the log needs before it can be freed. A consumer that fails every
-   * message must not use up the reserve, or acknowledgements would stop too.
+   * Checks the room for a retry, a dead letter or a commit, which must be written before the log can be freed. A consumer
+   * that fails every message must not use up the reserve, or acknowledgements would stop too.
    * @throws BrokerError diskFull, busy
    */
   requireRoomForCopy(sizeBytes: number): void {

@@ -30,7 +30,7 @@ export interface Cut {
 }
 
 export interface Raised {
-  /** false: the purge must not follow. */
+  /** If false, the purge must not follow. */
   readonly isDone: boolean;
   readonly deliveryCount: number;
 }
@@ -38,7 +38,7 @@ export interface Raised {
 /** Rows that one step reads and writes, at about 5 µs each. A commit of the database may follow in the same turn. */
 export const ENTRY_WORK_MAX = 2_048;
 
-/** The work of parting a group from a topic: for the pair, and for each queue. */
+/** The work of removing a consumer group from a topic: for the pair, and for each queue. */
 const LEAVE_WORK = { pair: 32, queue: 12 } as const;
 
 /** @param mayGoOn asked before each entry */

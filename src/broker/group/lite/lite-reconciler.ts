@@ -35,9 +35,9 @@ export class LiteReconciler {
   readonly #options: LiteReconcilerOptions;
   readonly #sweeps: PeriodicTask;
   #isSweeping = false;
-  /** Clients that were silent at the last sweep. One that only moved to another node is back by the next. */
+  /** Clients that were silent at the last sweep. A client that only moved to another node is back by the next sweep. */
   #silent: ReadonlySet<string> = new Set();
-  /** By home: where the next sweep continues. */
+  /** Where the next sweep continues, by home. */
   readonly #nextOf = new Map<string, string>();
 
   constructor(context: GroupContext, options: LiteReconcilerOptions) {
@@ -104,7 +104,7 @@ export class LiteReconciler {
     });
   }
 
-  /** The unused ones among the home's next batch of lite topics. */
+  /** The unused lite topics in the home's next batch. */
   #unusedOf(home: string): readonly { readonly liteTopic: string }[] {
     const { state } = this.#context;
     const { uses } = this.#options;

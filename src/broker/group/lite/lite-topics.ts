@@ -150,7 +150,7 @@ export class LiteTopics implements LeaderTask {
 
   /**
    * Removes the consumer.
-   * @returns false if it was not known
+   * @returns false if the consumer was not known
    */
   async #leave({ home: topic, group, clientId }: LiteClient): Promise<boolean> {
     const { proposer, state } = this.#context;
@@ -279,6 +279,6 @@ function keyOf({
   readonly group: string;
   readonly clientId: string;
 }): string {
-  // Numbers and names of groups have no blanks.
+  // Topic numbers and group names have no blanks.
   return `${topicNumber} ${group} ${clientId}`;
 }

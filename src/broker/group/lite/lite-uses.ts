@@ -3,9 +3,9 @@
  * lite topic, so that number must not change meanwhile.
  */
 export class LiteUses {
-  /** By home and name. */
+  /** The number of pending uses, by home and name. */
   readonly #counts = new Map<string, number>();
-  /** By home: settles when the attempt to forget its lite topics has ended. */
+  /** For each home, a promise that settles when the attempt to forget its lite topics has ended. */
   readonly #forgetting = new Map<string, Promise<unknown>>();
 
   isUsed(home: string, liteTopic: string): boolean {
@@ -27,7 +27,7 @@ export class LiteUses {
     }
   }
 
-  /** @param act starts synchronously, so lite topics just found unused still are */
+  /** @param act starts synchronously, so lite topics that were just found unused are still unused */
   async forget(home: string, act: () => Promise<void>): Promise<void> {
     const forgetting = act();
     this.#forgetting.set(

@@ -37,7 +37,7 @@ export class Groups {
     this.#context = context;
   }
 
-  /** @returns whether it is new */
+  /** @returns whether the consumer group is new */
   async put(group: string, maxAttempts: number): Promise<boolean> {
     const { proposer, metadata, gate, locks } = this.#context;
     checkGroupName(group);
@@ -55,7 +55,7 @@ export class Groups {
   async change(change: GroupChangeRequest): Promise<boolean> {
     const { group } = change;
     checkChange(change);
-    // Serialised, so that concurrent changes do not overwrite each other.
+    // Changes are serialised, so that concurrent ones do not overwrite each other.
     return this.#context.locks.withLock(group, async () => {
       const { capacity, gate, proposer, state } = this.#context;
       const term = proposer.requireTerm();
@@ -63,7 +63,7 @@ export class Groups {
       if (before === null && !change.mayCreate) throw groupNotFound(group);
       const commands = this.#commandsFor(change, before);
       if (commands.length > 0) {
-        // Fewer attempts may be what lets its consumers finish.
+        // Only a new group needs room: fewer attempts may be what lets the consumers of an existing one finish.
         if (before === null) gate.requireRoom();
         const records = commands.map(commandRecord);
         await capacity.holding('consumer-groups-max', group, () => proposer.propose(term, records));
@@ -74,7 +74,7 @@ export class Groups {
 
   /**
    * Deletes the consumer group itself last, so that an interrupted request can be repeated.
-   * @returns whether it existed
+   * @returns whether the consumer group existed
    */
   async delete(
     { group, withOffsets, withTopics, actor }: GroupDeleteRequest,
@@ -177,7 +177,7 @@ export class Groups {
     return { ...describeGroup(state, config), queues: queues.flat() };
   }
 
-  /** Sorted by name, without their queues. */
+  /** Lists the consumer groups by name, without their queues. */
   async list(signal: AbortSignal): Promise<readonly GroupDescription[]> {
     const { clock, state } = this.#context;
     const groups: GroupDescription[] = [];

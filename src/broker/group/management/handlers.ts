@@ -108,7 +108,7 @@ function groupHandlers(context: GroupContext, topics: Topics): Handlers<GroupKin
   };
 }
 
-/** Adds the uses of a consumer group that do not pass `Metadata.groupForReceive`. */
+/** Records the uses of a consumer group that do not pass through `Metadata.groupForReceive`. */
 export function withGroupUses({ uses }: GroupContext, all: Handlers): Handlers {
   const using = <R extends { readonly group: string; readonly dryRun?: boolean }, A>(
     handler: Handler<R, A>,

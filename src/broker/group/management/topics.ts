@@ -34,7 +34,7 @@ export class Topics {
     this.#context = context;
   }
 
-  /** @returns whether it is new */
+  /** @returns whether the topic is new */
   async put(topic: string, queueCount: number): Promise<boolean> {
     const { proposer, metadata, gate } = this.#context;
     checkTopicName(topic);
@@ -64,7 +64,7 @@ export class Topics {
         owners === null ? [] : [fixedPlacement(this.#context, topic, queueCount, owners)];
       const commands = [...this.#commandsFor(change, before), ...placing];
       if (commands.length === 0) return false;
-      // A retention or the permission to read may be what frees a full disk.
+      // A change of retention or of the read permission may be what frees a full disk.
       const addsQueues = commands.some(
         (each) => each.kind === 'topicPut' && each.queueCount > (before?.queueCount ?? 0),
       );
@@ -82,7 +82,7 @@ export class Topics {
   /** The topic with the settings that the change would give it. @throws BrokerError as `change` does */
   preview(change: TopicChangeRequest): TopicDescription {
     checkTopicName(change.topic);
-    // Before the topic is required, so that the settings of a new one are validated too.
+    // This runs before the check that the topic exists, so that the settings of a new topic are validated too.
     const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
     const {
       liteExpiryMs: expiryNowMs,
@@ -108,7 +108,7 @@ export class Topics {
     };
   }
 
-  /** `topicPut` carries the permission along, and the retentions bound each other: a change must see the one before it. */
+  /** A change must see the previous one: `topicPut` includes the permission, and the retention limits bound each other. */
   #serialized<T>(topic: string, change: () => Promise<T>): Promise<T> {
     // All other lock names contain a blank.
     return this.#context.locks.withLock(topic, change);
@@ -146,7 +146,7 @@ export class Topics {
     const isSame = chosen.join() === (before?.messageTypes ?? []).join();
     const types: Command = { kind: 'topicTypesPut', topic, messageTypes: chosen };
     if (change.isClassicExempt === true && chosen.length > 0) {
-      // A tool that sends back what it has read does not loosen the operator's choice.
+      // A tool that sends back unchanged types must not loosen the operator's choice.
       if (!isSame) commands.push({ ...types, isClassicExempt: true });
     } else if (!isSame || isClassicExempt(this.#context.state, topic)) commands.push(types);
     return commands;
@@ -185,8 +185,8 @@ export class Topics {
   }
 
   /**
-   * Deletes its lite topics too.
-   * @returns whether it existed
+   * Deletes the topic and its lite topics.
+   * @returns whether the topic existed
    */
   async delete(topic: string, actor?: string): Promise<boolean> {
     const { state, proposer, appender, wakePulls } = this.#context;
@@ -241,7 +241,7 @@ export class Topics {
     const until = configs.length < following.length ? configs.at(-1)?.topic : undefined;
     const topics: TopicDescription[] = [];
     const visit = ({ topic }: TopicConfig): void => {
-      // It may have been changed or deleted between two slices.
+      // The topic may have been changed or deleted between two slices.
       const config = state.topic(topic);
       if (config === null) return;
       const whole = describeTopic(this.#context, config);

@@ -61,7 +61,7 @@ export class UnusedGroups {
 
   /**
    * One entry deletes the group and its topics, after a large group has left its other topics.
-   * @returns whether it existed
+   * @returns whether the group existed
    * @throws BrokerError forbidden, with the reason to keep it
    */
   async prune({ group, unusedForMs, actor }: GroupPruneRequest): Promise<boolean> {
@@ -82,7 +82,7 @@ export class UnusedGroups {
       );
       await prepareGroupDeletion(this.#context, term, { group, withOffsets: true, actor }, topics);
       const by = timeAndActor(this.#context, actor);
-      // The topics first: without the group, all their messages would count as unconsumed.
+      // The topics are deleted first: without the group, all their messages would count as unconsumed.
       const commands: Command[] = [
         ...unread.map((topic) => ({ kind: 'topicDelete', topic, ...by }) as const),
         { kind: 'groupDelete', group, withOffsets: true, ...by },
@@ -166,7 +166,7 @@ export class UnusedGroups {
   }
 }
 
-/** Finds configuration from before the tracking, and the settings that other requests than `groupChange` make. */
+/** Detects settings made before configuration was tracked, and those made by requests other than `groupChange`. */
 function hasSettings(state: DerivedState, config: GroupConfig, topics: readonly string[]): boolean {
   const { group } = config;
   const popRows = state.rows(popModes);

@@ -13,7 +13,7 @@ type Source = Pick<Replica, 'log' | 'state'>;
 
 const NO_BODY = new Uint8Array(0);
 
-/** In log order, without their bodies. */
+/** The records of the message in log order, without their bodies. */
 export async function copiesOf(
   source: Source,
   request: MessageTraceRequest,

@@ -17,7 +17,7 @@ export function encodeHoldHandle(
   return formatHoldHandle({ topic, messageId, shownOffset: state.forks.log.shown(holdId) });
 }
 
-/** @returns null unless `encodeHoldHandle` has made it for the topic, and no failover has lost the hold */
+/** @returns null unless `encodeHoldHandle` made the handle for this topic, and no failover has lost the hold */
 export function decodeHoldHandle(
   state: DerivedState,
   topic: string,

@@ -21,7 +21,7 @@ export function unqueuedAt(storeTimestampMs: number): QueuePlace {
   return { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs };
 }
 
-/** In the offset field of a held record: the producer chose the queue. 0.2.0 wrote 0 in both fields. */
+/** Marks in the offset field of a held record that the producer chose the queue. 0.2.0 wrote 0 in both fields. */
 const QUEUE_IS_CHOSEN = QueueOffset(1);
 
 /** @param chosenQueueId null: any queue will do */

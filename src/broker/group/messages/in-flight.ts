@@ -55,7 +55,7 @@ export function* allInFlight(
   }
 }
 
-/** Its offset names the incarnation too: a classic client hands back no more than that offset and the attempt. */
+/** The handle's offset also identifies the incarnation: a classic client returns only that offset and the attempt. */
 export function handleOf(state: DerivedState, name: DeliveryName): string {
   const shown = state.forks.queue(name.topic, name.queueId).shown(name.queueOffset);
   if (shown === name.queueOffset) return encodeReceiptHandle(name);

@@ -19,7 +19,7 @@ import { localPhysicalOf } from './shown-message.ts';
 
 const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
 
-/** null if retention has removed the message meanwhile. */
+/** @returns null if retention has removed the message meanwhile */
 export async function readMessage(
   log: Pick<CommitLog, 'readRecord'>,
   unit: QueueUnit,
@@ -128,7 +128,7 @@ export async function readRecordsUnlessGone(
   return places.map(({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null);
 }
 
-/** A request that still has a number was not routed. Its offset may name another message here than the one that was authorized. */
+/** A request that still has a group number was not routed. Here its offset may name a message that was not authorized. */
 export function requireOwnLog({
   groupNumber,
 }: {

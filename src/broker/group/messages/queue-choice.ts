@@ -15,7 +15,7 @@ export function plainQueueOf({ queueCount, priorityQueues }: Queues, turn: numbe
   return queueId;
 }
 
-/** As {@link plainQueueOf}, but of fixed queues it takes those that this broker group owns, if there are any. */
+/** Like {@link plainQueueOf}, but among fixed queues it prefers those that this broker group owns. */
 export function nearQueueOf(queues: Queues, layout: TopicLayout | null, turn: number): number {
   if (!isFixed(layout)) return plainQueueOf(queues, turn);
   const owned = layout.queues.flatMap(({ open }, queueId) => (open === null ? [] : [queueId]));
@@ -29,7 +29,7 @@ export function chosenQueueOf(queues: Queues, chosen: number): number {
   return isTaken ? plainQueueOf(queues, chosen) : queueId;
 }
 
-/** null if the topic has no queue for the priority yet. */
+/** @returns null if the topic has no queue for the priority yet */
 export function queueOfPriority({ priorityQueues }: Queues, priority: number): number | null {
   return priorityQueues.find((queue) => queue.priority === priority)?.queueId ?? null;
 }

@@ -45,7 +45,7 @@ export function firstStoredFrom(
   return QueueOffset(low);
 }
 
-/** The key index still leads to a purged message, until the log loses its segment. */
+/** The key index still points to a purged message until its segment leaves the log. */
 export function isPurged(state: DerivedState, message: StoredMessage): boolean {
   const { topic, queueId, queueOffset } = message;
   return !isHeld(message) && queueOffset < state.queueRange(topic, queueId).min;

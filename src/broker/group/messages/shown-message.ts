@@ -1,4 +1,4 @@
-/** Records have local offsets. Those that clients and operators see differ after a queue has moved, and after a failover. */
+/** Records have local offsets. The offsets that clients and operators see differ after a queue move or a failover. */
 
 import { PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
@@ -21,7 +21,7 @@ export function shownPhysicalOf(state: DerivedState, local: PhysicalOffset): Phy
   return PhysicalOffset(state.forks.log.shown(local));
 }
 
-/** null: the offset is from a part of the log that a failover has lost. */
+/** @returns null if the offset is from a part of the log that a failover has lost */
 export function localPhysicalOf(state: DerivedState, shown: PhysicalOffset): PhysicalOffset | null {
   const local = state.forks.log.survivor(shown);
   return local === null ? null : PhysicalOffset(local);

@@ -28,7 +28,7 @@ export interface CapacityOptions {
   readonly state: DerivedState;
   readonly clock: Clock;
   readonly capacities: Capacities;
-  /** At most once in `tellPeriodMs` for each limit. */
+  /** Called at most once in `tellPeriodMs` for each limit. */
   readonly onRefusal: (refusal: CapacityRefusal) => void;
 }
 

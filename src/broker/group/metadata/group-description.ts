@@ -16,7 +16,7 @@ export function describeGroup(state: DerivedState, config: GroupConfig): GroupDe
   return { ...config, ...choice, deadLetterTopic, deadLetters, queues: [] };
 }
 
-/** Dead letters are in the first queue of their topic. null if there are none. */
+/** Dead letters are in the first queue of their topic. @returns null if there are none */
 function countDeadLetters(state: DerivedState, topic: string): GroupDescription['deadLetters'] {
   const queueId = 0;
   const { min, next } = state.queueRange(topic, queueId);

@@ -3,7 +3,7 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
 
-/** Topics in which it has an offset, a subscription or retries, except those that it consumes by broadcast. */
+/** Topics in which the group has an offset, a subscription or retries, except those that it consumes by broadcast. */
 export function topicsConsumedBy(state: DerivedState, group: string): readonly string[] {
   const topics = new Set(state.topicsOf(group));
   if (state.queueRange(retryTopicOf(group), 0).next > 0) topics.add(retryTopicOf(group));
@@ -21,7 +21,7 @@ export function groupsConsuming(state: DerivedState, topic: string): readonly st
   );
 }
 
-/** Like {@link groupsConsuming}, with those that consume the topic by broadcast. */
+/** Like {@link groupsConsuming}, plus the groups that consume the topic by broadcast. */
 export function groupsReading(state: DerivedState, topic: string): readonly string[] {
   const groups = new Set(state.groupsOf(topic));
   const owner = groupOfRetryTopic(topic);
@@ -29,7 +29,7 @@ export function groupsReading(state: DerivedState, topic: string): readonly stri
   return [...groups].filter((group) => state.group(group) !== null).sort();
 }
 
-/** Its retry topic, and its default dead-letter topic unless another group writes there. Only those that exist. */
+/** The group's retry topic, and its default dead-letter topic unless another group writes there. Omits missing topics. */
 export function ownTopicsOf(state: DerivedState, group: string): readonly string[] {
   const [retries, letters] = [
     retryTopicOf(group),

@@ -21,9 +21,9 @@ export interface GroupUsesOptions {
 
 export class GroupUses {
   readonly #options: GroupUsesOptions;
-  /** Monotonic. Holds only groups that exist. */
+  /** Monotonic time of each group's last use. Holds only groups that exist. */
   readonly #usedAtMs = new Map<string, number>();
-  /** By group: held while a mark or a deletion is proposed. */
+  /** One lock for each group, held while a mark or a deletion is proposed. */
   readonly #locks = new MessageLocks();
   #leadingSinceMs: number;
 
@@ -42,7 +42,7 @@ export class GroupUses {
     return this.#options.clock.monotonicMs() - this.#leadingSinceMs;
   }
 
-  /** Records a use. @returns what the use must wait for; null, nearly always, if nothing */
+  /** Records a use. @returns what the use must wait for; null, the usual case, if it need not wait */
   touch(group: string): Promise<void> | null {
     const { clock, proposer, state, time } = this.#options;
     if (state.groupUse(group) === null) return null;
@@ -55,7 +55,7 @@ export class GroupUses {
     });
   }
 
-  /** A lower bound, at most `markPeriodMs` short. null: the group is configured or does not exist. */
+  /** A lower bound on the idle time, at most `markPeriodMs` too low; null if the group is configured or does not exist. */
   unusedMs(group: string): number | null {
     const { clock, state, time } = this.#options;
     const use = state.groupUse(group);
@@ -66,7 +66,7 @@ export class GroupUses {
     return Math.max(0, Math.floor(Math.min(sinceMarkMs, sinceOwnMs, sinceEarlierMs)));
   }
 
-  /** Runs what may delete the group. */
+  /** Runs an action that may delete the group. */
   deleting<T>(group: string, act: () => Promise<T>): Promise<T> {
     return this.#locks.withLock(group, async () => {
       try {

@@ -9,7 +9,7 @@ import type { Command } from '../../../store/state/features/commands.ts';
 import { keepingTopics, NEW_TOPICS } from '../../../store/state/features/keeping/tables.ts';
 import type { Settings } from './settings.ts';
 
-/** Clients write their traces there, and usually nobody consumes them. */
+/** Clients write their traces to this topic, and usually nobody consumes them. */
 const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 
 export class KeepDefault {
@@ -21,7 +21,7 @@ export class KeepDefault {
     this.#settings = settings;
   }
 
-  /** null: as a leader last wrote it into the log. */
+  /** null if the setting has no value; the default that a leader last wrote into the log then applies. */
   get #setting(): boolean | null {
     const { own, recorded } = this.#settings;
     return recorded['keep-unconsumed'] ?? own['keep-unconsumed'] ?? null;
@@ -29,7 +29,7 @@ export class KeepDefault {
 
   /**
    * The commands that follow the topic's `topicPut`, if it needs one.
-   * @param wanted absent: a new topic gets the default, and another one stays as it is
+   * @param wanted absent: a new topic gets the default, and an existing topic stays as it is
    */
   commandsFor(topic: string, wanted: boolean | undefined): readonly Command[] {
     const had = keepsUnconsumed(this.#state, topic);
@@ -38,7 +38,7 @@ export class KeepDefault {
     return keeps === had ? [] : [{ kind: 'topicKeepPut', topic, keepsUnconsumed: keeps }];
   }
 
-  /** null: the log has this node's setting, or there is none. */
+  /** The command that records this node's setting; null if the log has it already, or it is not set. */
   unrecorded(): Command | null {
     const keepsUnconsumed = this.#setting;
     if (keepsUnconsumed === null || this.#state.featureLevel < LEVEL_OF.keepUnconsumed) return null;
@@ -55,7 +55,7 @@ export class KeepDefault {
   }
 }
 
-/** As the log says. */
+/** The default for new topics, as recorded in the log. */
 export function keepsByDefault(state: DerivedState): boolean {
   return state.rows(keepingTopics).get(NEW_TOPICS) !== null;
 }

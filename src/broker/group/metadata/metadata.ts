@@ -75,7 +75,7 @@ export class Metadata {
     this.#beforeFirst = check;
   }
 
-  /** @throws BrokerError topicNotFound, unless it may be created */
+  /** @throws BrokerError topicNotFound, unless the topic may be created */
   async topicForSend(topic: string): Promise<TopicConfig> {
     const known = this.#state.topic(topic);
     if (known !== null) return known;
@@ -86,7 +86,7 @@ export class Metadata {
     return this.#createdTopic(topic);
   }
 
-  /** One queue: dead letters are few, and their order is worth more than their spread. */
+  /** A dead-letter topic has one queue: dead letters are few, and their order matters more than their spread. */
   deadLetterTopic(topic: string): Promise<TopicConfig> {
     return this.#topicOfOneQueue(topic, CAPACITY.deadLetterTopicsMax);
   }
@@ -172,7 +172,7 @@ export class Metadata {
     if (this.#state.group(group)?.isPaused) throw brokerError('groupPaused', { group });
   }
 
-  /** @returns whether it is new */
+  /** @returns whether the topic is new */
   async putTopic(
     term: Term,
     topic: string,
@@ -206,7 +206,7 @@ export class Metadata {
     return { kind: 'topicPut', topic, queueCount, permission, messageTypes, atMs };
   }
 
-  /** @returns whether it is new */
+  /** @returns whether the consumer group is new */
   async putGroup(
     term: Term,
     group: string,

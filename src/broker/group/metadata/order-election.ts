@@ -37,7 +37,7 @@ export function hasOrderHere(state: DerivedState, topic: string): boolean {
 
 export class OrderElection {
   readonly #options: OrderElectionOptions;
-  /** At most two for a topic: `Metadata` runs one creation for message groups and one for lite topics. */
+  /** A topic has at most two candidacies: `Metadata` runs one creation for message groups and one for lite topics. */
   readonly #candidacies = new Set<Candidacy>();
 
   constructor(options: OrderElectionOptions) {
@@ -74,13 +74,13 @@ export class OrderElection {
   }
 
   /**
-   * Another broker group stands.
-   * @returns whether this one is the order home
+   * Withdraws this group's candidacies, because another broker group stands.
+   * @returns whether this broker group is the order home
    */
   async concede(topic: string): Promise<boolean> {
     const own = [...this.#candidacies].filter((each) => each.topic === topic);
     for (const candidacy of own) candidacy.isWithdrawn = true;
-    // Their outcomes belong to `stand`. If the leadership is lost, no majority confirms this answer.
+    // `stand` handles the outcomes of the proposals. If the leadership is lost, no majority confirms this answer.
     await Promise.allSettled(own.map(({ proposal }) => proposal));
     return hasOrderHere(this.#options.state, topic);
   }
@@ -98,7 +98,7 @@ export class OrderElection {
       return (await groups.ask(brokerGroup, request, MOVED_SENDS.questionMs)).isOrderHome;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      // Below feature level 4 only the node that routes has asked it (cluster/placement.ts).
+      // Below feature level 4, only the routing node has asked that broker group (cluster/placement.ts).
       if (error.code === 'unsupported') return false;
       const condition = worded('groupAnswers', { brokerGroup });
       throw brokerError('orderHomeUnknown', { topic, condition });

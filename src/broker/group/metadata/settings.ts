@@ -22,13 +22,13 @@ interface Known {
   readonly tables: Tables;
   readonly version: number;
   readonly ofCluster: OwnSettings;
-  /** By topic number; only topics that have a value of their own. */
+  /** Settings by topic number, only for topics that have a value of their own. */
   readonly ofTopics: ReadonlyMap<number, OwnSettings>;
 }
 
 export class Settings {
   readonly own: OwnSettings;
-  /** This process has founded its broker group, which is therefore no upgraded one. */
+  /** This process founded its broker group, so the group was not upgraded from an earlier version. */
   readonly isFounder: boolean;
   readonly #state: DerivedState;
   #known: Known | null = null;
@@ -53,7 +53,7 @@ export class Settings {
     return this.#read().ofCluster;
   }
 
-  /** This node's values of the other keys. They apply while it leads. */
+  /** This node's values for the keys that the log lacks. They apply while this node leads. */
   unrecorded(): readonly SettingRow[] {
     return rowsOfValues(this.all()).filter(({ key }) => this.recorded[key] === undefined);
   }
@@ -64,7 +64,7 @@ export class Settings {
   }
 
   #default(key: SettingKey) {
-    // Feature level 3 has a record of its own for this one (keep-default.ts).
+    // Feature level 3 has a separate record for this setting (keep-default.ts).
     if (key === 'keep-unconsumed') return this.#state.rows(keepingTopics).get(NEW_TOPICS) !== null;
     // A new broker group may have joined an upgraded cluster.
     const isNew = this.isFounder && this.#state.rows(catalogueHead).get({}) === null;

@@ -1,4 +1,4 @@
-/** A topic's queues as this broker group shows them: of a fixed topic only those with a span here, and in shown offsets. */
+/** A topic's queues as this broker group shows them, in shown offsets. A fixed topic lists only queues with a span here. */
 import type { QueueOffset } from '../../../base/units.ts';
 import type { FixedPart } from '../../../protocol/requests/fixed-queues.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';

@@ -7,7 +7,7 @@ import {
   exportProgress,
 } from '../../../store/state/features/exports/export-progress.ts';
 
-/** From the first run of an export until `mq-raft export --end`. */
+/** True from the first run of an export until `mq-raft export --end`. */
 export function isExporting(state: DerivedState): boolean {
   return state.rows(exportProgress).get(BEGINNING) !== null;
 }

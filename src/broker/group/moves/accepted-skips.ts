@@ -1,7 +1,7 @@
 /**
- * Some clients do not say under which broker name they know a queue. A conversion or a retirement waits for those that pull,
- * but cannot tell a stopped one from one that pauses with an offset in its memory. So it needs the operator's word for
- * each such consumer group. The broker group that it pulled from records that, as a trait of the reader.
+ * Some clients do not say under which broker name they know a queue. A conversion or a retirement waits while they pull,
+ * but cannot tell a stopped client from a paused one with an offset in memory. So the operator must confirm each such
+ * consumer group. The broker group that it pulled from records the confirmation as a trait of the reader.
  */
 import type { SkipsAcceptRequest } from '../../../protocol/requests/moves.ts';
 import { readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
@@ -18,7 +18,7 @@ function checkGroups(groups: readonly string[]): void {
   for (const group of groups) checkGroupName(group);
 }
 
-/** Runs at the catalogue's leader. A broker group that is silent goes on naming the consumer groups. */
+/** Runs at the catalogue's leader. A silent broker group misses the acceptance, and keeps reporting the consumer groups. */
 export async function tellAcceptance(
   context: GroupContext,
   { groups, retiring, topics }: Omit<SkipsAcceptRequest, 'kind'>,

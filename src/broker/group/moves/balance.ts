@@ -6,13 +6,13 @@ export interface Unit {
   readonly topic: string;
   readonly queueId: number;
   readonly owner: string;
-  /** Messages in the measured time. */
+  /** Messages stored in the measured period. */
   readonly count: number;
 }
 
 /** Idle queues together weigh this share of the measured load, so that they are evened out by number. */
 const IDLE_SHARE = 0.1;
-/** A heavier queue would mostly turn the difference around, and the next plan would move it back. */
+/** A heavier queue would mostly reverse the imbalance, and the next plan would move it back. */
 const GAP_SHARE_MAX = 0.75;
 
 /**
@@ -42,7 +42,7 @@ export function balance(
   const toleratedGap =
     (groups.reduce((all, { load }) => all + load, 0) / groups.length) * MOVES.toleratedShare;
   const owners = new Map<Unit, string>();
-  /** Moves one queue to the lightest group, from the heaviest that has a fitting one. */
+  /** Moves one queue to the lightest group, from the heaviest group that has a suitable queue. */
   const step = (gapMin: number): boolean => {
     const [lightest, ...others] = groups.sort((a, b) => a.load - b.load);
     for (const from of others.reverse()) {
@@ -60,7 +60,7 @@ export function balance(
     }
     return false;
   };
-  // Once begun it goes well below the tolerance, so that noise does not begin the next plan.
+  // Once balancing begins, it goes well below the tolerance, so that noise does not trigger the next plan.
   let gapMin = toleratedGap;
   for (let count = 0; count < MOVES.movesMax && step(gapMin); count++) gapMin = toleratedGap / 4;
   return owners;

@@ -12,7 +12,7 @@ import type { GroupContext } from '../context.ts';
 import { type MoveLog, settling } from './move-log.ts';
 import { pagesOf } from './survey.ts';
 
-/** The topics that are moving for the wish. The moves of a retirement have no actor. */
+/** The topics that are moving because of this request. The moves of a retirement have no actor. */
 export function topicsOf({ state }: GroupContext, { action, topic }: Wish): readonly string[] {
   if (action === 'move') {
     checkTopicName(topic);
@@ -41,7 +41,7 @@ export async function cancelMoves(
     if (plannedMoveOf(state.tables, topic) === null) return reopening(context, topic, staying);
     return moving.has(topic) ? [settling(topic), ...reopening(context, topic, staying)] : [];
   };
-  // A move that has ended meanwhile stays, unless it was the retirement's.
+  // A move that has ended meanwhile is not undone, unless it was part of the retirement.
   for (const page of pagesOf([...new Set([...moving, ...emptied])])) {
     await Promise.all(
       page.map((topic) => locks.withLock(topic, () => log.write(commandsOf(topic)))),

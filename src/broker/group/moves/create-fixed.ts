@@ -24,7 +24,7 @@ export async function ownersOfNew(
 ): Promise<readonly string[]> {
   const request = { kind: 'topicHoldings', topics: [topic], withBacklog: false } as const;
   const survey = await askMembers(context, request);
-  // A copy can still have a fixed topic that was deleted.
+  // A group's copy of the catalogue can still list a fixed topic that was deleted.
   const hasSpread = [...survey.heard.values()].some(
     ({ holdings }) => holdings[0]?.topicId === '' && holdings[0].isUsed,
   );
@@ -50,7 +50,7 @@ export function fixedPlacement(
   return {
     kind: 'placementPut',
     ...openPlacement(topic),
-    // The time tells it from a topic that a restored log has forgotten.
+    // The time distinguishes this topic from one that a restored log has forgotten.
     topicId: `${replica.leadership()?.term}.${state.appliedIndex}.${time.nowMs()}`,
     fixedCount,
     home: ownerOf(0),

@@ -16,7 +16,7 @@ import type { MoveLog } from './move-log.ts';
 import { lastSpansOf } from './plan-move.ts';
 import { askEach, type TopicFacts } from './survey.ts';
 
-/** `advanced`: something changed, and the next round can follow at once. No waits: the topic is where it should be. */
+/** `advanced`: something changed, and the next round can follow at once. An empty list: the topic is where it should be. */
 export type Outcome = 'advanced' | readonly Wait[];
 
 interface Batch {
@@ -80,7 +80,7 @@ function waitsBeforeSeal(
   { topic, placement, held, survey }: TopicFacts,
   { from, to }: Batch,
 ): readonly Wait[] {
-  // Until the first move, a group that still takes the topic for spread could store its messages.
+  // Until the first move, a group that still treats the topic as spread could store its messages.
   const isFirst = placement.spans.every(({ epoch }) => epoch === 0);
   const needed = isFirst ? [...survey.heard.keys()] : [from, to];
   const isSilent = [from, to].some((group) => !survey.heard.has(group));
@@ -118,7 +118,7 @@ async function handOver(
       const now = placementOf(state.tables, facts.topic);
       if (now?.topicId !== named.topicId) return [];
       const last = lastSpansOf(now);
-      // The answer of another group is input: it counts once for each queue.
+      // Another group's answer is external input, so it counts only once for each queue.
       const answered = new Map(handOvers.map((each) => [each.queueId, each]));
       const begun = [...answered.values()].filter(
         ({ queueId, epoch }) => last[queueId]?.epoch === epoch - 1,
@@ -132,12 +132,12 @@ async function handOver(
     const what = `queues of ${facts.topic} to go from ${from} to ${to} (${error.message})`;
     return [{ what, remedy: 'mq-raft check' }];
   }
-  // So that views show the move once it is reported. A group that misses this copies the placement later.
+  // This wait makes views show the move once it is reported. A group that misses it copies the placement later.
   await askEach([from, to], (group) => catalogue.reached(group));
   return 'advanced';
 }
 
-/** Drops expired spans from the front of each queue. Not within the de-duplication window after a move. */
+/** Drops expired spans from the front of each queue, except within the de-duplication window after a move. */
 export async function dropExpired(
   context: GroupContext,
   log: MoveLog,

@@ -112,7 +112,7 @@ function heldCountOf(state: DerivedState, topic: string, ...kinds: readonly Hold
   return sum(kinds.map((kind) => state.holds.count(topic, kind)));
 }
 
-/** Its order depends on this broker group, so it must become fixed before it moves. */
+/** Whether the topic's order depends on this broker group, so that it must become fixed before it moves. */
 function hasOrder(state: DerivedState, topic: string): boolean {
   if (state.topic(liteHomeOf(topic)) !== null) return true;
   return !isFixed(state.layout(topic)) && state.orderedQueueCount(topic) !== null;
@@ -120,7 +120,7 @@ function hasOrder(state: DerivedState, topic: string): boolean {
 
 function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean {
   const { topic } = config;
-  // Its parent topic stands for it.
+  // A lite home is represented by its parent topic.
   if (isLiteHome(topic) || state.topic(topic) === null) return false;
   const layout = state.layout(topic);
   const isClosed = layout?.placement.closed.includes(groupId) === true;
@@ -250,7 +250,7 @@ function unclaimedCountOf(state: DerivedState, topic: string, storedCount: numbe
   return Math.max(0, storedCount - replayedCount);
 }
 
-/** From the store times in the log, so a new leader measures the same. */
+/** Measures by the store times in the log, so a new leader gets the same result. */
 async function loadsOf({ clock, state, time }: GroupContext, signal: AbortSignal) {
   const fromMs = time.nowMs() - MOVES.loadWindowMs;
   const busy: { readonly load: TopicLoad; readonly count: number }[] = [];

@@ -19,7 +19,7 @@ export function unconsumedIn(facts: TopicFacts, brokerGroup: string): readonly W
       remedy: `wait, or give the messages up: ${purge}`,
     }),
   );
-  // One that runs reads a fixed queue from span to span, and is among the above until it has left this broker group.
+  // A running broadcaster reads a fixed queue span by span, and is in `broadcasts` until it has left this broker group.
   const running = new Set(
     (placement.fixedCount > 0 ? holdings : [])
       .flatMap(({ broadcasters = [] }) => broadcasters)
@@ -35,7 +35,7 @@ export function unconsumedIn(facts: TopicFacts, brokerGroup: string): readonly W
   return [...backlog, ...broadcasts, ...absent];
 }
 
-/** A gRPC pull names a queue by its id alone, so a running program would take its offset here for one of the fixed queue. */
+/** A gRPC pull names a queue by its id alone, so a running program would mistake its offset here for one of the fixed queue. */
 export function grpcPullersIn({ held, topic }: TopicFacts, brokerGroup: string): readonly Wait[] {
   const { grpcPullers = [], isUsed = false, knownGrpcPullers = [] } = held.get(brokerGroup) ?? {};
   return [...new Set(isUsed ? [...grpcPullers, ...knownGrpcPullers] : [])].map((group) => ({
@@ -62,7 +62,7 @@ function backlogIn(
   for (const { consumers } of held.values()) {
     for (const { group } of consumers) lags.set(group, here.storedCount);
   }
-  // A broker group that it no longer pulls from does not learn that it broadcasts now.
+  // A broker group does not learn that a consumer group now broadcasts, if that group no longer pulls from it.
   for (const { group, isRunning } of pulled.flatMap(({ broadcasters = [] }) => broadcasters)) {
     if (isRunning && lags.has(group)) lags.set(group, 0);
   }
@@ -139,7 +139,7 @@ export function counted(count: number, noun: string): string {
   return `${count} ${noun.endsWith('y') ? `${noun.slice(0, -1)}ies` : `${noun}s`}`;
 }
 
-/** For a shell. The bar is the only special character that a name can have. */
+/** Quotes a name for a shell. The bar is the only special character that a name can have. */
 export function word(name: string): string {
   return name.includes('|') ? `'${name}'` : name;
 }

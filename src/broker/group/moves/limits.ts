@@ -1,16 +1,16 @@
 /** Bounds and times of moves, rebalances and retirements. */
 export const MOVES = {
-  /** One call to another broker group. It spans an election. */
+  /** Timeout of one call to another broker group; long enough for an election. */
   callMs: 3_000,
-  /** Reading the load or the topics of a whole broker group. */
+  /** Timeout for reading the load or the topics of a whole broker group. */
   scanMs: 15_000,
-  /** Between two rounds while a topic moves. A sealed queue waits this long after a failed step. */
+  /** Pause between two rounds while a topic moves. A sealed queue waits this long after a failed step. */
   pauseMs: 250,
-  /** Between two looks at a leaving broker group, at least. */
+  /** Minimum pause between two checks of a leaving broker group. */
   retirePauseMs: 1_000,
   /** A round that only waits takes at most this share of the time. */
   busyShareMax: 0.25,
-  /** This often, one page of the fixed topics is searched for expired spans. */
+  /** How often one page of the fixed topics is searched for expired spans. */
   sweepPeriodMs: 10_000,
   topicsPerPageMax: 32,
   /** Keeps a placement within one log entry. Expired spans do not count. */

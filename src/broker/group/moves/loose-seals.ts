@@ -1,6 +1,6 @@
 /**
- * Tells the catalogue of the queues that this broker group has sealed, until the placement has their next span. No plan
- * need explain a seal: it may have arrived after its move was cancelled, or the catalogue may have been restored.
+ * Tells the catalogue of the queues that this broker group has sealed, until the placement has their next span. A seal
+ * may have no plan: it may have arrived after its move was cancelled, or the catalogue may have been restored.
  */
 import type { Sealed } from '../../../protocol/requests/moves.ts';
 import { placements } from '../../../store/state/features/placement/placements.ts';
@@ -13,7 +13,7 @@ import { pagesOf } from './survey.ts';
 export class LooseSeals implements LeaderTask {
   readonly #context: GroupContext;
   readonly #rounds: Rounds;
-  /** The topics that may have one; null: all, under a new leader. */
+  /** The topics that may have a loose seal; null means all, as under a new leader. */
   #topics: Set<string> | null = null;
 
   constructor(context: GroupContext) {

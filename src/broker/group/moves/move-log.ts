@@ -27,7 +27,7 @@ export interface Note {
 }
 
 /**
- * Bound to the leadership and to the histories of the broker groups at the time when it was made. A group that was restored
+ * An instance is bound to the leadership and to the broker groups' histories at its creation. A group that was restored
  * since may have lost what it answered, so no step may rest on an earlier answer.
  */
 export class MoveLog {
@@ -56,7 +56,7 @@ export class MoveLog {
     return { kind: 'admin', deed: { kind: 'note' }, line };
   }
 
-  /** In one entry. @throws BrokerError busy */
+  /** Writes the commands in one entry. @throws BrokerError busy */
   async write(commands: readonly Command[]): Promise<void> {
     if (commands.length === 0) return;
     if (historyCountOf(this.#context) !== this.#historyCount) {

@@ -17,7 +17,7 @@ import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 export class Mover {
   readonly rounds: Rounds;
   readonly #context: GroupContext;
-  /** By topic, as of the last round. */
+  /** What each topic waits for, as of the last round. */
   #waits = new Map<string, readonly Wait[]>();
   #sweep = { fromTopicNumber: 0, dueAtMs: 0 };
 
@@ -30,7 +30,7 @@ export class Mover {
     return this.#waits.get(topic) ?? [];
   }
 
-  /** Begins a move without a target, which hands over what is sealed. Not if only the caller's copy is behind. */
+  /** Begins a move without a target, which hands over sealed queues. Does nothing if only the caller's copy is behind. */
   async finish(all: readonly Sealed[]): Promise<void> {
     const { locks, state } = this.#context;
     const log = new MoveLog(this.#context);
@@ -59,7 +59,7 @@ export class Mover {
     const hasQueues = (topic: string): boolean => isFixed(state.layout(topic));
     const waits = new Map<string, readonly Wait[]>();
     let hasAdvanced = false;
-    // Fixed topics first: a sealed queue may be waiting.
+    // Fixed topics come first: a sealed queue may be waiting.
     for (const page of [
       ...pagesOf(moving.filter(hasQueues)),
       ...pagesOf(moving.filter((topic) => !hasQueues(topic))),

@@ -128,7 +128,7 @@ export class Moves {
     };
   }
 
-  /** @param plan that of a rebalance has no facts */
+  /** @param plan has no `facts` if it is a rebalance */
   async #warningsOf(plan: { readonly moves: readonly Move[]; readonly facts?: TopicFacts }) {
     if (plan.facts !== undefined) return conversionWarnings(plan.facts, plan.moves);
     const conversions = plan.moves.filter(({ becomesFixed }) => becomesFixed);
@@ -204,7 +204,7 @@ export class Moves {
     return moves;
   }
 
-  /** Also for a move that is under way, which waits for a consumer group that has begun to pull meanwhile. */
+  /** Also applies to a move under way, which may be waiting for a consumer group that has begun to pull meanwhile. */
   async #accept(request: MoveBeginRequest, signal: AbortSignal): Promise<void> {
     const { acceptsSkips: groups, action, brokerGroup: retiring, topic } = request;
     if (groups === undefined) return;

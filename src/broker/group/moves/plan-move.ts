@@ -15,7 +15,7 @@ export interface Aim {
   readonly fixing: 'always' | 'ifNeeded' | 'ifOrdered';
 }
 
-/** By queue id. */
+/** The last span of each queue, by queue id. */
 export function lastSpansOf({ spans }: TopicPlacement): readonly Span[] {
   return spans.filter(({ queueId }, at) => spans[at + 1]?.queueId !== queueId);
 }
@@ -86,7 +86,7 @@ function becomesFixed(facts: TopicFacts, { to, fixing }: Aim): boolean {
   // A classic producer with a queue selector keeps its order only while one broker group has all queues.
   const used = [...facts.held].filter(([, { isUsed }]) => isUsed).map(([group]) => group);
   const isSole = used.length === 1 && used.join() === facts.open.join();
-  // With several, its keys change their broker group. That matters to a consumer that reads in order.
+  // With several broker groups, a move changes the group of a key. That matters to a consumer that reads in order.
   const isOrderly = [...facts.held.values()].some(({ hasOrderlyReader }) => hasOrderlyReader);
   const isChanged = to.toSorted().join() !== facts.open.join();
   return fixing === 'ifNeeded' && (isSole || isOrderly) && isChanged && obstacleOf(facts) === null;

@@ -12,7 +12,7 @@ export interface Reader {
   readonly group: string;
   readonly isOrderly: boolean;
   readonly isKnownGrpcPuller: boolean;
-  /** These three are looked up only with the backlog. */
+  /** This field and the next two are filled only if the backlog is requested. */
   readonly isGrpcPuller: boolean;
   readonly isBroadcasting: boolean;
   readonly broadcasters: NonNullable<Holding['broadcasters']>;
@@ -81,7 +81,7 @@ function mayPull(
   return clients.leadingMs < PULL_LIMITS.silenceMsMax || subscribers.hasPulled(group, topic, trait);
 }
 
-/** Broadcasting members keep their own offsets, so only their pulls tell, and a new leader has seen none. */
+/** Broadcasting members keep their own offsets, so only their pulls show their progress, and a new leader has seen none. */
 function broadcastingOf(
   { clients, state, subscribers }: GroupContext,
   groups: readonly string[],

@@ -1,8 +1,8 @@
 /**
  * Empties the broker groups that are leaving, and retires each when nothing is left in it. Runs in the catalogue's leader.
  *
- * Invariant: a group gets its successor only after two looks in a row have found nothing, each begun with every group's copy of
- * the catalogue up to date. The second sees what was under way during the first.
+ * Invariant: a group gets its successor only after two checks in a row have found nothing, each begun with every group's
+ * copy of the catalogue up to date. The second check sees what was under way during the first.
  */
 
 import { worded } from '../../../protocol/failures/reasons.ts';
@@ -38,7 +38,7 @@ import {
 } from './survey.ts';
 
 export interface Look {
-  /** At most `movesMax` and `waitsMax`. */
+  /** `moves` has at most `movesMax` items, and `waits` at most `waitsMax`. */
   readonly moves: readonly Move[];
   /** Topics whose moves are not in `moves`. */
   readonly unlistedCount: number;
@@ -63,7 +63,7 @@ type OnMoves = (facts: TopicFacts, moves: readonly Move[]) => Promise<void>;
 /** The moves of a page begin together. One by one, each would cost a round with every broker group. */
 interface Starter {
   readonly page: <T>(act: () => Promise<T>) => Promise<T>;
-  /** Within `page`. */
+  /** Must be called within `page`. */
   readonly begin: OnMoves;
 }
 
@@ -75,11 +75,11 @@ interface LookOptions {
 
 export class Retirer {
   readonly rounds: Rounds;
-  /** A look is void if a retirement was cancelled meanwhile: the group may have taken a queue before it left again. */
+  /** A look is void if a retirement was cancelled meanwhile: the group may have taken a queue before it began to leave again. */
   cancelCount = 0;
   readonly #context: GroupContext;
   readonly #mover: Mover;
-  /** By broker group, as of the last round. */
+  /** What each broker group waits for, as of the last round. */
   #waits = new Map<string, readonly Wait[]>();
   #begunCount = 0;
 
@@ -93,7 +93,7 @@ export class Retirer {
     return this.#waits.get(brokerGroup) ?? [];
   }
 
-  /** What has to move, and what is left after that. It writes only through `starter`; without that, it is a plan. */
+  /** Finds what has to move, and what is left after that. Writes only through `starter`; without one, it only plans. */
   async look(leaving: string, { allowsDuplicates, starter, signal }: LookOptions): Promise<Look> {
     const context = this.#context;
     const { brokerGroups: groups, catalogue } = context;
@@ -199,7 +199,7 @@ export class Retirer {
       staying.includes(orderHome) &&
       orderHome !== leaving
     ) {
-      // Its ordered messages stay where they are.
+      // The topic's ordered messages stay where they are.
       const openIn = [...new Set([...rest, orderHome])].sort();
       return [
         { topic: facts.topic, from: facts.open, to: openIn, queueIds: [], becomesFixed: false },
@@ -219,7 +219,7 @@ export class Retirer {
     const waits = [...silences];
     const { knownNamelessPullers = [], namelessPullers = [] } = heard.get(leaving) ?? {};
     const warnings = knownNamelessPullers.map((group) => namelessWarning(group, leaving));
-    // The name of a home goes to its successor, which could not tell their offsets from those of its own queues.
+    // A home's name passes to its successor, which could not tell these consumers' offsets from those of its own queues.
     for (const group of new Set(isHome ? [...namelessPullers, ...knownNamelessPullers] : [])) {
       waits.push({
         what: `the consumers of ${group}, whose client does not send the broker name, to stop pulling from ${leaving}`,
@@ -261,7 +261,7 @@ export class Retirer {
     return Math.max(MOVES.retirePauseMs, spentMs / MOVES.busyShareMax - spentMs);
   }
 
-  /** @returns what it waits for; null once the counts and losses are safe */
+  /** @returns what the retirement waits for; null once the counts and losses are safe */
   async #takeAccount(brokerGroup: string): Promise<Wait | null> {
     try {
       await inheritAccount(this.#context, brokerGroup, MOVES.scanMs);

@@ -7,7 +7,7 @@ import type { LeaderTask } from '../context.ts';
 import { MOVES } from './limits.ts';
 
 export class Rounds extends PeriodicTask implements LeaderTask {
-  /** @param round resolves to the pause before the next one */
+  /** @param round resolves to the pause before the next round */
   constructor(clock: Clock, round: () => Promise<number>) {
     super(clock, async () => {
       try {

@@ -35,7 +35,7 @@ export class SpreadSteps {
     if (makesFixed) return this.#fix(facts);
     const orderHome = orderHomeOf(facts);
     if (orderHome === undefined || openIn.includes(orderHome)) return this.#openOnly(facts, openIn);
-    // Its first ordered message came after the plan, and closing a group does not move those.
+    // The topic's first ordered message came after the plan, and closing a group does not move ordered messages.
     const queues = Array.from({ length: queueCountOf(facts) }, (_, queueId) => {
       return { queueId, epoch: 0, to: openIn[queueId % openIn.length] ?? orderHome };
     });
@@ -51,7 +51,7 @@ export class SpreadSteps {
 
   /**
    * The targets are open before another group closes, so a send always finds a group that stores it.
-   * @param home of a conversion, which has to know of it by then (pull/conversion-gate.ts)
+   * @param home the home of a conversion, which must know of the conversion by then (pull/conversion-gate.ts)
    */
   async #openOnly(facts: TopicFacts, targets: readonly string[], home = ''): Promise<Outcome> {
     const { topic, placement, held, open, survey } = facts;
@@ -85,7 +85,10 @@ export class SpreadSteps {
     return this.#close(facts, [...placement.closed, ...closing]);
   }
 
-  /** The targets learn the consumer groups, or they would count no lag for stopped ones. Every group learns that they are open. */
+  /**
+   * The targets learn the consumer groups, or they would count no lag for stopped ones. All groups learn that the targets
+   * are open.
+   */
   async #prepare(
     { topic, held }: TopicFacts,
     targets: readonly string[],
@@ -175,7 +178,7 @@ export class SpreadSteps {
     return [{ what: `${facts.topic}, which cannot become fixed: ${obstacle}`, remedy }];
   }
 
-  /** Those that the others ask about retries. */
+  /** The recently closed broker groups, which the others ask about retries. */
   #stopped({ stopped }: TopicPlacement, stopping: readonly string[]): TopicPlacement['stopped'] {
     const atMs = this.#context.time.nowMs();
     const recent = stopped.filter(
@@ -184,7 +187,7 @@ export class SpreadSteps {
     return [...recent, ...stopping.map((brokerGroup) => ({ brokerGroup, atMs }))];
   }
 
-  /** Only if the plan and the placement are still those that the step was decided on. */
+  /** Writes only if the plan and the placement have not changed since the step was decided. */
   async #write(facts: TopicFacts, command: Command, holds = () => true): Promise<Outcome> {
     const { state } = this.#context;
     const { topic } = facts;

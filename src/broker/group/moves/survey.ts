@@ -1,4 +1,4 @@
-/** Asks all broker groups about some topics, and puts their answers beside the catalogue's word. */
+/** Asks all broker groups about some topics, and combines their answers with the catalogue's data. */
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import type { Holding, Holdings, Wait } from '../../../protocol/requests/moves.ts';
@@ -20,25 +20,25 @@ export type Survey = Answers<Holdings>;
 
 export interface TopicFacts {
   readonly topic: string;
-  /** 0 while the catalogue's group lacks the topic. Tells it from a later one with the same name. */
+  /** Distinguishes the topic from a later one with the same name; 0 while the catalogue's group lacks the topic. */
   readonly topicNumber: number;
-  /** false: a client created it, and the catalogue has not taken it in. */
+  /** false if a client created the topic, and the catalogue has not listed it yet. */
   readonly isListed: boolean;
   readonly placement: TopicPlacement;
-  /** By broker group; only those that have the topic. */
+  /** The holding of each broker group that has the topic. */
   readonly held: ReadonlyMap<string, Holding>;
-  /** The broker groups that take its messages, if it is spread. */
+  /** The broker groups that accept the topic's messages, if it is spread. */
   readonly open: readonly string[];
   readonly survey: Survey;
 }
 
-/** Those that have not retired, sorted. */
+/** The broker groups that have not retired, sorted. */
 export function membersOf({ state }: GroupContext): readonly string[] {
   const rows = [...state.rows(brokerGroups).rows()];
   return rows.flatMap(({ brokerGroup, heir }) => (heir === '' ? [brokerGroup] : [])).sort();
 }
 
-/** Those that are not leaving, sorted. The catalogue's own group is always one. */
+/** The broker groups that are not leaving, sorted. The catalogue's own group is always among them. */
 export function stayingOf(context: GroupContext): readonly string[] {
   const rows = context.state.rows(brokerGroups);
   return membersOf(context).filter((brokerGroup) => !rows.get({ brokerGroup })?.isLeaving);
@@ -79,7 +79,7 @@ export async function factsOf(
   withBacklog: boolean,
 ): Promise<readonly TopicFacts[]> {
   const { state } = context;
-  // Read first: what the groups say is then at least as new as the placement.
+  // The catalogue is read first, so that the groups' answers are at least as new as the placement.
   const known = topics.map((topic) => ({
     topic,
     topicNumber: state.topicNumber(topic),
@@ -113,7 +113,7 @@ export function orderHomeOf({ held }: TopicFacts): string | undefined {
   )?.[0];
 }
 
-/** The least loaded first. Leaves out the broker groups that are leaving, silent or in trouble. */
+/** The broker groups, least loaded first, without those that are leaving, silent or in trouble. */
 export function fitGroups(context: GroupContext, { heard }: Survey): readonly string[] {
   const loadOf = (group: string): number => heard.get(group)?.perMinute ?? 0;
   const fit = stayingOf(context).filter((group) => heard.get(group)?.trouble === '');

@@ -23,13 +23,13 @@ type Context = Pick<
 >;
 type OfTopic = Readonly<Record<'topic' | 'topicId', string>>;
 
-/** These leave room to count on. */
+/** These bounds leave room for epochs and offsets to grow. */
 const EPOCH_MAX = 2 ** 31;
 const FIRST_MAX = 2 ** 52;
 /** The name is stored with the span, and quoted in refusals. */
 const BROKER_GROUP_NAME = /^[!#-~]{1,128}$/;
 
-/** @param onSealed is told the topic, also if the seal's answer reaches nobody */
+/** @param onSealed is called with the topic, even if the seal's answer reaches nobody */
 export function handOverHandlers(
   context: Context,
   onSealed: (topic: string) => void,
@@ -56,7 +56,7 @@ async function seal(context: Context, request: QueueSealRequest): Promise<readon
     if (span !== undefined && (span.localEnd === OPEN || span.to === to)) return span;
     throw cannot('hand over', topic, queueId, epoch);
   };
-  // All or none: a queue that is sealed takes no message until its move goes on.
+  // All queues are sealed or none: a sealed queue takes no message until its move continues.
   const before = checkedLayout(context, request, queues, to);
   const spans = queues.map((queue) => spanOf(before, queue));
   if (spans.some(({ localEnd }) => localEnd === OPEN)) {
@@ -109,7 +109,7 @@ function isAdopted({ own }: QueueLayout, { epoch, first }: HandOver): boolean {
   return own.some((span) => span.epoch === epoch && span.first === first);
 }
 
-/** Nothing that this broker group knows contradicts the hand-over. */
+/** Whether the hand-over agrees with everything that this broker group knows. */
 function mayAdopt(queue: QueueLayout, { epoch, first }: HandOver, groupId: string): boolean {
   if (epoch === 0 || epoch > EPOCH_MAX || first > FIRST_MAX || queue.open !== null) return false;
   return epoch > queue.epoch || (epoch === queue.epoch && queue.owner === groupId);

@@ -56,7 +56,7 @@ export class AckMessage {
     return outcomes;
   }
 
-  /** The messages that are not locked go on together. Each of the others waits for its own lock. */
+  /** Unlocked messages are decided together. Each of the others waits for its own lock. */
   async #decide(request: AckRequest): Promise<Answer> {
     const { locks, replica } = this.#context;
     const answer: Answer = { outcomes: request.handles.map(() => 'invalidHandle'), isRead: false };
@@ -85,7 +85,7 @@ export class AckMessage {
     return answer;
   }
 
-  /** @param locked of one consumer group and topic; their locks are released */
+  /** @param locked handles of one consumer group and topic; their locks are released */
   async #settle(locked: readonly Locked[], answer: Answer): Promise<void> {
     const { replica, counters, wake } = this.#context;
     const { group, topic } = locked[0]!.handle; // never empty

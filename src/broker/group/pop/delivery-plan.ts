@@ -32,14 +32,14 @@ export interface QueueView {
   nextOffset: QueueOffset;
   /** One past the last message. */
   readonly end: QueueOffset;
-  /** From here on, ordered messages wait for earlier spans in other broker groups (spans/order-gate.ts). */
+  /** From this offset on, ordered messages wait for earlier spans in other broker groups (spans/order-gate.ts). */
   readonly orderedEnd: number;
   /** Expired deliveries with attempts left, ascending; shrinks as polls take them. */
   due: InFlight[];
   /** Unacknowledged deliveries that are not in `due`; grows as polls take messages. */
   busyCount: number;
   readonly order: TurnOrder;
-  /** Messages may wait for their message group. */
+  /** Whether messages may be waiting for their message group. */
   hasWaiting: boolean;
 }
 
@@ -48,9 +48,9 @@ export function mayDeliver({ due, nextOffset, end, hasWaiting }: QueueView): boo
 }
 
 export interface QueueSurvey {
-  /** Without the queues that have nothing to deliver. */
+  /** Omits the queues that have nothing to deliver. */
   readonly views: readonly QueueView[];
-  /** Expired, and out of attempts: dead letters. */
+  /** Expired deliveries without attempts left; they become dead letters. */
   readonly exhausted: readonly { readonly queueId: number; readonly inFlight: InFlight }[];
   /** When the next delivery expires; null: none is in flight. */
   readonly nextExpiryMs: number | null;
@@ -61,9 +61,9 @@ export interface PickedMessage {
   readonly queueOffset: QueueOffset;
   readonly unit: QueueUnit;
   readonly attempt: number;
-  /** It was delivered before. */
+  /** The message was delivered before. */
   readonly isAgain: boolean;
-  /** It was at the queue's next offset, and has not waited for its message group. */
+  /** The message was at the queue's next offset, and has not waited for its message group. */
   readonly isNew?: true;
 }
 
@@ -71,7 +71,7 @@ export interface DeliveryPlan {
   readonly picks: readonly PickedMessage[];
   /** The new next offset of each queue that delivers messages or skips filtered ones. Empty if there is nothing to do. */
   readonly nextOffsets: ReadonlyMap<number, QueueOffset>;
-  /** How far each of these queues advances, if at all. */
+  /** How far each queue in `nextOffsets` advances, if at all. */
   readonly passedCounts: ReadonlyMap<number, number>;
   /** For each queue, the message groups whose waiting messages change. */
   readonly waiting: ReadonlyMap<number, readonly WaitingMessages[]>;
@@ -110,7 +110,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     due.sort((a, b) => a.queueOffset - b.queueOffset);
     const nextMs = progress.deliveries.nextDueAfter(nowMs);
     if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? Infinity, nextMs);
-    // Retention may have passed what the group never read.
+    // Retention may have removed messages that the group never read.
     const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
     const hasWaiting = progress.order.waitingCount > 0;
     if (due.length === 0 && nextOffset >= range.next && !hasWaiting) continue;
@@ -184,7 +184,7 @@ function isOrdered({ orderKey }: QueueUnit, isInQueueOrder: boolean): boolean {
   return isInQueueOrder || orderKey !== NO_ORDER;
 }
 
-/** Highest priority first. Usually no queue has one. */
+/** Orders the queues by priority, highest first. Usually no queue has a priority. */
 function byPriority(
   views: readonly QueueView[],
   priorityQueues: readonly PriorityQueue[],
@@ -412,7 +412,7 @@ class Planner {
   }
 }
 
-/** The first in rotation order among equally old ones: a Map keeps the order of insertion. */
+/** Of equally old heads, picks the first in rotation order: a Map keeps the order of insertion. */
 function oldest(heads: ReadonlyMap<QueueView, QueueUnit>): QueueView | null {
   let found: QueueView | null = null;
   let foundMs = Infinity;

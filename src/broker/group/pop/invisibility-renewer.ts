@@ -74,7 +74,7 @@ export class InvisibilityRenewer implements LeaderTask {
     const renewals: ChangeInvisibleCommand[] = [];
     const triedIds = new Set<string>();
     let deadLetters = 0;
-    // One scan ahead, so that the fronts of a delivery are known when it falls due.
+    // Looks one scan ahead, so that the fronts of a delivery are known when it falls due.
     const untilMs = nowMs + AUTO_RENEW.renewBelowMs + AUTO_RENEW.scanPeriodMs;
     for (const message of this.#messagesDue(nowMs, untilMs)) {
       const { group, topic, inFlight } = message;
@@ -134,7 +134,7 @@ export class InvisibilityRenewer implements LeaderTask {
     });
   }
 
-  /** null if the message must stay for a member that may want it. */
+  /** @returns null if the message must stay, because a member's filter may match it */
   #ifUnwanted({ group, topic, inFlight }: InFlightMessage, nowMs: number): MoveConditions | null {
     if (nowMs - inFlight.invisibleUntilMs < SUBSCRIPTIONS.absenceMsMax) return null;
     const { subscriptions } = this.#context;
@@ -164,7 +164,10 @@ export class InvisibilityRenewer implements LeaderTask {
     );
   }
 
-  /** A failover may have lost its acknowledgement, which the client will not repeat. A delivery id begins with its term. */
+  /**
+   * A failover may have lost the delivery's acknowledgement, which the client will not repeat. A delivery id begins with
+   * its term.
+   */
   #isOfLostSite({ deliveryId }: InFlight): boolean {
     const { incarnation } = this.#context.state.forks;
     return incarnation > 0 && Number.parseInt(deliveryId, 36) < firstTermOf(incarnation);

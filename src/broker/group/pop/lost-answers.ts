@@ -26,7 +26,7 @@ import { readerOf } from './poll.ts';
 /** The deliveries of one poll. */
 interface Attempt {
   readonly deliveries: readonly DeliveryName[];
-  /** How often the client has asked for them again. */
+  /** How often the client has asked for the deliveries again. */
   readonly askCount: number;
 }
 
@@ -53,13 +53,13 @@ export class LostAnswers {
     known?.byName.set(nameOf(request), { deliveries, askCount: 0 });
   }
 
-  /** @returns null when the client names an attempt for the first time, or nothing is left of it */
+  /** @returns null if the client names the attempt for the first time, or none of its deliveries is left */
   find(request: ReceiveRequest, topic: TopicConfig): Attempt | null {
     if (request.attemptId === '') return null;
     return this.#attemptsOf(request, topic).byName.get(nameOf(request)) ?? null;
   }
 
-  /** Empty when nothing is left: then the attempt is forgotten, and the client may poll. */
+  /** Returns no messages if none is left: then the attempt is forgotten, and the client may poll. */
   async repeat(
     request: ReceiveRequest,
     matcher: Matcher,
@@ -188,7 +188,7 @@ function laneOf({ group, topic }: ReceiveRequest): string {
   return `${group} ${topic}`;
 }
 
-/** Equal for all polls that the client regards as one attempt. */
+/** A name that is equal for all polls that the client regards as one attempt. */
 export function nameOf({
   clientId,
   attemptId,

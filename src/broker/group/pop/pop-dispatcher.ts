@@ -120,7 +120,7 @@ export class PopDispatcher {
     for (const { isGone, request } of this.#polls) if (!isGone) yield request.clientId;
   }
 
-  /** There may be something to deliver. */
+  /** Called when there may be something to deliver. */
   wake(): void {
     this.#dirty = true;
     // Failures become the answers of the polls; a rejection is a bug and ends the process.
@@ -160,7 +160,7 @@ export class PopDispatcher {
       await this.#scan.read(decision.unread);
       decision = this.#decide();
     }
-    // No await since the survey, so its redeliveries can still be locked.
+    // There was no await since the survey, so its redeliveries can still be locked.
     const { term, planned, unread } = decision;
     // The remaining polls get another turn.
     if (planned.length > 0 || unread.length > 0) this.#dirty = true;
@@ -271,10 +271,10 @@ export class PopDispatcher {
     }
     // The next turn plans for the other polls, from the same queue on.
     this.#startQueue -= all.length - planned.length;
-    // Later plans build on the offsets of earlier ones, so if one is dropped, all are made again.
+    // Later plans build on the offsets of earlier ones, so if one plan is dropped, all are made again.
     const isDropped = planned.some(({ poll }) => poll.isGone || this.#isPaused(poll));
     if (isDropped || this.#hasGateClosed(planned)) return;
-    // A redelivery names the next offset too. Behind a reset it would undo that, and skip what the reset gave back.
+    // A redelivery also names the next offset. Applied after a reset, it would undo the reset and skip those messages.
     const resetting = resetKey(this.#options.group, this.#options.topic);
     if (locks.isLocked(resetting)) return (await locks.lock(resetting))();
     if (wasRewound(replica.state, this.#options, planned)) return;
@@ -321,7 +321,7 @@ export class PopDispatcher {
     return messages;
   }
 
-  /** @returns false when they do not fit in one answer: the poll needs a smaller plan */
+  /** @returns false if the messages do not fit in one answer: the poll needs a smaller plan */
   async #expand(each: PlannedPoll): Promise<boolean> {
     const { messages, plan, poll } = each;
     const stored = messages.map(({ message }) => message);

@@ -45,7 +45,7 @@ export class ReceiveMessage {
   readonly pollers: RecentPollers;
   readonly #context: GroupContext;
   readonly #options: ReceiveMessageOptions;
-  /** By topic, then consumer group. */
+  /** Dispatchers by topic, then by consumer group. */
   readonly #dispatchers = new Map<string, Map<string, PopDispatcher>>();
   readonly #lostAnswers: LostAnswers;
   readonly #orderGate: OrderGate;
@@ -94,11 +94,11 @@ export class ReceiveMessage {
     subscriptions.polled(request, matcher.condition);
     for (;;) {
       const attempt = this.#lostAnswers.find(request, topic);
-      // No await in between: an answer that is being given now finds this poll in the dispatcher.
+      // There is no await in between, so an answer that is being given now finds this poll in the dispatcher.
       if (attempt === null) {
         const polling = this.#poll(request, matcher, context, false);
         const messages = await polling.finally(this.pollers.begin(request));
-        // Refused only after its wait: some clients poll again 20 ms after an error.
+        // The poll is refused only after its wait: some clients poll again 20 ms after an error.
         if (messages.length === 0) metadata.requireNotPaused(request.group);
         return messages;
       }
@@ -107,7 +107,7 @@ export class ReceiveMessage {
     }
   }
 
-  /** A lite consumer names the topic itself, and must not get its messages. Its settings or its next heartbeat tell. */
+  /** A lite consumer names the topic itself, and must not get its messages. Its settings or next heartbeat will identify it. */
   async #nothingYet(asked: ReceiveRequest, call: ReceiveContext): Promise<readonly []> {
     const { clock } = this.#context;
     const waitMs = Math.min(asked.waitMs, call.remainingMs - LIMITS.answerMarginMs);
@@ -229,7 +229,7 @@ export class ReceiveMessage {
     if (dispatchers?.size === 0) this.#dispatchers.delete(topic);
   }
 
-  /** Unique across all consumer groups and terms: one leader per term, one counter per leader. */
+  /** Ids are unique across all consumer groups and terms: one leader per term, one counter per leader. */
   #nextDeliveryId(term: Term): string {
     this.#deliveryCount++;
     return `${term.toString(36)}.${this.#deliveryCount.toString(36)}${this.#issuerSuffix}`;

@@ -4,7 +4,7 @@
  * meet it again.
  *
  * A consumer that handles an answer sequentially, and continues only after success, may get several messages of a
- * message group in one answer. Never in two, since answers are handled concurrently.
+ * message group in one answer. It never gets them in two answers, since answers are handled concurrently.
  */
 import { advance, type QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
@@ -24,7 +24,7 @@ export class TurnOrder {
   readonly #before: QueueOrderView;
   /** Whether the message is in flight and has not expired. */
   readonly #isInvisible: (queueOffset: QueueOffset) => boolean;
-  /** By order key. */
+  /** Waiting messages by order key. */
   readonly #waiting = new Map<number, WaitingMessages>();
   readonly #takenBy = new Map<number, Taker>();
 
@@ -57,7 +57,7 @@ export class TurnOrder {
     }
   }
 
-  /** A consumer may want thousands of message groups, and thousands of unwanted ones may be waiting. */
+  /** A consumer may subscribe to thousands of message groups, and thousands of others may be waiting. */
   #waitingAmong(only: ReadonlySet<number>): readonly WaitingMessages[] {
     const isFewer = only.size <= this.#before.ready.length + this.#waiting.size;
     const candidates = isFewer

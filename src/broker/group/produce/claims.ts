@@ -4,7 +4,7 @@ import type { Attempt } from './pending-send.ts';
 
 export type Claim = Pick<Attempt, 'idHash' | 'idKey' | 'who' | 'settled'>;
 
-/** By topic and id, then by sender. */
+/** Claims by topic and id, then by sender. */
 type SharedHash = Map<string, Map<string, Claim>>;
 
 export class Claims {

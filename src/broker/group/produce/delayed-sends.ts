@@ -17,7 +17,7 @@ export interface DelayedSendsOptions {
   readonly limits: DelayLimits;
   readonly transactions: TransactionSettings;
   readonly storeHost: string;
-  /** null: the producer has left the queue to the broker. */
+  /** null if the producer left the choice of the queue to the broker. */
   readonly chosenQueueId: number | null;
 }
 
@@ -46,7 +46,7 @@ interface Wait {
   readonly dueMs: number;
 }
 
-/** null: the message is not held. */
+/** @returns null if the message is not held */
 function waitOf(
   message: OutgoingMessage,
   { nowMs, limits, transactions }: DelayedSendsOptions,

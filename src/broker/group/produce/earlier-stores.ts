@@ -3,7 +3,7 @@
  * stopped storing the topic, the leader asks those groups before it stores. It sends the ids first, and a
  * whole message only where one is known.
  *
- * Classic sends of all topics share their calls to the leader, so they do not wait long for a closed group: if it is silent,
+ * Classic sends of all topics share their calls to the leader, so they do not wait long for a closed group: if that is silent,
  * a retry is stored again.
  *
  * A former owner has sealed its span before the queue was adopted, so its answer is final. Sends of one queue leave
@@ -29,11 +29,11 @@ export type EarlierStoresOptions = Pick<GroupContext, 'state' | 'time' | 'broker
 /** The broker groups to ask. */
 interface Sources {
   readonly required: readonly string[];
-  /** A send goes on without their answer. */
+  /** Groups whose answer a send can do without. */
   readonly optional: readonly string[];
 }
 
-/** About the sends of one turn that have the same topic and the same groups to ask. */
+/** One query about the sends of one turn that have the same topic and the same groups to ask. */
 interface Question {
   readonly topic: string;
   readonly topicId: string;
@@ -43,7 +43,7 @@ interface Question {
   readonly answered: Promise<void>;
 }
 
-/** The last sends of a queue that wait. */
+/** The last waiting sends of a queue. */
 interface Tail {
   readonly question: Question;
   readonly wait: Promise<void>;
@@ -158,7 +158,7 @@ export class EarlierStores {
     return question;
   }
 
-  /** Ends, because each broker group is asked once. */
+  /** The recursion ends, because each broker group is asked once. */
   async #askAll(question: Question, sources: readonly string[], asked: Set<string>): Promise<void> {
     const askOne = async (brokerGroup: string): Promise<void> => {
       if (asked.has(brokerGroup)) return;
@@ -178,7 +178,7 @@ export class EarlierStores {
     }
   }
 
-  /** @returns the broker groups that owned the queues before that one */
+  /** @returns the broker groups that owned the queues before `brokerGroup` */
   async #askAbout(
     question: Question,
     brokerGroup: string,

@@ -71,7 +71,7 @@ export function isOfOtherSend(first: MessagePlace | null): boolean {
   return first?.firstBornTimestampMs !== undefined;
 }
 
-/** Equal for the copies that one classic send has stored. */
+/** A key that is equal for all copies that one classic send has stored. */
 export function sendOf({ entryGroup, firstBornHost, firstBornTimestampMs }: MessagePlace): string {
   return `${entryGroup} ${firstBornHost} ${firstBornTimestampMs}`;
 }
@@ -81,7 +81,7 @@ function isInQueue(state: DerivedState, topic: string, place: MessagePlace): boo
   return state.queueUnit(topic, queueId, queueOffset)?.physicalOffset === physicalOffset;
 }
 
-/** Whether it is the copy of a held message that is on its way to the owner of its queue, or has arrived there. */
+/** Whether the place is that of a held message on its way to the owner of its queue, or of one that has arrived there. */
 function isPassedOn(state: DerivedState, topic: string, place: MessagePlace): boolean {
   const holdId = state.holds.nameOf(topic, place.physicalOffset);
   const hold = holdId === null ? null : state.holds.get(topic, holdId);

@@ -46,7 +46,7 @@ export function idsKnown(
   return { ...answer, known, earlier: [...new Set(earlier)] };
 }
 
-/** @returns one for each message; `first` is set if this broker group has stored it */
+/** @returns one attempt for each message; `first` is set if this broker group has stored the message */
 export async function firstAttempts(
   { state }: GroupContext,
   service: SendMessage,
@@ -60,7 +60,7 @@ export async function firstAttempts(
   return attempts;
 }
 
-/** Takes a claim to its broker group. The front of the asked node has the answer. */
+/** Forwards a claim to its broker group. The front of the asked node has the answer. */
 export async function receiptFate(
   { askFront, brokerGroups, groupId }: GroupContext,
   request: ReceiptHeard,

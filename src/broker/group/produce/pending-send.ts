@@ -18,13 +18,13 @@ import type { PlainProperties } from '../../common/plain-properties.ts';
 import type { EncodedRecord } from '../leader/proposer.ts';
 import { messageTypeOf } from './message-type.ts';
 
-/** `queueOffset` is the one that clients see. */
+/** `queueOffset` is the offset that clients see. */
 export interface MessagePlace extends QueuedPlace {
   /** Set for a held message, which is in no queue. */
   readonly recallHandle?: string;
   /** Born time of the stored copy, if an earlier send had another born time or host. */
   readonly firstBornTimestampMs?: number;
-  /** As in a receipt. */
+  /** This field and those below mean the same as in a receipt. */
   readonly brokerGroup?: string;
   readonly groupNumber?: number;
   readonly entryGroup?: string;
@@ -44,23 +44,23 @@ export interface Draft {
 /** One message of a send. A plain draft is decoded only if another message may have its id. */
 export class Attempt {
   readonly draft: Draft | null;
-  /** Whether the de-duplication window may hold its id. Valid for one turn. */
+  /** Whether the de-duplication window may hold the message's id. Valid for one turn. */
   mayBeKnown = false;
-  /** Whether the window does hold its id, for this message or another. */
+  /** Whether the window does hold the id, for this message or another. */
   isIdKnown = false;
   /** Where an earlier attempt stored the message. */
   first: MessagePlace | null = null;
-  /** The `first` about which repeat-check.ts has asked. */
+  /** The value of `first` that repeat-check.ts has checked. */
   checked: MessagePlace | null = null;
-  /** It is sent again on purpose, so the copies of other sends do not count. */
+  /** The message is sent again on purpose, so the copies of other sends do not count. */
   isRepeat = false;
-  /** Where this attempt stored it. */
+  /** Where this attempt stored the message. */
   place: MessagePlace | null = null;
-  /** Places that were already compared with it. */
+  /** Places that were already compared with the message. */
   compared: Set<PhysicalOffset> | null = null;
-  /** Earlier copies that messages of its send have matched. A message that is twice in a send needs two. */
+  /** Earlier copies that messages of this send have matched. A message that is twice in a send needs two copies. */
   readonly taken: Set<PhysicalOffset> | null;
-  /** While it is being proposed: resolves when the outcome is known, whatever it is. */
+  /** Set while the message is being proposed; resolves when the outcome is known, even if it is a failure. */
   settled: Promise<void> | undefined = undefined;
   #sent: SentMessage | null;
   #idHash: number | null;
@@ -125,7 +125,7 @@ export class Attempt {
   }
 
   get idKey(): string {
-    // A topic has no blanks.
+    // Topic names have no blanks.
     return `${this.message.topic} ${this.message.messageId}`;
   }
 
@@ -140,27 +140,27 @@ export class Attempt {
   }
 }
 
-/** Messages for one queue that are stored together or not at all. It ends with a refusal, or a place for each. */
+/** Messages for one queue that are stored together or not at all. A send ends with a refusal, or a place for each message. */
 export interface PendingSend {
   readonly topic: string;
   attempts: readonly Attempt[];
   /** null for a plain draft. */
   readonly request: Send | null;
-  /** The producer's choice. */
+  /** The queue that the producer chose. */
   readonly queueId: number | undefined;
   readonly quotaUser: string | undefined;
   /** Set for a copy that the broker makes: a command for the same entry. A copy is never a duplicate. */
   readonly note: EncodedRecord | null;
-  /** Whether a missing topic may still be created. For drafts that were not routed it may not: another broker group may have it. */
+  /** Whether a missing topic may still be created. False for drafts that were not routed: another broker group may have it. */
   mayCreateTopic: boolean;
-  /** As in a drafted send. */
+  /** Set if the asking node treats the topic as a fixed one with this id; empty: with any id. */
   fixedId: string | undefined;
-  /** The epoch of its queue in which earlier owners were asked about it; null: they were not. */
+  /** The queue epoch in which earlier owners were asked about this send; null if they were not asked. */
   askedInEpoch: number | null;
   refusal: BrokerError | null;
 }
 
-/** The messages of a valid send have the same one. */
+/** All messages of a valid send have the same message group. */
 export function messageGroupOf({ attempts }: PendingSend): string | undefined {
   return attempts[0]?.messageGroup;
 }

@@ -18,7 +18,7 @@ export class PlaceIndex {
   #prints = new Uint32Array(CAPACITY_FIRST);
   #offsets = new Float64Array(CAPACITY_FIRST);
   #previous = new Float64Array(CAPACITY_FIRST);
-  /** By low bits of the print: number of the newest place of the chain, 0 for none. */
+  /** For the low bits of each print, the number of the newest place in its chain; 0 for none. */
   #newest = new Float64Array(CAPACITY_FIRST);
 
   /** @param capacityMax a power of two */
@@ -37,7 +37,7 @@ export class PlaceIndex {
     this.#newest[chain] = this.#last;
   }
 
-  /** Newest first. */
+  /** The places with this fingerprint, newest first. */
   find(print: number, countMax: number): readonly PhysicalOffset[] {
     const found: PhysicalOffset[] = [];
     const oldest = this.#last - this.#mask;

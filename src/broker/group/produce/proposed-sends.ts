@@ -32,7 +32,7 @@ export interface ProposedSendsOptions {
   readonly storeAddress: HostAddress;
 }
 
-/** Goes into one entry. */
+/** The sends that go into one entry. */
 interface Append {
   readonly topic: string;
   readonly queueId: number;
@@ -49,7 +49,7 @@ export class ProposedSends {
   readonly #options: ProposedSendsOptions;
   readonly #term: Term;
   readonly #appends: Append[] = [];
-  /** By topic and queue: the last append, while it may take another send. */
+  /** The last append of each topic and queue, while it can take another send. */
   readonly #open = new Map<string, (Append | undefined)[]>();
   readonly #settled: Promise<void>;
   #onSettled = (): void => {};
@@ -199,11 +199,11 @@ export async function allEnded(work: readonly Promise<unknown>[]): Promise<void>
   }
 }
 
-/** null: the message has no lite topic. */
+/** @returns null if the message has no lite topic */
 function liteOrderKeyOf(state: DerivedState, { topic, liteTopic }: OutgoingMessage): number | null {
   if (liteTopic === undefined) return null;
   const row = state.rows(liteTopics).get({ topicNumber: state.topicNumber(topic), liteTopic });
-  // It was deleted after the send was admitted.
+  // The topic was deleted after the send was admitted.
   if (row === null) throw topicNotFound(topic);
   return row.orderKey;
 }

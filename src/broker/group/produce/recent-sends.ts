@@ -49,9 +49,9 @@ export class RecentSends {
   readonly #options: RecentSendsOptions;
   readonly #replica: Replica;
   readonly #places = new PlaceIndex(LIMITS.indexedMax);
-  /** By id: the place of its newest indexed message, or the load in progress. */
+  /** For each id, the place of its newest indexed message, or the load in progress. */
   readonly #indexed = new LruCache<string, PhysicalOffset | Promise<void>>(LIMITS.loadedIdsMax);
-  /** Places that `add` has indexed beyond that newest one. */
+  /** Places that `add` has indexed beyond the newest place in `#indexed`. */
   readonly #added = new Set<PhysicalOffset>();
 
   constructor(options: RecentSendsOptions) {
@@ -59,7 +59,7 @@ export class RecentSends {
     this.#replica = options.replica;
   }
 
-  /** Call it in the same turn before `find`. One search for all ids of a topic costs less than one for each. */
+  /** Must run before `find`, in the same turn. One search for all ids of a topic costs less than one for each. */
   markKnownIds(sends: readonly Pick<PendingSend, 'topic' | 'attempts'>[]): void {
     const byTopic = new Map<string, Attempt[]>();
     for (const { topic, attempts } of sends) {
@@ -136,7 +136,7 @@ export class RecentSends {
     const { time, transactions } = this.#options;
     const context = { state: this.#replica.state, nowMs: time.nowMs(), transactions };
     const all = firstOutcomesOf(attempt, copies, context);
-    // An object that two sends have stored is sent on purpose. The log shows that also when their nodes have stopped.
+    // A message object that two sends have stored is repeated on purpose. The log shows this even after their nodes stop.
     attempt.isRepeat ||= attempt.isClassic && new Set(all.map(sendOf)).size > 1;
     const outcomes = attempt.isRepeat ? all.filter((each) => !isOfOtherSend(each)) : all;
     attempt.first = outcomes.find(({ physicalOffset }) => !taken?.has(physicalOffset)) ?? null;
@@ -144,7 +144,7 @@ export class RecentSends {
     attempt.compared = new Set([...(attempt.compared ?? []), ...places]);
   }
 
-  /** Indexes the messages with the id that lie after the offset. @returns null: none had to be read */
+  /** Indexes the messages with the id that lie after the offset. @returns null if none had to be read */
   #load({ idKey, message }: Attempt, after: number, newest: PhysicalOffset): Promise<void> | null {
     const newer = this.#replica.state
       .placesOfId(message.topic, idTermOf(message.messageId), LIMITS.sameIdMax, after)
@@ -170,7 +170,7 @@ export class RecentSends {
     }
   }
 
-  /** null: the record is gone or damaged. The scrubber reports damage; it must not fail a send. */
+  /** Returns null if the record is gone or damaged. The scrubber reports damage, which must not fail a send. */
   async #read(place: PhysicalOffset): Promise<StoredMessage | null> {
     try {
       return await readMessageAt(this.#replica.log, place);

@@ -1,5 +1,5 @@
 /**
- * Stores a classic message that is sent again on purpose in its place: the later sends of its queue wait while the leader
+ * Stores a deliberately repeated classic message without reordering: the later sends of its queue wait while the leader
  * asks what became of the first answer.
  *
  * The check can only make the leader store. The producer's node alone gives a receipt to a retry, and asks again before it
@@ -30,14 +30,17 @@ const UNKNOWN: Fate = { isHeard: false };
 
 export class RepeatCheck {
   readonly #options: RepeatCheckOptions;
-  /** Monotonic. */
+  /** Monotonic time of the last timeout. */
   #timedOutAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: RepeatCheckOptions) {
     this.#options = options;
   }
 
-  /** Call it when the attempts know their earlier copies. @returns null if the send may go on; else it is admitted again */
+  /**
+   * Call once the attempts know their earlier copies.
+   * @returns null if the send may go on; else the wait before it is admitted again
+   */
   waitOf({ attempts, topic }: PendingSend): Promise<void> | null {
     if (!attempts.some(isUnchecked) || this.#options.state.featureLevel < LEVEL_OF.classicRepeats)
       return null;
@@ -58,13 +61,13 @@ export class RepeatCheck {
     if (attempts.some((each) => each.first === null || sendOf(each.first) !== sendOf(first)))
       return true;
     const gapMs = message.bornTimestampMs - (first.firstBornTimestampMs ?? 0);
-    // The first may still wait for its answer, in the same call. A library would not have given up on it yet.
+    // The first send may still wait for its answer, in the same call. A client library would not have timed it out yet.
     const isEarly =
       Math.abs(gapMs) < LIMITS.patienceMs &&
       originOf({ ...message, bornHost: first.firstBornHost ?? '' }) === originOf(message);
     if (isEarly || this.#options.settings.get('classic-repeats', topic) === 'store')
       return (await this.#fateOf(attempt, first, true)).isUnanswered !== true;
-    // It was held up in a stalled node, and its own retry has overtaken it.
+    // This send was held up in a stalled node, and its own retry has overtaken it.
     if (gapMs <= -LIMITS.patienceMs) return false;
     return gapMs > LIMITS.retryMs || (await this.#fateOf(attempt, first, false)).isHeard;
   }
@@ -79,7 +82,7 @@ export class RepeatCheck {
     const duplicate = { ...first, messageId, physicalOffset };
     const claimedFrom = tellerOf(duplicate, groupId);
     if (claimedFrom === null) return Promise.resolve(UNKNOWN);
-    // By the producer's clock. If that is ahead, a late answer counts as heard, and its retry is stored again.
+    // The wait is measured from the producer's clock. If that is ahead, a late answer counts as heard, and the retry is stored.
     const waitedMs = Math.floor(Math.max(0, clock.wallMs() - bornTimestampMs));
     return this.#ask(claimedFrom, {
       kind: 'receiptHeard',

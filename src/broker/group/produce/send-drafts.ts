@@ -16,14 +16,14 @@ import { refuse } from './proposed-sends.ts';
 interface DraftsToSend extends SendDraftsRequest {
   /** Where the id lies within each draft, if this process wrote and validated the drafts. The codec does not carry it. */
   readonly checkedIds?: readonly (ByteRange | null)[];
-  /** By user, from this leader's own check of principals (cluster/rule-versions.ts). The codec does not carry it. */
+  /** Refusals by user, from this leader's own check of principals (cluster/rule-versions.ts). The codec does not carry them. */
   readonly refusals?: ReadonlyMap<string, BrokerError>;
 }
 
 const topicText = new RepeatedText();
 const idTerm = new IndexTerms();
 
-/** An invalid send is refused already. @throws BrokerError if the bytes are not the records of these sends */
+/** Invalid sends are returned with their refusal set. @throws BrokerError if the bytes are not the records of these sends */
 export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   const { drafts, quotaUsers, checkedIds, refusals, sends } = request;
   if (sends.length !== 1 && drafts.length > LIMITS.sizeBytesMax) {
@@ -89,12 +89,12 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
 
 const NO_ATTEMPTS: readonly Attempt[] = [];
 
-/** Whether it is one small message. */
+/** Whether the send is one small message. */
 function isUnchanged({ count }: DraftedSend, layout: MessageLayout): boolean {
   return count === 1 && layout.bodySizeBytes <= LIMITS.sendSizeBytesMax;
 }
 
-/** null: the draft is not a plain message. */
+/** @returns null if the draft is not a plain message */
 function plainIdOf(
   view: DataView,
   layout: MessageLayout,

@@ -115,7 +115,7 @@ export class SendMessage {
 
   /** Finds the earlier copies of the messages, and stores nothing. */
   async lookUp(topic: string, attempts: readonly Attempt[]): Promise<void> {
-    // Ends, because each round compares places that the one before did not.
+    // The loop ends, because each round compares places that the previous round did not.
     for (;;) {
       this.#parts.recent.markKnownIds([{ topic, attempts }]);
       const waits = this.#searchesOf(attempts);
@@ -156,7 +156,7 @@ export class SendMessage {
     });
   }
 
-  /** From the search for earlier copies to the claims nothing else runs. A send that has to wait comes here again. */
+  /** Nothing else runs between the search for earlier copies and the claims. A send that has to wait comes here again. */
   async #admit(sends: readonly PendingSend[], term?: Term): Promise<void> {
     const proposed = new ProposedSends(this.#parts, term ?? this.#options.proposer.requireTerm());
     const work: Promise<void>[] = [];
@@ -185,7 +185,7 @@ export class SendMessage {
         if (!this.#lines.holds(send, admission, waitsOf))
           this.#accept(send, { layout, refusal }, proposed);
       } catch (error) {
-        // Not thrown here: the claims of earlier sends must still be proposed and released.
+        // The error is not thrown here: the claims of earlier sends must still be proposed and released.
         if (error instanceof BrokerError) send.refusal = error;
         else work.push(Promise.reject(error));
       }
@@ -218,7 +218,7 @@ export class SendMessage {
     const priority = send.request?.messages[0]?.priority ?? 0;
     // The first message with a message group, or with this priority, needs a command before it.
     if (messageGroupOf(send) !== undefined) {
-      // A copy has to be stored here, and must not draw the messages of producers after it.
+      // A copy has to be stored here, but must not make this group the order home for the messages of producers.
       const mayBegin = send.note === null || !metadata.election.isOpen(topic);
       if (state.orderedQueueCount(topic) === null && mayBegin)
         waits.push(metadata.beginOrder(topic));

@@ -1,4 +1,4 @@
-/** Whether a send is this broker group's to store, as the placement of its topic has it. Valid for one turn. */
+/** Whether this broker group may store a send, according to the placement of its topic. Valid for one turn. */
 import { crc32 } from '../../../base/crc32.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { queueElsewhere, topicClosed } from '../../../protocol/stored-elsewhere.ts';
@@ -47,11 +47,11 @@ export class SendRights {
     const wouldCreate = this.#isLeaving && state.topic(topic) === null;
     if (!wouldCreate && !closed.includes(groupId)) return null;
     if (isOrderedSend(send)) {
-      // Order holds within one broker group only: it stays here until the topic is made fixed.
+      // Order holds within one broker group only, so ordered messages stay here until the topic is made fixed.
       return hasOrderHere(state, topic) ? null : topicClosed(topic, this.#open(closed)[0] ?? '');
     }
     if (send.note !== null) return null;
-    // The same choice for each retry.
+    // The hash makes each retry choose the same broker group.
     const open = this.#open(closed);
     const hash = crc32(Buffer.from(wouldCreate ? topic : (send.attempts[0]?.messageId ?? '')));
     return topicClosed(topic, open[hash % open.length] ?? '');
@@ -68,7 +68,7 @@ export class SendRights {
     return owner && queueElsewhere(send.topic, queueId, owner);
   }
 
-  /** Sorted by name. */
+  /** The open broker groups, sorted by name. */
   #open(closed: readonly string[]): readonly string[] {
     const { brokerGroups: cluster, groupId, state } = this.#options;
     const rows = state.rows(brokerGroups);
@@ -85,7 +85,7 @@ function needsSpread({ request }: PendingSend): boolean {
 
 export function fixedQueueOfSend(layout: TopicLayout, send: PendingSend): number {
   const { queueId } = send;
-  // Spares a plain draft the decoding of its id.
+  // Avoids decoding the id of a plain draft.
   const messageId = queueId === undefined ? (send.attempts[0]?.messageId ?? '') : '';
   const messageGroup = messageGroupOf(send);
   return fixedQueueOf(layout, { queueId, messageGroup, messageId });

@@ -16,9 +16,9 @@ interface Party {
 
 /** One pass over some sends. */
 export interface Admission {
-  /** Gets a promise for the sends that wait. */
+  /** Collects the promises of the sends that wait. */
   readonly work: Promise<void>[];
-  /** Runs up to the claims of the sends in the same turn. */
+  /** Admits the sends again, and runs up to their claims in the same turn. */
   readonly again: (sends: readonly PendingSend[]) => Promise<void>;
 }
 
@@ -85,10 +85,10 @@ function partyIn(line: Party[], admission: Admission): Party {
   return party;
 }
 
-/** null: a send without a queue or a message group has no order to keep. */
+/** Returns null for a send without a queue or a message group, which has no order to keep. */
 function keyOf(send: PendingSend): string | null {
   const { topic, queueId } = send;
-  // A topic has no blanks.
+  // Topic names have no blanks.
   if (queueId !== undefined) return `${topic} queue ${queueId}`;
   const messageGroup = messageGroupOf(send);
   return messageGroup === undefined ? null : `${topic} group ${messageGroup}`;

@@ -1,6 +1,6 @@
 /**
  * Finds the time from which a reader is owed messages, by asking all broker groups. They tell each other in the background
- * (spans/subscription-teller.ts), so one that was cut off may know the reader from too late a time, or not at all.
+ * (spans/subscription-teller.ts), so a group that was cut off may have too late a time for the reader, or none.
  *
  * The others are asked only before a reader starts past messages. While one is silent, that start is refused.
  */

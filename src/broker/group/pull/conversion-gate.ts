@@ -19,9 +19,9 @@ interface Conversion {
   readonly layout: TopicLayout;
   /** The last complete answer of the other broker groups; null: there is none. */
   holdings: readonly Holding[] | null;
-  /** Monotonic; infinite while they are asked. */
+  /** Monotonic time of the next query; infinite while the other broker groups are being asked. */
   nextAtMs: number;
-  /** By consumer group and client id. */
+  /** The released readers, by consumer group and client id. */
   readonly released: Set<string>;
 }
 

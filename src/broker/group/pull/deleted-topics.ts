@@ -14,7 +14,7 @@ import type { GroupContext } from '../context.ts';
 
 export class DeletedTopics {
   readonly #context: GroupContext;
-  /** The applied index that each other node has reported, while this one led. */
+  /** The applied index that each other node has reported while this node led. */
   readonly #reported = new Map<NodeId, number>();
   /** No topic was deleted after this entry and this monotonic time. */
   #last: { readonly index: number; readonly atMs: number; readonly peers: readonly NodeId[] };
@@ -48,7 +48,7 @@ export class DeletedTopics {
     if (this.#recentMembers().includes(nodeId)) this.#reported.set(nodeId, appliedIndex);
   }
 
-  /** @throws BrokerError busy while another node may serve this consumer group the old topic */
+  /** @throws BrokerError busy while another node may serve the old topic to this consumer group */
   requireGoneEverywhere(queue: QueueOfGroup): void {
     const { clock, followerReads, state } = this.#context;
     if (!state.pulling.isFormer(queue)) return;

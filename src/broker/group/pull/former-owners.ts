@@ -24,7 +24,7 @@ import { rewindUnknownGroup } from './reused-offsets.ts';
 export class FormerOwners {
   readonly #context: GroupContext;
   readonly #restored: RestoredOffsets;
-  /** By consumer group and topic. The members of a group come with all their queues at once. */
+  /** Open queries by consumer group and topic, because the members of a group ask about all their queues at once. */
   readonly #asking = new InFlightMap<string, Promise<ReadonlySet<number>>>();
 
   constructor(context: GroupContext) {
@@ -33,8 +33,8 @@ export class FormerOwners {
   }
 
   /**
-   * Call it before a member's offset is used. If it is from a deleted topic or from before a restore, a reset is pending afterwards.
-   * @param epoch of the span that has the offset: the member passes all earlier ones
+   * Must run before a member's offset is used. An offset from a deleted topic or from before a restore leaves a reset pending.
+   * @param epoch the epoch of the span that has the offset: the member passes all earlier ones
    */
   async check(queue: GroupQueue, at: QueueOffset, epoch = 0): Promise<void> {
     await this.#restored.rewind();

@@ -19,7 +19,7 @@ interface Report {
 
 export class GroupMemberTable {
   readonly #context: GroupContext;
-  /** By boot id of the node. */
+  /** Reports by the boot id of their node. */
   readonly #reports = new Map<string, Report>();
   #leadingSinceMs: number;
 
@@ -73,7 +73,7 @@ export class GroupMemberTable {
     });
   }
 
-  /** Every live node has reported, or has had time to. */
+  /** Whether every live node has reported, or has had time to. */
   #isWhole(nowMs: number): boolean {
     if (nowMs - this.#leadingSinceMs >= LIMITS.reportSilenceMsMax) return true;
     const { bootId, peers } = this.#context.replica.status();

@@ -23,7 +23,7 @@ export class GroupOffsets {
     this.#context = context;
   }
 
-  /** null if the consumer group has no offset in the queue. */
+  /** @returns null if the consumer group has no offset in the queue */
   get(queue: GroupQueue): QueueOffset | null {
     const { state } = this.#context;
     checkGroupName(queue.group);
@@ -41,7 +41,7 @@ export class GroupOffsets {
     checkGroupName(request.group);
     queueOf(state, request);
     if (state.group(request.group) === null) throw groupNotFound(request.group);
-    // Saved by a member that has not seen the reset yet, or that the topic was deleted and created again.
+    // Ignores the save of a member that has not yet seen the reset, or that the topic was deleted and created again.
     if ((resetOf(state, request) ?? request.queueOffset) !== request.queueOffset) return;
     const commands = commandsOf(state, request, reason && reasonFields(this.#context, reason));
     if (commands.length === 0) return;
@@ -64,14 +64,14 @@ function commandsOf(
   const firstLeft = firstLeftOf(state, request, progress);
   if (firstLeft === Number.POSITIVE_INFINITY)
     return progress.nextOffset === queueOffset ? [] : [save];
-  // A deliberate move backwards.
+  // The member moves backwards on purpose.
   if (queueOffset < firstLeft) return [save];
   const passed = [...progress.deliveries].filter((delivery) => delivery.queueOffset < queueOffset);
   const deliveries = passed.map((delivery) => ({ ...delivery, queueId }));
   const acknowledge: Command = { kind: 'acknowledge', group, topic, deliveries };
   return [
     ...(deliveries.length > 0 ? [acknowledge] : []),
-    // Also where the offset stays: only a save ends the wait of ordered messages that were never delivered.
+    // Saves even an unchanged offset: only a save ends the wait of ordered messages that were never delivered.
     ...(queueOffset >= progress.nextOffset ? [save] : []),
   ];
 }

@@ -2,7 +2,7 @@
  * The queue locks of a fixed topic are kept by the broker group that answers to the name of its home. When that name
  * passes to a successor, members may still hold locks of the retired group, or get them from a node that has not heard yet.
  *
- * Invariant: until those can no longer be in use, the successor gives a member a new lock only if the retired group does too.
+ * Invariant: while such locks may be in use, the successor gives a member a new lock only if the retired group does too.
  */
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -12,7 +12,7 @@ import { QUEUE_LOCKS as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 
-/** Starts the time of the hand-over at once, so that a member that comes much later does not wait for it. */
+/** Starts the hand-over period at once, so that a member that comes much later does not wait for it. */
 export function watchInheritance(context: GroupContext): void {
   const { groupId, replica, state } = context;
   const look = (): void => {

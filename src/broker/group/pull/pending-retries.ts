@@ -11,7 +11,7 @@ import { isSkippedRetry } from './skipped-retries.ts';
 
 /**
  * The retries of the topic that the consumer group has yet to finish in this broker group, as of the call. One retry
- * topic serves all its topics, so the copies are read. Those beyond the bound all count.
+ * topic serves all its topics, so the copies are read. All copies beyond the read limit count as pending.
  */
 export async function pendingRetryCount(
   { replica: { log, state } }: Pick<GroupContext, 'replica'>,
@@ -40,7 +40,7 @@ export async function pendingRetryCount(
       const copy = await readMessageAt(log, place);
       if (copy !== null && consumedTopicOf(group, copy) === topic) count++;
     } catch (error) {
-      // The scrubber repairs it. Until then it may be one of this topic.
+      // The scrubber repairs the copy. Until then it may be a retry of this topic.
       if (!(error instanceof CorruptionError)) throw error;
       count++;
     }

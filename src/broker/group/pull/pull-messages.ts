@@ -32,7 +32,7 @@ export class PullMessages {
   readonly #reader: QueueReader;
   readonly #places: PullPlaces;
   readonly #gate: ConversionGate;
-  /** By topic: the waiting pulls, each with a test of whether its queue has grown. */
+  /** The waiting pulls of each topic, each with a test of whether its queue has grown. */
   readonly #waiting = new Map<string, Map<(error?: Error) => void, () => boolean>>();
   #waitingCount = 0;
 
@@ -61,7 +61,7 @@ export class PullMessages {
     await this.#noteReader(request);
     if (request.broadcaster !== undefined) {
       const back = await rewindBroadcaster(this.#context, request, request.broadcaster);
-      // Not `moved`: after that the Java client reads the old offset from its file again.
+      // The answer is not `moved`, after which the Java client reads the old offset from its file again.
       if (back !== null) return this.#answer(request, 'passed', back);
     }
     const reader = {
@@ -81,7 +81,7 @@ export class PullMessages {
         return this.#answer(request, 'nothingNew', request.queueOffset);
       const elsewhere = await this.#redirect(request, from);
       if (elsewhere !== null) return elsewhere;
-      // After the redirection: a paused member still keeps its queues, and follows a reset.
+      // This check follows the redirection: a paused member still keeps its queues, and follows a reset.
       this.#context.metadata.requireNotPaused(request.group);
       const isHeld = this.#gate.holds(reader);
       const { nextOffset, records, invisibleUntilMs } = isHeld
@@ -89,7 +89,7 @@ export class PullMessages {
         : await this.#reader.read(request, matcher, from);
       if (records.length > 0) return this.#answer(request, 'found', nextOffset, records);
       from = nextOffset;
-      // No await between this read and the wait below, so no new message is missed.
+      // There is no await between this read and the wait below, so no new message is missed.
       const end = replica.state.queueRange(request.topic, request.queueId).next;
       const sentTo = resetOf(replica.state, request);
       if (sentTo !== null && sentTo !== from) {
@@ -115,7 +115,7 @@ export class PullMessages {
     for (const wake of [...(this.#waiting.get(topic)?.keys() ?? [])]) wake();
   }
 
-  /** Leaves the pulls of other queues asleep: a topic may have a thousand for each group. */
+  /** Does not wake the pulls of other queues: a topic may have a thousand for each group. */
   onStored(topic: string): void {
     for (const [wake, hasGrown] of this.#waiting.get(topic) ?? []) if (hasGrown()) wake();
   }
@@ -142,7 +142,7 @@ export class PullMessages {
     await subscribers.noteReader({ group, topic, clientId: broadcaster, queueBits });
   }
 
-  /** @returns the answer that sends the member to another offset; null: it may read at this one */
+  /** @returns the answer that sends the member to another offset; null if the member may read at `from` */
   async #redirect(request: PullRequest, from: QueueOffset): Promise<Pulled | null> {
     const { replica, subscribers } = this.#context;
     const { state } = replica;
@@ -152,7 +152,7 @@ export class PullMessages {
       const isOfFormerTopic =
         from > next ||
         (from > min && (topicNumber ?? state.topicNumber(topic)) !== state.topicNumber(topic));
-      // Not `moved`: after that the Java client reads the old offset from its file again.
+      // The answer is not `moved`, after which the Java client reads the old offset from its file again.
       if (isOfFormerTopic) return this.#answer(request, 'passed', min);
       await subscribers.broadcast(broadcaster, request, from);
     }
@@ -160,14 +160,14 @@ export class PullMessages {
     const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
     if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
     this.#turns.note(request);
-    // Also for a redirected member: otherwise pop consumers would advance that offset, and a new consumer group would
-    // again find no offset, start at 0 and be redirected.
+    // A redirected member takes the queue too. Otherwise pop consumers would advance that offset, and a new consumer
+    // group would again find no offset, start at 0 and be redirected.
     const start =
       sentTo ?? this.#turns.offsetBefore(request, from, true) ?? (from < min ? min : from);
     const back = request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start);
     const to = back ?? start;
     if (reset !== null && sentTo === from) await this.#turns.arrived(request, reset);
-    // After `moved`, a client drops what it has pulled and not yet consumed. An earlier span may still have that.
+    // After `moved`, a client drops messages that it has pulled and not yet consumed, which may be from an earlier span.
     const isPastGap = (request.epoch ?? 0) > 0 && to > from;
     const isPassed =
       sentTo === null ? broadcaster !== undefined || isPastGap : isPastGap && request.isSettled;

@@ -99,7 +99,7 @@ export class PullPlaces {
     return near.length > 0 && areCurrent ? 'follower' : undefined;
   }
 
-  /** Standby members are in no route. @returns nobody if follower reads are switched off */
+  /** Standby members are in no route. @returns an empty list if follower reads are switched off */
   #membersIn(zone: string): readonly NodeId[] {
     const { followerReads, replica } = this.#context;
     if (followerReads.behindBytesMin === null) return [];

@@ -39,7 +39,7 @@ export interface PullScanOptions {
   readonly from: QueueOffset;
   readonly countMax: number;
   readonly nowMs: number;
-  /** false if the message certainly does not match. */
+  /** Returns false if the message certainly does not match. */
   readonly mayMatch: (unit: QueueUnit) => boolean;
 }
 
@@ -79,7 +79,7 @@ export function spanEndOf(state: DerivedState, { epoch = 0, queueId, topic }: Pu
 
 /**
  * In a queue that has moved, only the whole chain of spans tells where a pending reset leads. A failover may have lost
- * that the queue is pulled here, and then only an earlier span has the reset.
+ * the record that the queue is pulled here, and then only an earlier span has the reset.
  */
 export function mustResolveReset(state: DerivedState, queue: PulledQueue): boolean {
   const hasMoved = (state.layout(queue.topic)?.queues[queue.queueId]?.epoch ?? 0) > 0;

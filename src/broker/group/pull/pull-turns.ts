@@ -41,15 +41,15 @@ interface Arrival {
   readonly members: Set<string | undefined>;
 }
 
-/** Members of one queue that are told apart. Further ones are checked each time. */
+/** How many members of one queue are remembered. Further members are checked each time. */
 const ARRIVED_MEMBERS_MAX = 16;
 
 export class PullTurns {
   readonly #context: GroupContext;
   readonly #wake: (group: string, topic: string) => void;
-  /** By consumer group and topic: the time of the last pull. */
+  /** The time of the last pull, by consumer group and topic. */
   #pulledAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
-  /** By queue: the members that are known to have left their positions from before its last reset. */
+  /** For each queue, the members that are known to have left their positions from before its last reset. */
   readonly #arrivals = new LruCache<string, Arrival>(LIMITS.rememberedMax);
   readonly #givingBack = new Set<string>();
   #leadingSinceMs: number;
@@ -74,7 +74,7 @@ export class PullTurns {
   /**
    * Takes the queue away from pop consumers.
    * @param from where the first pull starts
-   * @returns where it must start instead; null if it may start there
+   * @returns where the pull must start instead; null if it may start at `from`
    */
   async begin(queue: GroupQueue, from: QueueOffset): Promise<QueueOffset | null> {
     const { state } = this.#context;
@@ -183,7 +183,7 @@ export class PullTurns {
   }
 }
 
-/** Leaves out the other fixed queues that begin in another broker group: pulled here, they would count as read there. */
+/** Omits other fixed queues that begin in another broker group: if marked as pulled here, they would count as read there. */
 function queuesWith(state: DerivedState, { queueId, topic }: GroupQueue): readonly number[] {
   const fixed = state.layout(topic)?.queues ?? [];
   return Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id).filter(

@@ -231,7 +231,7 @@ async function popMode(request: PopModeRequest, context: GroupContext): Promise<
   return wanted;
 }
 
-/** The catalogue's group answers to this group's name once this one has retired, so it needs the mode too. */
+/** The catalogue's group takes over this group's name after a retirement, so it needs the mode too. */
 async function setAtSuccessor(
   request: PopModeRequest,
   { brokerGroups, catalogue }: GroupContext,

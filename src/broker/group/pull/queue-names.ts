@@ -13,7 +13,7 @@ type Named = PullRequest | OffsetPutRequest | QueueLockRequest;
 
 export class QueueNames {
   readonly #context: GroupContext;
-  /** By retired broker group: whether it is the home of a fixed topic. */
+  /** For each retired broker group, whether it is the home of a fixed topic. */
   readonly #isHome = new Map<string, boolean>();
 
   constructor(context: GroupContext) {
@@ -24,7 +24,8 @@ export class QueueNames {
     const { groupId, state, time } = this.#context;
     const here = { groupId, listed: (key: string | number) => state.listedGroup(key) };
     if (hasFormerName(here, state.layout(request.topic), request, time.nowMs())) return true;
-    // Such a client may read the wrong queue for a moment. That only repeats messages, unless its offset is saved.
+    // A client that sends no broker name may read the wrong queue briefly. That only repeats messages, unless its offset
+    // is saved.
     return request.kind === 'offsetPut' && request.brokerName === '' && this.#hasNewName();
   }
 
@@ -33,7 +34,7 @@ export class QueueNames {
     if (this.isFormer(request)) throw formerNameRefusal(request);
   }
 
-  /** Whether routes have lately begun to give this group's nodes for the name of a retired one. */
+  /** Whether routes have recently begun to list this group's nodes under the name of a retired group. */
   #hasNewName(): boolean {
     const { state, time } = this.#context;
     for (const { brokerGroup, atMs } of [...state.rows(inheritedNames).rows()]) {

@@ -16,7 +16,7 @@ import { type FoundUnit, type PullScan, scanQueue } from './pull-scan.ts';
 
 export interface QueueRead extends Omit<PullScan, 'units'> {
   readonly records: readonly Uint8Array[];
-  /** false: some records left the log during the read, and were skipped. */
+  /** false if some records left the log during the read, and were skipped. */
   readonly isWhole: boolean;
 }
 

@@ -27,9 +27,9 @@ import { type Skip, skipRetries } from './skipped-retries.ts';
 
 interface Plan extends Skip {
   readonly resets: readonly QueueReset[];
-  /** Written in the same entry. */
+  /** Further commands for the same entry. */
   readonly also: readonly Command[];
-  /** Fixed queues that members pull, if only in another broker group so far. */
+  /** Fixed queues that members pull, even if only in another broker group so far. */
   readonly pulledElsewhere?: readonly number[];
 }
 
@@ -61,12 +61,12 @@ export async function applyReset(
   planNow: () => Plan,
 ): Promise<readonly QueueReset[]> {
   const first = planNow();
-  // Before the move: once the offsets have moved, a repeated request could not tell that it skips.
+  // Retries are skipped first: once the offsets have moved, a repeated request could not tell that it skips messages.
   const hasRetries = context.state.topic(retryTopicOf(first.group)) !== null;
   if (hasRetries) await skipRetries(context, turns, first);
   const plan = hasRetries ? planNow() : first;
   await move(context, sendingBack, plan);
-  // Again, for the messages that members sent back meanwhile.
+  // This second pass covers the messages that members sent back meanwhile.
   await skipRetries(context, turns, plan);
   return plan.resets;
 }
@@ -124,7 +124,7 @@ async function move(
         return [{ ...save, queueOffset: to, isSkipping: true }];
       return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
     }
-    // With `also` it is saved even if it stays: a delivery on its way into the log must not pass the reset.
+    // With `also`, even an unchanged offset is saved: a delivery on its way into the log must not pass the reset.
     return from === to && also.length === 0 ? [] : [{ ...save, queueOffset: to }];
   });
   const pulled = new Set([...state.pulling.queues(group, name), ...pulledElsewhere]);

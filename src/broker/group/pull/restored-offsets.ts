@@ -2,7 +2,7 @@
  * A restored broker group gives the offsets that it has lost to new messages. A running pull consumer is already past them,
  * and would skip those messages. So it is first sent back to its group's offset in the restored log.
  *
- * This is the only protection of a log that was backed up at feature level 3. Later ones also have reused-offsets.ts.
+ * This is the only protection of a log that was backed up at feature level 3. Later backups also have reused-offsets.ts.
  */
 import type { Term } from '../../../base/units.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
@@ -20,7 +20,7 @@ export class RestoredOffsets {
     this.#context = context;
   }
 
-  /** Call it before a member's offset is used. Fixed queues take no message until the rejoin, which rewinds them. */
+  /** Must run before a member's offset is used. Fixed queues take no message until the rejoin, which rewinds them. */
   async rewind(): Promise<void> {
     if (!isRestored(this.#context)) return;
     const term = this.#context.proposer.requireTerm();
@@ -40,7 +40,7 @@ export function isRestored({ awaitsRejoin, replica }: GroupContext): boolean {
   return awaitsRejoin() && isSuccessor(replica.status().clusterId);
 }
 
-/** Repeating it only repeats the messages whose offset was not saved yet. */
+/** A second call only repeats the messages whose offset was not saved yet. */
 export async function rewindPulledQueues(
   { proposer, state }: GroupContext,
   topics: 'spread' | 'all',

@@ -37,7 +37,7 @@ export function formatDescent({ source, original }: Descent): string {
   return [source, original.queueId, original.queueOffset, original.physicalOffset].join(' ');
 }
 
-/** null: a client or version 0.2.0 made the copy. */
+/** @returns null if a client or version 0.2.0 made the copy */
 export function descentOf({ properties }: StoredMessage): Descent | null {
   const text = properties.get(MESSAGE_PROPERTY.descent) ?? '';
   const found = /^(\d{1,16})(?: (\d{1,9}) (\d{1,15}) (\d{1,16}))?$/.exec(text);

@@ -42,7 +42,7 @@ interface Copy {
   readonly group: string;
   readonly queueOffset: QueueOffset;
   readonly message: StoredMessage;
-  /** The topic from which the consumer group first got it; the retry topic if the copy names none. */
+  /** The topic from which the consumer group first got the message; the retry topic if the copy names none. */
   readonly origin: string;
 }
 
@@ -66,7 +66,7 @@ export class RetryHandOver {
   readonly #context: GroupContext;
   readonly #turns: PullTurns;
   readonly #running = new Set<string>();
-  /** By consumer group: the topics whose retries no member will read (unread-retries.ts). */
+  /** For each consumer group, the topics whose retries no member will read (unread-retries.ts). */
   readonly #givenUp = new Map<string, ReadonlySet<string>>();
 
   constructor(context: GroupContext, turns: PullTurns) {
@@ -105,7 +105,7 @@ export class RetryHandOver {
     return this.#firstWithBacklog(group) !== null;
   }
 
-  /** For a copy in another broker group. */
+  /** Redelivers the original of a copy that is in another broker group. */
   async redeliver({ group, record }: RetryRedeliverRequest): Promise<Redelivery> {
     checkGroupName(group);
     const message = copyIn(record);
@@ -118,7 +118,7 @@ export class RetryHandOver {
     );
   }
 
-  /** null while members pull. */
+  /** @returns null while members pull */
   #next(group: string): GroupQueue | null {
     const isPulled = this.#context.state.pulling.queues(group, retryTopicOf(group)).size > 0;
     return isPulled ? null : this.#firstWithBacklog(group);
@@ -155,14 +155,14 @@ export class RetryHandOver {
       const copy = await this.#read(queue, at);
       if (copy === null) continue;
       if (!this.#isGivenUp(copy) && replica.state.pulling.queues(group, copy.origin).size > 0) {
-        // That topic may never be polled again, and this copy would block those of all other topics.
+        // The original's topic may never be polled again, and this copy would block the copies of all other topics.
         this.#turns.giveBackIfSilent(group, copy.origin);
         break;
       }
       copies.push(copy);
     }
     await Promise.all(copies.filter(namesOriginal).map((copy) => this.#settle(copy)));
-    // One after the other, or copies of equal messages would all choose the same original.
+    // These are settled in sequence, or copies of equal messages would all choose the same original.
     for (const copy of copies) {
       if (namesOriginal(copy) || (await this.#settle(copy))) continue;
       at = copy.queueOffset;
@@ -178,7 +178,7 @@ export class RetryHandOver {
     return true;
   }
 
-  /** null if retention has removed the copy, or its topic was deleted. */
+  /** @returns null if retention has removed the copy, or its topic was deleted */
   async #read({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset) {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
@@ -198,12 +198,12 @@ export class RetryHandOver {
     return { ...letter, atMs: this.#context.time.nowMs(), runId: RUN_ID };
   }
 
-  /** @returns false if it has to wait for pull consumers in another broker group */
+  /** @returns false if the copy has to wait for pull consumers in another broker group */
   async #settle(copy: Copy): Promise<boolean> {
     const { proposer, state } = this.#context;
     const { topic, queueId, queueOffset } = copy.message;
     const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
-    // The previous leader has handed it over already.
+    // The previous leader has handed the copy over already.
     if (state.rows(replays).get(place) !== null) return true;
     const note = this.#noteOf(copy.message);
     const mark = { kind: 'deadLetterCopied', ...note } as const;
@@ -222,7 +222,7 @@ export class RetryHandOver {
     const { proposer, state, wake } = this.#context;
     const { group, message, origin: topic } = copy;
     if (topic === message.topic || state.topic(topic) === null) return 'absent';
-    // A conversion waits for the retries that name their original, so theirs is in reach until the topic is fixed.
+    // A conversion waits for the retries that name their original, so that original is in reach until the topic is fixed.
     const isAwaited =
       note.deadLetterTopic !== '' && namesOriginal(copy) && !isFixed(state.layout(topic));
     const original = isAwaited

@@ -3,7 +3,7 @@
  * Clustering groups that pulled the queue in that log are rewound by the restore itself.
  *
  * A consumer that the log does not know may be new, or may have begun in the lost part. Nothing in its pull tells which,
- * so all of them go back until the operator has confirmed that none of the old ones is still to come.
+ * so all of them go back until the operator has confirmed that no old consumer is still to come.
  */
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
@@ -19,7 +19,7 @@ import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { hasOffset } from './pull-scan.ts';
 
-/** For a clustering member. If its offset may be from the lost part, a reset is pending afterwards. */
+/** Checks a clustering member. If its offset may be from the lost part, a reset is pending afterwards. */
 export async function rewindUnknownGroup(
   context: GroupContext,
   queue: GroupQueue,
@@ -36,7 +36,7 @@ export async function rewindUnknownGroup(
   await proposer.proposeCommand(proposer.requireTerm(), command);
 }
 
-/** @returns the offset to which a broadcasting member must go back; null if it may read at its own */
+/** @returns the offset to which a broadcasting member must go back; null if it may read at its own offset */
 export async function rewindBroadcaster(
   context: GroupContext,
   request: PullRequest,
@@ -54,7 +54,7 @@ export async function rewindBroadcaster(
     ?.queues[queueId]?.own.find(({ epoch }) => epoch === request.epoch);
   const to = QueueOffset(Math.max(firstReused(state, request), span?.localFirst ?? 0));
   if (known?.isBack === true) {
-    // The Java client never lowers the offset in its file, so it comes with the old one again after a restart.
+    // The Java client never lowers the offset in its file, so it presents the old offset again after a restart.
     const isNewConnection = request.topicNumber === undefined;
     return isNewConnection && at > to && at <= known.offset ? to : null;
   }

@@ -47,7 +47,7 @@ const RECONSUME_TIMES_MAX = 2 ** 30;
 
 export class SendBack {
   readonly #context: GroupContext;
-  /** By group: the applied index at its last reset. */
+  /** For each group, the applied index at its last reset. */
   readonly #resets = new LruCache<string, LogIndex>(SEND_BACK.resetsMax);
 
   constructor(context: GroupContext) {
@@ -59,7 +59,7 @@ export class SendBack {
     this.#resets.set(group, this.#context.replica.state.appliedIndex);
   }
 
-  /** @returns whether it is a dead letter now */
+  /** @returns whether the message is a dead letter now */
   async sendBack(request: SendBackRequest): Promise<boolean> {
     const { gate, locks, metadata, replica } = this.#context;
     checkGroupName(request.group);
@@ -91,8 +91,8 @@ export class SendBack {
   }
 
   /**
-   * What a retired broker group stores is lost. A member sends its own copy to any group of its route, so a leaving one
-   * refuses that at once, before the retirement looks at what is left. The client then takes the next group.
+   * What a retired broker group stores is lost. A member sends its own copy to any group of its route, so a leaving group
+   * refuses the copy at once, before the retirement checks what is left. The client then takes the next group.
    */
   #requireStaying({ copy }: SendBackRequest): void {
     const { groupId, state } = this.#context;
@@ -107,7 +107,7 @@ export class SendBack {
     counters.traffic.recent.add(flow, 1, message.body.length, clock.monotonicMs());
   }
 
-  /** For the account: the member's offset tells only that it has passed the message. */
+  /** A note for the account, because the member's offset shows only that it has passed the message. */
   #noteOf(group: string, message: StoredMessage, isDead: boolean) {
     const { state, time } = this.#context;
     if (state.featureLevel < LEVEL_OF.account) return [];
@@ -138,8 +138,8 @@ export class SendBack {
   }
 
   /**
-   * Clients send their default number of retries if none was configured. It does not override the policy of the group,
-   * except for an orderly member: that one has made all its attempts, and a retry would come behind later messages.
+   * Clients send their default number of retries if none was configured. That does not override the group's policy,
+   * except for an orderly member, which has made all its attempts, and a retry would come behind later messages.
    */
   #retriesMax({ maxAttempts }: GroupConfig, request: SendBackRequest): number {
     const { retriesMax } = request;
@@ -196,7 +196,7 @@ export class SendBack {
     const { appender, proposer, storeHost, time } = this.#context;
     const nowMs = time.nowMs();
     const held = { ...copy, ...unqueuedAt(nowMs), topic, storeHost };
-    // By way of the appender: a hold that follows the deletion of its topic would stop every replica.
+    // The hold goes through the appender: a hold that follows the deletion of its topic would stop every replica.
     await appender.append(topic, 0, {
       term: proposer.requireTerm(),
       messages: [],

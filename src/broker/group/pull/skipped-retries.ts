@@ -25,9 +25,9 @@ import { consumedTopicOf, originalsOf } from './retry-copy.ts';
 export interface Skip {
   readonly group: string;
   readonly topic: string;
-  /** By queue: the messages before this offset are skipped. */
+  /** For each queue, the offset before which messages are skipped. */
   readonly ends: ReadonlyMap<number, QueueOffset>;
-  /** Copies stored until then are skipped even if their original is not in this log; null: such copies stay. */
+  /** Copies stored up to this time are skipped even if their original is not in this log; null: such copies stay. */
   readonly allUntilMs: number | null;
   readonly actor: string | undefined;
 }
@@ -41,7 +41,7 @@ export function isSkippedRetry(state: DerivedState, group: string, place: Place)
   return state.rows(replays).get(key)?.runId === SKIPPED_BY_RESET;
 }
 
-/** Held copies first: one that becomes due meanwhile is found in the queue. */
+/** Handles held copies first, so that a copy that becomes due meanwhile is found in the queue. */
 export async function skipRetries(
   context: GroupContext,
   turns: { whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> },
@@ -66,7 +66,7 @@ async function skipHeld(context: GroupContext, skip: Skip, topic: string): Promi
   const { log, state } = context.replica;
   const waiting = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
   let from = { ...waiting, dueMs: 0, holdId: PhysicalOffset(0) };
-  // Terminates after the last hold.
+  // The loop ends after the last hold.
   for (;;) {
     const holdIds: PhysicalOffset[] = [];
     for (const { dueMs, holdId } of state.rows(holdsByTime).rows(waiting, from)) {

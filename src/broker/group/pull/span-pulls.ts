@@ -102,7 +102,7 @@ function detourOf({ state, awaitsRejoin }: Context, request: PullRequest): Pulle
   if (span.localEnd !== OPEN && Math.max(queueOffset, min) >= end) {
     return { ...nothing, detour: 'nextSpan', nextBrokerGroup: span.to };
   }
-  // A restored group may take a span for open that has ended.
+  // A restored group may treat a span as open although it has ended.
   if (queueOffset > end && awaitsRejoin()) return { ...nothing, detour: 'wait' };
   if (queueOffset >= span.first) return null;
   // After `moved`, a client would drop the messages of an earlier span that it has pulled and not yet consumed.

@@ -34,7 +34,7 @@ export class UnreadRetries implements LeaderTask {
   readonly #turns: PullTurns;
   readonly #handOver: RetryHandOver;
   readonly #polledAtMs = new LruCache<string, number>(PULL_LIMITS.rememberedMax);
-  /** By consumer group with a backlog: since when its members pull only other topics; null: they do not. */
+  /** For each consumer group with a backlog, since when its members have pulled only other topics; null if they do not. */
   readonly #watched = new Map<string, number | null>();
   readonly #checks: PeriodicTask;
 
@@ -64,7 +64,7 @@ export class UnreadRetries implements LeaderTask {
     this.#handOver.begin(group);
   }
 
-  /** The retry topic has a new message, or its offset has moved. */
+  /** Called when the retry topic has a new message, or its offset has moved. */
   onChange(group: string): void {
     this.#watch(group);
     // A stopped group may have gone back to RocketMQ. The export sends it the copy there, whereas an original that is
@@ -121,7 +121,7 @@ export class UnreadRetries implements LeaderTask {
     if (isOver || (!isRead && answers.some((each) => each?.isPolled))) this.#handOver.begin(group);
   }
 
-  /** null for a broker group that has not answered. */
+  /** The result has null for each broker group that did not answer. */
   async #askOthers(group: string): Promise<readonly (Readers | null)[]> {
     const { brokerGroups, state } = this.#context;
     return mapBounded(otherBrokerGroups(this.#context), GROUPS_AT_ONCE_MAX, async (name) => {

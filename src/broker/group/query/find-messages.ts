@@ -33,7 +33,7 @@ interface Asked {
  * them gets results. It need not be the leader: right after an election, neither may be.
  */
 class SameQuestions {
-  /** The oldest one first. */
+  /** Recent queries, oldest first. */
   readonly #asked = new Map<string, Asked>();
 
   /** Whether another node has just forwarded the same query for this client. */
@@ -128,7 +128,7 @@ function queuesOf(
 ): readonly QueueStats[] {
   const config = state.topic(topic);
   if (config === null) throw topicNotFound(topic);
-  // Such a group has no offset, and tools would show the whole queue as its lag.
+  // A broadcasting group has no offset, and tools would show the whole queue as its lag.
   const isBroadcasting = group !== null && state.pulling.isBroadcasting(group, topic) === true;
   return Array.from({ length: config.queueCount }, (_, queueId) => {
     const { min: minOffset, next: nextOffset } = state.queueRange(topic, queueId);

@@ -27,7 +27,7 @@ export interface TopicLag {
 interface Look {
   readonly groups: readonly GroupLag[];
   readonly topics: readonly TopicLag[];
-  /** When the scan began. */
+  /** The applied index and the time when the scan began. */
   readonly appliedIndex: number;
   readonly monotonicMs: number;
 }
@@ -64,7 +64,7 @@ export class LagWatch {
     return { groups, topics, ageMs: Math.round(ageMs) };
   }
 
-  /** Sorted by name. */
+  /** The lag of each consumer group, sorted by name. */
   async groups(): Promise<readonly GroupLag[]> {
     return (await this.#scan.latest()).groups;
   }
@@ -78,7 +78,7 @@ export class LagWatch {
   }
 }
 
-/** It can be paused after each topic, because one consumer group may have thousands. */
+/** The scan can pause after each topic, because one consumer group may have thousands. */
 function* scanLags(state: DerivedState, monotonicMs: number): Generator<void, Look> {
   const { appliedIndex } = state;
   const groups: GroupLag[] = [];

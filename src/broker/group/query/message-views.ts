@@ -143,7 +143,7 @@ export async function groupsOf(
       const { attempt, clientId, invisibleUntilMs: visibleAtMs } = delivery;
       return { group, state: 'inFlight', attempt, clientId, visibleAtMs };
     }
-    // It may wait behind an in-flight message of its message group.
+    // The message may wait behind an in-flight message of its message group.
     const waitsFrom = order.waiting(orderKey)?.firstOffset ?? nextOffset;
     const isWaiting = queueOffset >= Math.min(waitsFrom, nextOffset);
     return { group, state: isWaiting ? 'waiting' : 'passed', ...NOT_HELD };

@@ -7,11 +7,11 @@ import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
 
 export interface PacedScanOptions<Result> {
   readonly clock: Clock;
-  /** The state may change wherever it yields. */
+  /** The state may change wherever the scan yields. */
   readonly scan: () => Generator<void, Result>;
   /** A caller waits for even a long scan if the last result has been outdated for longer. Default: no limit. */
   readonly outdatedMsMax?: number;
-  /** A scan takes so many steps before its first pause, however slow they are. Default: 0. */
+  /** Steps that a scan takes before its first pause, however slow they are. Default: 0. */
   readonly firstStepCount?: number;
   /** The result after `close`. */
   readonly empty: Result;
@@ -37,7 +37,7 @@ export class PacedScan<Result> {
     this.#options = options;
   }
 
-  /** The result of the last scan. One that needs no pause has ended when `latest` returns. */
+  /** The result of the last scan. A scan that needs no pause has ended when `latest` returns. */
   get known(): Result | null {
     return this.#poll?.result ?? null;
   }

@@ -44,7 +44,7 @@ interface ChargedSend {
   readonly attempts: readonly {
     readonly bodySizeBytes: number;
     readonly message: { readonly messageId: string };
-    /** null: this attempt has stored nothing. */
+    /** null if this attempt has stored nothing. */
     readonly place: object | null;
   }[];
   refusal: BrokerError | null;

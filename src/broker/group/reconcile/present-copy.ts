@@ -27,7 +27,7 @@ import { queueOfHeld } from '../messages/hold-records.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import type { LostRecord } from './lost-records.ts';
 
-/** In the broker group that lost it. Before the fork, the lost leader knew its equals and took it for a new one. */
+/** Searches the broker group that lost the message. Equal messages before the fork do not count: the lost leader knew them. */
 export async function hasPresentCopy(
   context: GroupContext,
   lost: LostRecord,
@@ -39,7 +39,7 @@ export async function hasPresentCopy(
   return false;
 }
 
-/** In another broker group. An application may send one message to each group on purpose, so more proof is needed. */
+/** Searches another broker group. An application may send one message to each group on purpose, so more proof is needed. */
 export async function hasForeignCopy(context: GroupContext, lost: LostRecord): Promise<boolean> {
   const { isUncommitted, message } = lost;
   for await (const copy of equalsOf(context, lost, 0)) {
@@ -49,7 +49,7 @@ export async function hasForeignCopy(context: GroupContext, lost: LostRecord): P
   return false;
 }
 
-/** The records that an earlier run has made of it, the newest first. */
+/** The records that an earlier run has made of the lost message, newest first. */
 export async function resentCopiesOf(
   context: GroupContext,
   lost: LostRecord,
@@ -62,7 +62,7 @@ export async function resentCopiesOf(
   return copies;
 }
 
-/** @returns `found` for those that another broker group has, else the error of one that did not answer */
+/** @returns `found` for messages that another broker group has, else the error of a group that did not answer */
 export async function copiesElsewhere<Lost extends LostRecord>(
   context: GroupContext,
   all: readonly Lost[],
@@ -106,7 +106,7 @@ function holdersOf(context: GroupContext, lost: LostRecord): readonly string[] {
   return [...new Set(names)].filter((name) => name !== groupId && isLive(name));
 }
 
-/** The newest first. None if the lost log has the message more than once: no copy can then stand for one of them. */
+/** Equal messages, newest first. Yields none if the lost log has the message more than once: no copy can then stand for it. */
 async function* equalsOf(
   { replica, state }: GroupContext,
   { hasEquals, message }: LostRecord,
@@ -131,7 +131,7 @@ function mayRepeat(copy: StoredMessage, { isRecent, isUncommitted, message }: Lo
 
 function standsFor({ state }: GroupContext, copy: StoredMessage, lost: LostRecord): boolean {
   const { form, message } = lost;
-  // It may be an equal message from before the fork that was carried on or released since.
+  // The copy may be an equal message from before the fork that was carried forward or released since.
   if (form !== 'plain' && copy.bornTimestampMs < message.bornTimestampMs) return false;
   // A producer that committed had its answer, so a later send began another transaction.
   if (form === 'committed' && !isSameTry(copy, message)) return false;
@@ -146,7 +146,7 @@ function isSameTry(a: StoredMessage, b: StoredMessage): boolean {
   return originOf(a) === originOf(b);
 }
 
-/** Without what a commit adds. */
+/** The identity of the message without the properties that a commit adds. */
 function identityAsSent(message: StoredMessage) {
   const properties = new Map(message.properties);
   properties.delete(TRANSACTION_ID_PROPERTY);

@@ -57,7 +57,7 @@ export function resendLost(
   lite: LiteTopics,
   request: LostResendRequest,
 ): Promise<readonly ResendOutcome[]> {
-  // No lock of a message or a hold has a name without a blank.
+  // The lock names of messages and holds all contain a blank.
   return context.locks.withLock('resend', () => new Resend(context, lite, request).run());
 }
 
@@ -114,7 +114,7 @@ class Resend {
       (await hasPresentCopy(this.#context, lost, forkOffset))
     ) {
       end(isWithdrawn ? 'withdrawn' : 'present');
-      // Recorded, because retention will remove the copy, and a worse disk may lack the withdrawal.
+      // The outcome is recorded, because retention will remove the copy, and a less complete disk may lack the withdrawal.
       if (!isDryRun) this.#watch(at, proposer.propose(this.#term, [lost.note]));
       return;
     }
@@ -141,7 +141,9 @@ class Resend {
     return isResent(ranges, this.#request.lostTerm, message.physicalOffset);
   }
 
-  /** A worse disk lacked its recall. An undecided transaction needs nothing: its producer is asked. */
+  /**
+   * Withdraws a message resent from a disk that lacked its recall. An undecided transaction needs nothing: its producer is asked.
+   */
   async #takeBack(lost: Lost): Promise<'withdrawn' | 'resentBefore'> {
     const { holds } = this.#context.state;
     const { forkOffset, isDryRun } = this.#request;
@@ -163,7 +165,7 @@ class Resend {
       () => undefined,
       (error: unknown) => this.#refuse(at, error),
     );
-    // `run` awaits it later, and throws the error.
+    // `run` awaits the promise later, and throws the error.
     watched.catch(() => {
       this.#hasFailed = true;
     });
@@ -205,7 +207,7 @@ class Resend {
     if (refusal !== null) throw refusal;
   }
 
-  /** The failover may have lost the commands that the first such message needed. */
+  /** The failover may have lost the commands that the first message with a message group or this priority needed. */
   async #prepareQueue({ messageGroup, priority = 0, topic }: OutgoingMessage): Promise<void> {
     const { metadata, state } = this.#context;
     if (messageGroup !== undefined) {
@@ -246,7 +248,7 @@ class Resend {
     });
   }
 
-  /** The queue that it had, as far as the topic still allows: producers order messages by it. */
+  /** The message's former queue, as far as the topic still allows: producers order messages by queue. */
   #queueOf(config: TopicConfig, { contents, form, message }: Lost): number {
     const { state } = this.#context;
     const { messageGroup, messageId, priority = 0 } = contents;

@@ -64,7 +64,7 @@ function recordedRuns(state: DerivedState): readonly TermRun[] {
   }));
 }
 
-/** The newest terms, back to that of `known` at most, which may have gone on since it was recorded. */
+/** The newest terms, back to the term of `known` at most, which may have continued since it was recorded. */
 async function laterRuns(
   { replica: { log }, state }: Sources,
   known: TermRun | undefined,
@@ -106,7 +106,7 @@ async function firstOfTerm(log: CommitLog, lowest: number, last: Mark): Promise<
   return first;
 }
 
-/** @param index of an entry or of the base */
+/** @param index the index of an entry or of the base */
 async function markAt(log: CommitLog, index: LogIndex): Promise<Mark> {
   const { desc, headerCrc } = log.base;
   if (desc?.last.index === index) return { ...desc.last, headerCrc, committedIndex: index };

@@ -5,7 +5,7 @@ import type { GroupContext } from '../context.ts';
 export const REJOIN_CALL_TIMEOUT_MS = 3_000;
 
 /**
- * The answer to a repeated seal must be the first one. A restored group may have lost the end of the span, so it asks
+ * A repeated seal must get the same answer as the first. A restored group may have lost the end of the span, so it asks
  * the target where the next one began.
  *
  * @throws BrokerError

@@ -56,7 +56,7 @@ export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanL
   };
 }
 
-/** null: the topic is not fixed here. */
+/** @returns null if the topic is not fixed here */
 export function spansIn(state: DerivedState, topic: string): TopicSpans | null {
   const { tables } = state;
   const topicNumber = tables.topics.get(topic)?.number ?? 0;

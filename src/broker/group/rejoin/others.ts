@@ -26,7 +26,7 @@ export async function askOther<R extends BrokerRequest>(
 }
 
 /**
- * Covers every listed broker group that has not retired. One that the name servers have dropped counts too: it may
+ * Covers every listed broker group that has not retired. A group that the name servers dropped counts too: it may
  * own a queue that is open here.
  *
  * @throws BrokerError if one of them does not answer, or this group has retired

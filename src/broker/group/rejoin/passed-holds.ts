@@ -21,7 +21,7 @@ import { shownPhysicalOf } from '../messages/shown-message.ts';
  * Each hold is replaced by a new outbound one in a single entry, so a repetition passes nothing twice.
  *
  * @param others what each other broker group that has not retired has of the topic
- * @returns how many are passed on again
+ * @returns how many messages are passed on again
  */
 export async function passAgain(
   context: GroupContext,
@@ -68,7 +68,9 @@ async function passIfMissing(
   return true;
 }
 
-/** Each restore of this group begins a stream that uses hold ids again. The lowest id of the earlier ones errs towards a second copy. */
+/**
+ * Each restore of this group begins a stream that reuses hold ids. The lowest id of earlier streams errs towards a second copy.
+ */
 function lastTakenOf(
   { groupId, replica }: GroupContext,
   { inbound = [] }: TopicSpans,

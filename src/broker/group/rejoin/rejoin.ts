@@ -35,7 +35,7 @@ const LOSSES_NAMED_MAX = 20;
 
 /** What the groups say about some topics. */
 interface Survey {
-  /** By broker group, then by topic. */
+  /** Spans by broker group, then by topic. */
   readonly spans: ReadonlyMap<string, ReadonlyMap<string, TopicSpans>>;
   /** The groups that do not await a rejoin themselves. */
   readonly current: ReadonlySet<string>;
@@ -76,7 +76,7 @@ export class Rejoin {
       const { history } = await askOther(this.#context, brokerGroup, own);
       if (isSuccessor(history)) await this.#write({ ...own, brokerGroup, clusterId: history });
     });
-    // Again, because former nodes may have changed something until now.
+    // The groups are asked again, because former nodes may have changed something until now.
     const standings = await standingsOfOthers(this.#context);
     const notes = await catalogue.recover(standings);
     const fixed = state.topics().flatMap(({ topic }) => {
@@ -169,7 +169,7 @@ export class Rejoin {
   }
 }
 
-/** By queue id. */
+/** The evidence for each queue, by queue id. */
 function evidenceOf(
   { fixedCount, spans }: TopicPlacement,
   said: ReadonlyMap<string, TopicSpans>,

@@ -9,10 +9,10 @@ import { withoutJumps } from '../../../protocol/fork-offsets.ts';
 import type { Span } from '../../../protocol/requests/placement.ts';
 import type { HeldSpan } from '../../../protocol/requests/rejoin.ts';
 
-/** All about one queue. */
+/** Everything that is known about one queue. */
 export interface QueueEvidence {
   readonly placed: readonly Span[];
-  /** By broker group; each list by epoch. */
+  /** The spans of each broker group, ordered by epoch. */
   readonly held: ReadonlyMap<string, readonly HeldSpan[]>;
 }
 
@@ -31,7 +31,7 @@ export interface LostOffsets {
   readonly end: number;
 }
 
-/** By epoch. Expired spans may be missing. */
+/** The queue's spans, ordered by epoch. Expired spans may be missing. */
 export function chainOf({ placed, held }: QueueEvidence): readonly Span[] {
   const spans = [...held].flatMap(([brokerGroup, own]) => own.map((s) => ({ ...s, brokerGroup })));
   const proven = spans
@@ -42,7 +42,7 @@ export function chainOf({ placed, held }: QueueEvidence): readonly Span[] {
       brokerGroup: sealed.to,
       first: sealed.end,
     }));
-  // Later ones win: the owner knows best where its span begins.
+  // Later sources win: the owner knows best where its span begins.
   const byEpoch = new Map([...proven, ...placed, ...spans].map((span) => [span.epoch, span]));
   return [...byEpoch.values()]
     .map(({ queueId, epoch, brokerGroup, first }) => ({ queueId, epoch, brokerGroup, first }))

@@ -3,7 +3,7 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Cut } from '../leader/stepwise.ts';
 
-/** The account visits each consumer group in each queue that loses messages. So many visits cost as much as the queue. */
+/** The account visits each consumer group in each queue that loses messages. This many visits cost as much as one queue. */
 const GROUPS_PER_QUEUE_COST = 8;
 
 export type { Cut };

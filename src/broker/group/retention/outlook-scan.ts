@@ -20,9 +20,9 @@ export interface OutlookSources {
 }
 
 export interface WholeOutlook {
-  /** The soonest first. */
+  /** Messages that will expire, the soonest first. */
   readonly expiring: readonly Expiring[];
-  /** The largest first. */
+  /** The holders of the log, the largest first. */
   readonly holders: readonly Holder[];
 }
 
@@ -70,7 +70,7 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
   };
 }
 
-/** With a short retention every message expires soon. That is no news while its group keeps up. */
+/** With a short retention every message expires soon. That is not worth reporting while its group keeps up. */
 function isBeingConsumed(
   { hasConsumers, nowMs }: OutlookSources,
   group: string,
@@ -82,7 +82,7 @@ function isBeingConsumed(
   );
 }
 
-/** By age, a message goes with its segment, once the first message of the next one is old. */
+/** By age, a message is removed with its segment, once the first message of the next segment is old. */
 function expiryIn({ state, extent, limits }: OutlookSources, topic: string): Expiry {
   const parent = topicOfLiteHome(topic) ?? topic;
   const minMs = state.topic(parent)?.minRetentionMs ?? 0;
@@ -137,7 +137,7 @@ interface Stretch {
   readonly end: number;
 }
 
-/** An upper bound where the stretch has only some of the messages that wait for their message group. */
+/** The count is an upper bound if the stretch has only some of the messages that wait for their message group. */
 function unfinishedCount(
   state: DerivedState,
   reader: Reader,

@@ -26,7 +26,7 @@ export class RetentionOutlook {
       empty: { expiring: [], holders: [] },
       outdatedMsMax: RETENTION.outlookOutdatedMsMax,
       firstStepCount: RETENTION.outlookFirstStepCount,
-      // Time alone changes the result.
+      // The version includes the time, because time alone changes the result.
       version: () =>
         `${state.appliedIndex} ${Math.floor(clock.monotonicMs() / LAG_WATCH.ageMsMin)}`,
     });
@@ -66,7 +66,7 @@ export class RetentionOutlook {
     return scanOutlook({ state, extent: bounds(), limits, nowMs: time.nowMs(), hasConsumers });
   }
 
-  /** Empty if nobody holds the log. */
+  /** The message is empty if nobody holds the log. */
   #holderMessage(): Worded {
     if (!new Needs(this.#context.state.tables).keepsAny) return verbatim('');
     runInBackground(async () => void (await this.latest()));

@@ -1,4 +1,4 @@
-/** Spreads the work of retention over turns of the event loop. One for each leadership. */
+/** Spreads the work of retention over turns of the event loop. Each leadership has its own instance. */
 import type { Clock } from '../../../io/clock.ts';
 import { Pauses } from '../../../replica/pauses.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';

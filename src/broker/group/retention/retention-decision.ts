@@ -57,7 +57,7 @@ export interface DecisionOptions {
   readonly extent: LogExtent;
   readonly limits: RetentionLimits;
   readonly nowMs: number;
-  /** The physical offsets that running broadcasting consumers read next. A call may omit what an earlier one gave. */
+  /** The physical offsets that running broadcasting consumers read next. A call may omit what an earlier call returned. */
   readonly unpulledOffsets: () => Iterable<number>;
   readonly step: Step;
 }
@@ -81,7 +81,7 @@ export async function decideLogStart(options: DecisionOptions): Promise<LogStart
   return byAge === undefined ? null : { start: byAge, reason: 'age' };
 }
 
-/** The starts that the limits of the log ask for, ascending. The first `oldCount` of them by age. */
+/** The log starts that the limits call for, ascending. The first `oldCount` of them are due to age. */
 export function wantedStarts(
   state: DerivedState,
   extent: LogExtent,

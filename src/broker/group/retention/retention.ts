@@ -34,7 +34,7 @@ import type { TopicPurger } from './topic-purger.ts';
 /** Called before every decision, since what may be removed depends on the peers at that moment. */
 export type RetentionBounds = () => LogExtent;
 
-/** For a log that cannot lose its first segments. */
+/** The bounds of a log that cannot lose its first segments. */
 export const NOTHING_MAY_GO: RetentionBounds = () => ({
   segments: [],
   endOffset: PhysicalOffset(0),
@@ -168,7 +168,7 @@ export class Retention implements LeaderTask {
 
   /**
    * Queues that lose nothing are included: a replica that has restarted reads their first message here, and not for all at once
-   * when the log start moves. That command also takes the place of the last batch, unless that is too large for one entry.
+   * when the log start moves. The log start command also replaces the last batch, unless the batch is too large for one entry.
    */
   async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
     const { state } = this.#context;

@@ -39,7 +39,7 @@ interface QueuePrefix {
   readonly queueId: number;
   readonly min: QueueOffset;
   readonly end: QueueOffset;
-  /** Physical offsets of the first and the last of them; null if there is none. */
+  /** Physical offsets of the first and the last message; null if there is none. */
   readonly span: { readonly first: number; readonly last: number } | null;
   /** Physical offset of the message at the end; infinite if there is none. */
   readonly keptOffset: number;
@@ -147,7 +147,7 @@ export class TopicPurger {
     return results.filter((result) => result.kind === 'topicPurged');
   }
 
-  /** In batches, the earliest due first. A repeated request continues with what is left. */
+  /** Purges in batches, the earliest due first. A repeated request continues with what is left. */
   async #purgeDelayed(
     { topic, beforeOffset }: Cut,
     reason: Reason,
@@ -251,7 +251,7 @@ function* prefixesOf(
   }
 }
 
-/** Just past the prefixes, but never past a message outside them: a new leader's clock may be behind. */
+/** The offset just past the prefixes, but never past a message outside them: a new leader's clock may be behind. */
 function endOf(prefixes: readonly QueuePrefix[]): PhysicalOffset {
   let pastPurged = 0;
   let firstKept = Number.POSITIVE_INFINITY;
@@ -273,7 +273,7 @@ function cutsOf(state: DerivedState, { topic: parent, beforeOffset }: Cut): read
   });
 }
 
-/** An upper bound where only some of the messages that wait for their message group are purged. */
+/** The counts are upper bounds if only some of the messages that wait for their message group are purged. */
 async function lossesOf(
   clock: Clock,
   state: DerivedState,

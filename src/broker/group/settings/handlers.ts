@@ -76,7 +76,7 @@ async function put(
   return plan;
 }
 
-/** @returns the value as the log has it @throws BrokerError */
+/** @returns the value in the form that the log stores @throws BrokerError */
 function checked(
   { state }: GroupContext,
   { key, value, topic }: SettingPutRequest,

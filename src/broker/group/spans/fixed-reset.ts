@@ -32,7 +32,7 @@ interface ResetSpan extends SpanState {
 interface QueuePlan {
   readonly from: number;
   readonly part: Part;
-  /** The broker groups that apply it first, and those that follow. */
+  /** The broker groups that apply the reset first, and those that follow. */
   readonly waves: readonly [readonly string[], readonly string[]];
 }
 
@@ -68,7 +68,7 @@ export async function resetFixed(
   });
 }
 
-/** For each owned queue its spans, the oldest first. */
+/** The spans of each owned queue, oldest first. */
 async function chainsOf(
   context: GroupContext,
   lane: Lane,
@@ -161,7 +161,7 @@ async function ask<R extends BrokerRequest>(
   }
 }
 
-/** This broker group's part. */
+/** Applies this broker group's part of a reset. */
 export async function resetSpans(
   context: GroupContext,
   services: ResetServices,

@@ -30,7 +30,7 @@ import { ConversionGate } from '../pull/conversion-gate.ts';
 import { linksBefore, spanResetKey } from './span-states.ts';
 
 export interface Closed {
-  /** By queue: the local offset from which ordered messages have to wait. */
+  /** For each queue, the local offset from which ordered messages have to wait. */
   readonly ends: ReadonlyMap<number, number>;
   /** When to look again; null: the polls will be woken. */
   readonly retryInMs: number | null;
@@ -54,18 +54,18 @@ interface Inquiry {
 
 interface Round {
   readonly lane: Readonly<Record<'group' | 'topic' | 'topicId', string>>;
-  /** One call to each broker group. null: it did not answer. */
+  /** Makes one call to each broker group. @returns null if the group did not answer */
   statesAt(brokerGroup: string): Promise<readonly SpanState[] | null>;
-  /** By broker group. */
+  /** The resets that each broker group has missed. */
   readonly missedResets: Map<string, SpanResetRequest['queues'][number][]>;
 }
 
 export class OrderGate {
   readonly #context: GroupContext;
   readonly #conversions: ConversionGate;
-  /** By consumer group and topic. */
+  /** Inquiries by consumer group and topic. */
   readonly #inquiries = new LruCache<string, Inquiry>(LIMITS.rememberedMax);
-  /** The state in which nothing was closed. It saves a row for each queue in every turn. */
+  /** The state in which nothing was closed. Caching it saves reading a row for each queue in every turn. */
   readonly #open = new LruCache<string, { layout: TopicLayout; version: number }>(
     LIMITS.rememberedMax,
   );
@@ -133,7 +133,7 @@ export class OrderGate {
     return { ends, retryInMs: PULL_LIMITS.heldPauseMs };
   }
 
-  /** @returns whether it has released a span */
+  /** @returns whether the inquiry has released a span */
   async #inquire(lane: Round['lane'], closed: readonly ClosedSpan[]): Promise<boolean> {
     const { proposer, state } = this.#context;
     const { group, topic } = lane;
@@ -183,7 +183,7 @@ export class OrderGate {
   /** Walks back along the chain, up to a span that was released itself. */
   async #isFree(round: Round, { queueId, queue, span, release }: ClosedSpan): Promise<boolean> {
     const { group, topic } = round.lane;
-    // A release that was withdrawn while the inquiry waited for its lock.
+    // A release may have been withdrawn while the inquiry waited for its lock.
     const now = spanReleaseOf(this.#context.state.tables, group, topic, queueId);
     if (now.releasedEpoch < release.releasedEpoch) return false;
     const links = linksBefore(this.#context.state, queue, span.epoch);

@@ -116,7 +116,7 @@ export interface Link {
 }
 
 /**
- * The spans before an own one that may still have messages, the latest first. The catalogue drops expired spans, and a
+ * The spans that precede a local span and may still have messages, latest first. The catalogue drops expired spans, and a
  * retired broker group has nothing left.
  *
  * @returns null if this group's copy of the catalogue is too old to name them all

@@ -22,19 +22,19 @@ import { itemIdOf, reads } from './subscriptions.ts';
 interface Debt {
   readonly topic: string;
   readonly group: string;
-  /** null: all whom it concerns. */
+  /** The broker groups to tell; null: all that are affected. */
   readonly to: ReadonlySet<string> | null;
 }
 
 type DebtWithReaders = Debt & { readonly readers: readonly ToldReader[] };
 
-/** Stands for one leadership. */
+/** The state of one leadership. */
 interface Run {
-  /** All their consumer groups are to be told. null: all topics. */
+  /** Topics whose consumer groups all have to be reported; null: all topics. */
   topics: Set<string> | null;
-  /** By topic and consumer group. */
+  /** Pending subscriptions, by topic and consumer group. */
   debts: Map<string, Debt>;
-  /** Monotonic. */
+  /** Monotonic time at which there was last something new to tell. */
   newsAtMs: number;
 }
 
@@ -56,7 +56,7 @@ export class SubscriptionTeller implements LeaderTask {
       }
     });
     replica.onApplied((_entry, results) => {
-      // A group that begins to leave knows them already.
+      // A broker group that begins to leave knows the subscriptions already.
       if (results.some((each) => each.kind === 'brokerGroupPut' && !each.isLeaving))
         this.#noteAll();
     });
@@ -126,7 +126,7 @@ export class SubscriptionTeller implements LeaderTask {
     return page;
   }
 
-  /** @param silent broker groups that have not answered in this round; they are not asked again in it */
+  /** @param silent broker groups that have not answered in this round, and are not asked again until the next */
   async #tell(
     run: Run,
     page: readonly DebtWithReaders[],
@@ -177,7 +177,7 @@ export class SubscriptionTeller implements LeaderTask {
     }
   }
 
-  /** @returns the positions of those that it could not record; null: it did not answer */
+  /** @returns the positions of the subscriptions that the group could not record; null if it did not answer */
   async #ask(brokerGroup: string, subscriptions: readonly ToldSubscription[]) {
     try {
       const request = { kind: 'subscriptionsTell', subscriptions } as const;

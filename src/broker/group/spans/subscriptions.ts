@@ -1,6 +1,6 @@
 /**
  * A broker group counts lag, and spares messages from retention by size, only for the consumer groups that it knows to
- * consume a topic. So one that takes a topic over learns them first, also those whose consumers are stopped.
+ * consume a topic. So a group that takes a topic over learns them first, even if their consumers are stopped.
  */
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { ToldSubscription } from '../../../protocol/requests/span-order.ts';
@@ -26,7 +26,7 @@ import { commandRecord } from '../leader/proposer.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 import { topicRoleOf } from '../metadata/topic-role.ts';
 
-/** Repeating it writes nothing. @throws BrokerError */
+/** A repeated call writes nothing. @throws BrokerError */
 export async function shareSubscriptions(
   { brokerGroups, state }: Pick<GroupContext, 'brokerGroups' | 'state'>,
   topic: string,
@@ -51,13 +51,13 @@ export async function shareSubscriptions(
   }
 }
 
-/** Its id in the catalogue, which a later item of that name does not have. 0: it is this broker group's own. */
+/** The item's id in the catalogue, which a later item of that name does not share; 0 if the item is this broker group's own. */
 export function itemIdOf(state: DerivedState, kind: 'topic' | 'group', name: string): number {
   const row = state.rows(catalogueItems).get({ key: itemKey(kind, name) });
   return row?.standing === STANDING.same || row?.standing === STANDING.kept ? row.id : 0;
 }
 
-/** By broadcast too. */
+/** Whether the group consumes the topic, including by broadcast. */
 export function reads(state: DerivedState, group: string, topic: string): boolean {
   if (state.group(group) === null) return false;
   return (
@@ -68,7 +68,7 @@ export function reads(state: DerivedState, group: string, topic: string): boolea
 /**
  * Takes what another broker group has told (subscription-teller.ts). What this group knows itself stays.
  *
- * @returns the positions of those that have to be told again, since one of the two copies of the catalogue is behind
+ * @returns the positions of the subscriptions to send again, since one of the two copies of the catalogue is behind
  */
 export async function recordSubscriptions(
   context: GroupContext,
@@ -92,7 +92,7 @@ export async function recordSubscriptions(
     try {
       await metadata.groupForReceive(group);
     } catch (error) {
-      // At its limit of consumer groups. The others are recorded, and this one is told again.
+      // This broker group is at its limit of consumer groups. The others are recorded, and this one is sent again.
       if (!(error instanceof BrokerError)) throw error;
     }
   }
@@ -144,7 +144,7 @@ function verdictOn(
 ): 'new' | 'known' | 'needless' | 'differs' | 'needsGroup' {
   if (topicId === 0 || itemIdOf(state, 'topic', topic) !== topicId) return 'differs';
   if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
-  // Only the copy creates a consumer group of the catalogue. Else a late call would bring a deleted one back.
+  // Only the catalogue's copy creates a listed consumer group. Otherwise a late call would bring a deleted one back.
   if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
   if (state.group(group) === null) return 'needsGroup';
   const known = state.pulling.isBroadcasting(group, topic);
@@ -154,7 +154,7 @@ function verdictOn(
   return isCorrected ? 'new' : 'known';
 }
 
-/** Below the level of readers, there may be one. */
+/** Below the feature level that records readers, assumes that there is one. */
 function hasClusteringReader(state: DerivedState, group: string, topic: string): boolean {
   if (state.featureLevel < LEVEL_OF.readers) return true;
   return state.rows(readers).get({ group, topic, clientId: '' }) !== null;

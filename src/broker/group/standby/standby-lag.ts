@@ -27,7 +27,7 @@ export interface StandbyLagOptions {
 export class StandbyLag {
   readonly #options: StandbyLagOptions;
   #positions: StandbyPositions;
-  /** null: there is no bound, or no standby that it could apply to. */
+  /** The bound; null if there is none, or no standby that it could apply to. */
   #countMax: number | null = null;
   /** How many messages the best standby had at the last look. */
   #bestCount = 0;
@@ -69,7 +69,7 @@ export class StandbyLag {
     return this.#countMax;
   }
 
-  /** What a send should wait for before it is refused; null: nothing. */
+  /** What a send should wait for before it is refused; null if there is nothing to wait for. */
   waitOf(count: number): Promise<void> | null {
     if (this.#firstWordUntilMs === null || this.#fits(count)) return null;
     this.#nextPoll ??= new Promise((resolve) => {
@@ -87,17 +87,17 @@ export class StandbyLag {
     throw brokerError('standbyLag', { count: lacked, countMax });
   }
 
-  /** They count as lacking until `settle`. */
+  /** Admits new messages, which count as lag until `settle`. */
   admit(count: number): void {
     this.#admittedCount += count;
   }
 
-  /** They are applied, or their proposal has failed. */
+  /** Called when admitted messages are applied, or their proposal has failed. */
   settle(count: number): void {
     this.#admittedCount -= count;
   }
 
-  /** Appends that many new messages within the bound. @throws BrokerError standbyBehind */
+  /** Appends `count` new messages within the bound. @throws BrokerError standbyBehind */
   async within<T>(count: number, append: () => Promise<T>): Promise<T> {
     this.requireRoom(count);
     this.admit(count);
@@ -108,7 +108,7 @@ export class StandbyLag {
     }
   }
 
-  /** null: this node does not lead, or the group has no standby. */
+  /** @returns null if this node does not lead, or the group has no standby */
   report(): StandbyReport | null {
     const { replica, time } = this.#options;
     const positions = this.#isLeading ? this.#positions.all() : [];
@@ -116,7 +116,7 @@ export class StandbyLag {
     const { messageList } = replica.state.tables;
     const members = positions.map(({ nodeId, region, isConnected, isExact, messageCount }) => {
       const lagMessages = Math.max(0, messageList.next - messageCount);
-      // Retention may have removed the oldest. Those are at least as old as what it has kept.
+      // Retention may have removed the oldest messages. They are at least as old as the first retained one.
       const oldest = Math.max(messageCount, messageList.first);
       const storedAtMs =
         oldest < messageList.next
@@ -132,7 +132,7 @@ export class StandbyLag {
     return this.#options.replica.state.tables.messageList.next;
   }
 
-  /** Looks at the standbys only if the last look says no, which keeps the cost off the path of most sends. */
+  /** Checks the standbys only if the last result has no room, which keeps the cost off the path of most sends. */
   #fits(count: number): boolean {
     if (this.#countMax === null || count === 0) return true;
     const neededCount = this.#storedCount + this.#admittedCount + count - this.#countMax;
@@ -143,7 +143,7 @@ export class StandbyLag {
   #refresh(): readonly StandbyPosition[] {
     const positions = this.#positions.all();
     const counts = positions.map(({ messageCount }) => messageCount);
-    // There is none in the joint phase of a switch-over, when both regions have every committed entry.
+    // There is no standby in the joint phase of a switch-over, when both regions have every committed entry.
     this.#bestCount = counts.length === 0 ? this.#storedCount : Math.max(...counts);
     return positions;
   }

@@ -1,6 +1,6 @@
 /**
  * How many of the group's messages each standby has on disk, as one leadership knows it. Messages are counted as the
- * message list numbers them: every message record of the log, from the first for ever.
+ * message list numbers them: every message record of the log, from the very first.
  *
  * Invariant: a count is never higher than the truth, and covers only messages that are applied here.
  */
@@ -14,13 +14,13 @@ import { standbyMarks } from '../../../store/state/features/standbys/standby-mar
 export interface StandbyPosition {
   readonly nodeId: NodeId;
   readonly region: string;
-  /** null: it has not joined yet. */
+  /** null if the standby has not joined yet. */
   readonly storeUuid: string | null;
   readonly isConnected: boolean;
   readonly messageCount: number;
   /** The count in the log (standby-marks.ts). */
   readonly markedCount: number;
-  /** The count is that of the last entry that it has acknowledged to this leader. */
+  /** The count is that of the last entry that the standby has acknowledged to this leader. */
   readonly isExact: boolean;
 }
 
@@ -43,7 +43,7 @@ export class StandbyPositions {
     const { state } = this.#replica;
     return this.#standbys().map(({ member: { nodeId, region = '', storeUuid }, peer }) => {
       const index = this.#reachedBy(peer);
-      // It has lost log that it had acknowledged.
+      // The standby has lost entries that it had acknowledged.
       if (index < (this.#counted.get(nodeId)?.index ?? 0))
         this.#counted.set(nodeId, { index: LogIndex(0), messageCount: 0 });
       if (peer.matchEndOffset !== undefined) this.#count(nodeId, index, peer.matchEndOffset);
@@ -80,7 +80,7 @@ export class StandbyPositions {
       if (entry !== undefined && isNewer)
         this.#count(peer.nodeId, index, entry.desc.physicalOffset);
     } catch (error) {
-      // The former count stays, which is lower.
+      // The former count, which is lower, stays.
       if (!(error instanceof EntriesGone || error instanceof CorruptionError)) throw error;
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Which due transactions the leader looks at next. One whose producers are gone stays due, and so stays first in the
+ * Chooses the due transactions to check next. A transaction whose producers are gone stays due, and so stays first in the
  * order of time; starting there every time would keep all others from being checked. Each topic therefore has two
  * cursors: one passes every transaction once when it falls due, the other goes round those that were left behind.
  */
@@ -17,7 +17,7 @@ interface Cursors {
   front: DuePlace;
   /** Where the round continues; null: at the beginning. */
   round: DuePlace | null;
-  /** Monotonic. */
+  /** Monotonic time at which the next round begins. */
   nextRoundAtMs: number;
 }
 
@@ -53,7 +53,7 @@ export class CheckOrder {
     return holds;
   }
 
-  /** The next ones that were left behind; none during the pause between two rounds. */
+  /** The next transactions that were left behind; none during the pause between two rounds. */
   takeAgain(topic: string): readonly Hold[] {
     const cursors = this.#cursors.get(topic);
     if (cursors === undefined || this.#clock.monotonicMs() < cursors.nextRoundAtMs) return [];

@@ -28,7 +28,7 @@ import { readMessageAt } from '../messages/message-reader.ts';
 import { nearQueueOf } from '../messages/queue-choice.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
-/** Stored in the log, so these must never change. */
+/** These values are stored in the log, so they must never change. */
 export const OUTCOMES: Readonly<Record<Decision, string>> = {
   commit: 'committed',
   rollback: ROLLED_BACK,
@@ -46,7 +46,7 @@ export class EndTransaction {
   }
 
   /**
-   * @returns whether the same was decided before
+   * @returns whether the same decision was made before
    * @throws BrokerError invalidTransaction
    */
   async end(request: TransactionEndRequest): Promise<{ readonly repeated: boolean }> {

@@ -60,7 +60,7 @@ export async function openTransactions(
     return [...new Set(holdIds)].flatMap((holdId) => state.holds.get(name, holdId) ?? []);
   }
 
-  /** null if the transaction was decided and removed meanwhile. */
+  /** @returns null if the transaction was decided and removed meanwhile */
   async function describe(hold: HoldOfTopic): Promise<OpenTransaction | null> {
     const stored = await read(hold);
     if (stored === null) return null;
@@ -78,7 +78,7 @@ export async function openTransactions(
     try {
       return await readMessageAt(log, physicalOffset);
     } catch (error) {
-      // Damage is for the scrubber to report and to repair.
+      // The scrubber reports and repairs damage.
       if (!(error instanceof CorruptionError)) throw error;
       return null;
     }

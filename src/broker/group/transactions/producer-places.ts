@@ -15,10 +15,10 @@ import {
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 
-/** Longer than the other leader waits for its nodes. */
+/** This timeout is longer than the other leader waits for its nodes. */
 const GROUP_CALL_MS = 2_500;
 
-/** null: this node. */
+/** Where a producer is connected; null means this node. */
 type Place = NodeId | null | { readonly brokerGroup: string };
 
 export interface PlaceOfProducers extends Omit<ProducersOfTopic, 'topic'> {
@@ -60,7 +60,7 @@ export async function sendCheck(
   const { askFront, nodes, replica } = context;
   if (place === null) return (await askFront(request)).isAsked;
   if (typeof place === 'string') return (await nodes.ask(place, request))?.isAsked ?? false;
-  // The decision arrives at that group, and has to find this one.
+  // The decision will arrive at the other broker group, and has to be routed back to this one.
   const transactionId = nameHandle(request.transactionId, replica.status().groupId);
   const passed = { ...request, kind: 'groupTransactionCheck', transactionId } as const;
   return (await askGroup(context, place.brokerGroup, passed))?.isAsked ?? false;
@@ -119,7 +119,7 @@ function atOtherGroups(context: GroupContext, all: readonly string[]): Promise<P
   });
 }
 
-/** null: no answer, which counts as having no producers. */
+/** @returns null if the group does not answer, which counts as having no producers */
 async function askGroup<R extends BrokerRequest>(
   context: GroupContext,
   brokerGroup: string,

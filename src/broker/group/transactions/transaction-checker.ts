@@ -104,7 +104,7 @@ export class TransactionChecker implements LeaderTask {
     }
   }
 
-  /** @returns how many had a producer */
+  /** @returns how many transactions had a producer */
   async #checkAll(due: readonly HoldOfTopic[], found: FoundProducers): Promise<number> {
     const isOver = ({ rounds }: Hold): boolean => rounds >= this.#context.transactions.checksMax;
     for (const hold of due.filter(isOver)) await this.#park(hold);
@@ -130,7 +130,7 @@ export class TransactionChecker implements LeaderTask {
     const places = placesFor(found, message);
     if (places === undefined) return false;
     const round = await this.#countCheck(due);
-    // No await since the check was counted, so no decision has been applied meanwhile.
+    // There was no await since the check was counted, so no decision has been applied meanwhile.
     if (round === 0 || replica.leadership() === null) return true;
     // Every second check also tries producers that have never sent a transaction, since they may be able to answer.
     const proven = round % 2 === 1 ? places.filter(({ isProven }) => isProven) : [];
@@ -189,7 +189,7 @@ export class TransactionChecker implements LeaderTask {
     this.#onTransactionParked({ topic, messageId: message?.messageId ?? '' });
   }
 
-  /** null if the message cannot be read here, or was decided and removed meanwhile. */
+  /** @returns null if the message cannot be read here, or was decided and removed meanwhile */
   async #read({ physicalOffset }: Hold) {
     try {
       const stored = await readMessageAt(this.#context.replica.log, physicalOffset);

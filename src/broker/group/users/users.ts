@@ -38,7 +38,7 @@ import { commandRecord } from '../leader/proposer.ts';
 
 export class Users {
   readonly #context: GroupContext;
-  /** null: this node has no cluster key. */
+  /** null if this node has no cluster key. */
   readonly #keys: ClusterKeys | null;
   readonly #clusterId: string;
 
@@ -151,7 +151,7 @@ export class Users {
     commandsFor: (before: User | null) => readonly Command[],
   ): Promise<UserDescription> {
     const { locks, state } = this.#context;
-    // Cannot clash with the lock name of a consumer group.
+    // This name cannot clash with the lock name of a consumer group.
     return locks.withLock(`user: ${user}`, async () => {
       const before = state.access.user(user);
       const commands = commandsFor(before);
@@ -276,7 +276,7 @@ export class Users {
   }
 }
 
-/** A denial that can never match would leave open what its author believes closed. */
+/** A denial that can never match would allow what its author meant to deny. */
 function checkDenial({ resource, pattern, sources }: AccessRuleDescription): void {
   if (resource === 'topic' && isReservedKind(pattern)) {
     throw brokerError('denialOfReservedTopic', { pattern: quoted(pattern) });

@@ -1,4 +1,4 @@
-/** `mq-raft cluster apply`: shows how a cluster differs from its file, and makes it so. */
+/** `mq-raft cluster apply`: shows how a cluster differs from its file, and changes the cluster to match. */
 import type { Command } from 'commander';
 import { NoNodesKnown } from '../../../client/node-directory.ts';
 import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change.ts';
@@ -102,7 +102,7 @@ async function apply(
     directory.create();
     access.keyPath = directory.keyPath;
   }
-  // Before the context, which would make the cluster look like one that is down.
+  // The founding is recorded first: with only the context, the cluster would look like one that is down.
   if (founding.groups.length > 0) all.founding = founding;
   if (founding.isNew) directory.writeContext(file.cluster, access.nameServers);
   access.putContext([
@@ -200,7 +200,7 @@ function flagsOf(
     case 'retirement':
       return ['--yes', ...(options.wait === false ? [] : ['--wait', `${WAIT_COPY_MS}ms`])];
     case 'setting':
-      // A shorter retention shows what it deletes, and asks by itself.
+      // A shorter retention shows what it deletes, and asks for its own confirmation.
       return options.yes || founding.isNew ? ['--yes'] : [];
   }
 }
@@ -225,7 +225,7 @@ function stepLines({ access, folders, founding }: Undertaking, drift: Drift): re
   ];
 }
 
-/** Dry runs of the steps that could run now, so that one which would be refused stops the others. Shows what a setting deletes. */
+/** Dry-runs the steps that could run now, so that a refused step stops the others. Shows what a setting deletes. */
 async function checkSteps(
   { access, invocation, wordsOf }: Undertaking,
   { steps }: Drift,

@@ -21,7 +21,7 @@ export interface Undertaking {
   readonly access: ClusterAccess;
   readonly path: string;
   readonly file: ClusterFile;
-  /** null: the cluster has no directory of `init --production`, and `member add` prints start lines. */
+  /** null if the cluster has no directory of `init --production`; `member add` then prints start lines. */
   readonly folders: Folders | null;
   readonly founding: Founding;
   readonly prunes: boolean;
@@ -42,7 +42,7 @@ export class Applying {
     this.#founding = job.founding;
   }
 
-  /** @param waitMs null: it ends when no step can run now */
+  /** @param waitMs null: the run ends when no step can run now */
   async run(first: Survey, waitMs: number | null): Promise<number> {
     const { access, file, invocation, path, prunes } = this.#job;
     const { clock } = invocation.environment;
@@ -67,7 +67,7 @@ export class Applying {
     }
   }
 
-  /** @returns the exit code of what it has run; null if nothing can run */
+  /** @returns the exit code of the command that was run; null if nothing can run */
   async #advance(drift: Drift): Promise<number | null> {
     const { access, folders, wordsOf } = this.#job;
     if (this.#founding.groups.length > 0 && drift.absent.length === 0 && folders !== null) {

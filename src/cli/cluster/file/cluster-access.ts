@@ -15,7 +15,7 @@ import type { ClusterFile } from './cluster-file.ts';
 const PASSED_ON = ['context', 'namesrv', 'ca', 'credentials'] as const;
 
 export class ClusterAccess {
-  /** Those of the file, and those that the context or a flag names. */
+  /** The name servers of the file, and those that the context or a flag names. */
   readonly nameServers: readonly string[];
   /** The cluster key stands in while the cluster has no administrator. */
   keyPath: string | undefined;
@@ -46,14 +46,14 @@ export class ClusterAccess {
     ];
   }
 
-  /** The one that was named, or else the one with the cluster's name. Never the current one, which may be any cluster. */
+  /** The named context, or else the one with the cluster's name. Never the current context, which may be any cluster. */
   get context(): Context | null {
     const [{ environment }, { context: named }] = [this.#outer, this.#options];
     if (named !== undefined) return contextNamed(environment, named);
     return readContexts(environment).contexts.find(({ name }) => name === this.#cluster) ?? null;
   }
 
-  /** It need not exist. @param path of the cluster file */
+  /** The directory need not exist. @param path the path of the cluster file */
   directoryFor(path: string, given: string | undefined): ProductionDirectory {
     const { environment } = this.#outer;
     if (given !== undefined) return new ProductionDirectory(given, environment);
@@ -73,7 +73,7 @@ export class ClusterAccess {
     putContext(this.#outer.environment, { ...context, kind: 'nameServers', addresses });
   }
 
-  /** The work asks all name servers, also those that the context lacks. */
+  /** Runs the work with all name servers, including those that the context lacks. */
   async with<T>(work: (invocation: Invocation) => Promise<T>): Promise<T> {
     const { environment, doing } = this.#outer;
     const options = { ...this.#targetOptions(), instead: this.nameServers };

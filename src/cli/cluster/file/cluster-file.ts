@@ -20,7 +20,7 @@ export interface FileNode extends Location, Lined {
 export interface FileGroup extends Lined {
   readonly name: string;
   readonly nodes: readonly FileNode[];
-  /** Rules that it omits stay as they are. */
+  /** Site rules; omitted rules stay as they are. */
   readonly sites: PolicyChange;
 }
 
@@ -31,7 +31,7 @@ export interface ClusterFile {
   readonly groups: readonly FileGroup[];
   /** The machine that writes the archive of the setting `archive`. */
   readonly archiver?: { readonly host: string; readonly url: string } | undefined;
-  /** Values are as the log has them. */
+  /** Values have the form that the log stores. */
   readonly settings: readonly { readonly key: SettingKey; readonly value: string }[];
 }
 

@@ -15,9 +15,9 @@ import type { RunningGroup, Survey } from './survey.ts';
 export interface Drift extends Changes {
   /** Broker groups of the file that do not serve. */
   readonly absent: readonly FileGroup[];
-  /** Those of the file, and those that are kept. */
+  /** The name servers of the file, and those that are kept. */
   readonly nameServers: readonly NameServerPlace[];
-  /** Those that do not answer, and that not every broker knows. */
+  /** Name servers that do not answer, and that not every broker knows. */
   readonly newNameServers: readonly string[];
   /** Set while no archiver reports to any broker group. */
   readonly newArchiver?: ClusterFile['archiver'];
@@ -84,7 +84,7 @@ export function driftOf(
     archive.url === file.archiver?.url &&
     archive.isBegun &&
     archive.silentMs <= ARCHIVE_LAG_MS_MAX;
-  // One that runs finds a new broker group by itself.
+  // A running archiver finds a new broker group by itself.
   return {
     ...changes,
     ...servers,
@@ -136,7 +136,7 @@ function compareNameServers(
       'name-servers',
       nameServerListText({ cluster: file.cluster, places }),
     ];
-    // Brokers that were sent to name servers of which none runs could be found by nobody.
+    // Nobody could find brokers that register only with name servers that are not running.
     const silent = file.nameServers.some(({ address }) => answers(address))
       ? newNameServers
       : file.nameServers.map(({ address }) => address);

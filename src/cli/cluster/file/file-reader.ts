@@ -50,7 +50,7 @@ export class Part {
     return values.map((each, at) => this.#child(name, each, nodes[at], nodes[at]));
   }
 
-  /** @param example of one entry */
+  /** @param example a sample entry, for the error message */
   entries(example: string): readonly Part[] {
     const value = this.#value ?? {};
     if (typeof value !== 'object' || Array.isArray(value))
@@ -63,13 +63,13 @@ export class Part {
       .sort((a, b) => a.line - b.line);
   }
 
-  /** Reports every key that is not among these. */
+  /** Reports every key that is not among `keys`. */
   fields<const Key extends string>(keys: readonly [Key, ...Key[]]): Record<Key, Part> {
     const entries = this.entries(`${keys[0]}: ...`);
     for (const each of entries) each.requireAmong(keys, `a key of ${this.name}`);
     const partOf = (key: Key) =>
       entries.find(({ name }) => name === key) ?? this.#child(key, undefined, null, null);
-    // It has an entry for each key.
+    // The object has an entry for each key.
     return Object.fromEntries(keys.map((key) => [key, partOf(key)])) as Record<Key, Part>;
   }
 
@@ -81,7 +81,7 @@ export class Part {
     return this.fail(`${this.name.slice(0, SHOWN_LENGTH_MAX)} is not ${what}; ${hint}`);
   }
 
-  /** @param at the node whose line the part has; the line of this part if there is none, as behind an alias */
+  /** @param at the node that gives the child its line; without one, as behind an alias, the child has this part's line */
   #child(name: string, value: unknown, at: unknown, node: unknown): Part {
     const offset = loadYaml().isNode(at) ? at.range?.[0] : undefined;
     const line = offset === undefined ? this.line : this.#file.lineAt(offset);

@@ -49,7 +49,7 @@ function shortAddress(address: string, port: number): string {
   return address.endsWith(`:${port}`) ? hostPartOf(address) : address;
 }
 
-/** By host. Servers that share a host and not their location are listed with their ports. */
+/** Lists the machines by host. Servers that share a host but not their location are listed with their ports. */
 function machinesOf({ groups, nameServers }: Pick<ClusterFile, 'groups' | 'nameServers'>) {
   const machines = new Map<string, Location>();
   const put = (address: string, at: Location, fits: (known: Location) => boolean): void => {

@@ -59,7 +59,7 @@ export class Folders {
     return join(this.directory.path, FOUNDING_FILE);
   }
 
-  /** No node of it has ever had a folder. */
+  /** Whether no node of the broker group has ever had a folder. */
   isUnknown({ nodes }: FileGroup): boolean {
     return nodes.every(({ nodeId }) => !this.directory.hasIssued(nodeId));
   }

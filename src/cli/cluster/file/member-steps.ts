@@ -8,11 +8,11 @@ import type { RunningGroup } from './survey.ts';
 export interface Step {
   /** The arguments of `mq-raft`. */
   readonly words: readonly string[];
-  /** What must happen first; null: it can run now. */
+  /** What must happen first; null if the step can run now. */
   readonly awaits: string | null;
-  /** `change`: it takes the options of a change of members. `removal` and `rule` also need confirmation. */
+  /** A `change` step takes the options of a membership change. `removal` and `rule` also need confirmation. */
   readonly kind: 'change' | 'removal' | 'rule' | 'retirement' | 'setting';
-  /** The node for which it writes a folder. */
+  /** The node for which the step writes a folder. */
   readonly adds?: FileNode;
 }
 
@@ -20,7 +20,7 @@ export interface Changes {
   readonly steps: Step[];
   /** Nodes that were added and have not joined. */
   readonly joining: { readonly group: string; readonly node: FileNode }[];
-  /** What runs, is not in the file, and stays. */
+  /** Parts of the running cluster that the file omits, and that are kept. */
   readonly kept: string[];
   readonly problems: LineProblem[];
 }
@@ -143,7 +143,7 @@ function voterSteps(
   const promoted = newcomers.filter((node) => pairs.every(([, paired]) => paired !== node));
   if (promoted.length > 0) push('change', ['promote', ...idsOf(promoted)]);
   const gone = prunes ? extras.filter((member) => pairs.every(([old]) => old !== member)) : [];
-  // A standby goes only when those that stay can take over. One that never joined holds nothing.
+  // A standby is removed only when the remaining ones can take over. A standby that never joined holds nothing.
   const staying = gone.every(({ isJoining }) => isJoining)
     ? []
     : nodes.filter(({ isStandby }) => isStandby);
@@ -156,7 +156,7 @@ function voterSteps(
   return steps;
 }
 
-/** First the replacement that is under way, then dead nodes; each within its zone, if possible. */
+/** Pairs the replacement that is under way first, then dead nodes; each within its zone, if possible. */
 function pairsOf(leavers: readonly MemberReport[], newcomers: readonly FileNode[], underWay = '') {
   const [, lockedOld, lockedNew] = underWay.startsWith('replace ') ? underWay.split(' ') : [];
   const rankOf = ({ nodeId, isLive }: MemberReport) => (nodeId === lockedOld ? 0 : isLive ? 2 : 1);

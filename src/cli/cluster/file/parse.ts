@@ -1,4 +1,4 @@
-/** From the text of a cluster file to its description, or to all of its mistakes. */
+/** Parses the text of a cluster file into its description, or reports all of its mistakes. */
 
 import { parseNumber } from '../../../base/quantities.ts';
 import { settingValueOf } from '../../../config/cluster-settings.ts';
@@ -25,7 +25,7 @@ import {
 } from './cluster-file.ts';
 import { Part } from './file-reader.ts';
 
-/** Far above the file of the largest cluster. */
+/** This limit is far above the file size of the largest cluster. */
 const SIZE_CHARACTERS_MAX = 256 * 1024;
 const VOTER_COUNT_MAX = 9;
 const PORT_MAX = 65_535;
@@ -41,7 +41,7 @@ const KEYS = [
   'archiver',
 ] as const;
 
-/** By host, or by host and port. */
+/** Locations by host, or by host and port. */
 type Machines = ReadonlyMap<string, Location>;
 
 export type Parsed = { readonly file: ClusterFile } | { readonly problems: readonly LineProblem[] };
@@ -144,7 +144,7 @@ function placeOf(part: Part, port: number, machines: Machines, taken: Map<string
   if (split === undefined) return undefined;
   const address = `${split[0]}:${split[1] || port}`;
   const location = machines.get(address) ?? machines.get(split[0]);
-  // Once machines are listed, one that is not is more likely a typing error.
+  // If the file lists machines, an unlisted one is probably a typing error.
   if (location === undefined && machines.size > 0)
     part.fail(`${hostPartOf(address)} is not listed under machines`);
   if (taken.has(address)) part.fail(`${address} is used in line ${taken.get(address)} too`);
@@ -220,7 +220,7 @@ function sitesOf(part: Part): PolicyChange {
   };
 }
 
-/** The file has keys of its own for the others. */
+/** Omits `name-servers`, for which the file has a key of its own. */
 export const FILE_SETTING_KEYS = SETTING_KEYS.filter((key) => key !== 'name-servers');
 
 function settingsOf(part: Part): ClusterFile['settings'] {

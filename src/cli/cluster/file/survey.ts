@@ -1,4 +1,4 @@
-/** What runs, as far as a cluster file describes it. */
+/** The running cluster, as far as a cluster file describes it. */
 
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
@@ -19,11 +19,11 @@ export interface RunningGroup {
   readonly policy: Partial<SitesReport['policy']>;
   /** The learners and standbys that have the log. */
   readonly caughtUp: readonly string[];
-  /** One list for each member that has told it. */
+  /** One list for each member that has reported its name servers. */
   readonly nameServers: readonly (readonly NameServerPlace[])[];
   /** Empty below the feature level of settings. */
   readonly settings: readonly SettingDescription[];
-  /** It has the catalogue, or follows it, or is the only broker group. */
+  /** The broker group has the catalogue, or follows it, or is the only broker group. */
   readonly hasJoined: boolean;
   readonly archive?: ArchiveLag | undefined;
 }

@@ -24,7 +24,7 @@ interface Options extends DryRunFlag {
   readonly to: string;
   readonly without?: string;
   readonly confirm?: string;
-  /** true: given without a duration. */
+  /** true if the flag was given without a duration. */
   readonly wait?: number | true;
 }
 
@@ -78,11 +78,11 @@ async function failOver(invocation: Invocation, options: Options): Promise<CliEx
   const failures = await mapBounded(groups, GROUPS_AT_ONCE_MAX, async (group) =>
     group.step === 'force' ? force(invocation, group, to, incarnationMax) : null,
   );
-  // A new leader needs all other groups, so after a failure none is waited for.
+  // A new leader needs all other groups, so after a failure the command waits for no leader.
   const askedMs = typeof options.wait === 'number' ? options.wait : WAIT_MS_DEFAULT;
   const waitMs = failures.some(Boolean) ? 0 : askedMs;
   const untilMs = environment.clock.monotonicMs() + waitMs;
-  // All at once: each waits for the group that has the catalogue, wherever that is in the list.
+  // All groups finish at once: each waits for the group that has the catalogue, wherever that is in the list.
   const results = await Promise.all(
     groups.map(async (group, at) => ({
       plan: group,
@@ -114,7 +114,7 @@ function noteOwnSettings({ note }: Invocation, group: ClusterPlan['groups'][numb
   );
 }
 
-/** @throws CliError unless every broker group can fail over or needs not */
+/** @throws CliError unless every broker group can fail over or does not need to */
 async function planNow(invocation: Invocation, options: Options): Promise<ClusterPlan> {
   const { to: region, without = '' } = options;
   const all = await survey(invocation.client(), invocation.signal);
@@ -138,7 +138,7 @@ async function planNow(invocation: Invocation, options: Options): Promise<Cluste
   return { groups, incarnationMax: Math.max(0, ...numbers) };
 }
 
-/** The operator may have taken long, and the old site may be back. @throws CliError if the plan is another one */
+/** The operator may have taken long, and the old site may be back. @throws CliError if the plan has changed */
 async function planAgain(invocation: Invocation, options: Options, agreed: ClusterPlan) {
   const plan = await planNow(invocation, options);
   const gist = ({ groups }: ClusterPlan): string =>

@@ -7,7 +7,7 @@ import type { Finished } from './steps.ts';
 
 export interface GroupResult {
   readonly plan: GroupPlan;
-  /** null: nothing was done. */
+  /** null if nothing was done. */
   readonly outcome: Finished | BrokerError | null;
 }
 
@@ -53,7 +53,7 @@ function keptText({ lastIndex, messageCount, lastStoredAtMs }: Kept): string {
   return `the log up to entry ${lastIndex}; it has stored ${plural(messageCount, 'message')}${last}`;
 }
 
-/** @param flags those that reach the cluster, with a leading space */
+/** @param flags the flags that reach the cluster, with a leading space */
 export function nextStepsText(program: string, flags: string): string {
   return `
 Next:

@@ -17,9 +17,9 @@ const FINISH_PAUSE_MS = 250;
 export type Finished = AnswerTo<FailOverFinishRequest>;
 
 /**
- * All survivors or none: without one of them, more could be lost than the operator has agreed to.
- * @param incarnationMax of all broker groups, because queues carry their offsets from one to another
- * @returns why it was not done; null if it was
+ * Forces all survivors or none: without one of them, more could be lost than the operator has agreed to.
+ * @param incarnationMax the highest of all broker groups, because queues carry their offsets from one group to another
+ * @returns why the members were not forced; null on success
  */
 export async function force(
   invocation: Invocation,
@@ -50,7 +50,7 @@ export async function force(
   return forced instanceof BrokerError ? forced : null;
 }
 
-/** Waits for the new leader, and for the other broker groups that it must hear. @returns the last trouble after the time */
+/** Waits for the new leader, and for the other broker groups that it must hear from. @returns the last error on a timeout */
 export async function finish(
   invocation: Invocation,
   { survivors, loss }: ForcePlan | FinishPlan,

@@ -1,4 +1,4 @@
-/** Asks every node that can be found how it stands. Needs no leader, and no name server if nodes are named. */
+/** Asks every node that can be found for its state. Needs no leader, and no name server if nodes are named. */
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import type { MqClient } from '../../../client/mq-client.ts';
@@ -17,7 +17,7 @@ export interface SurveyedNode extends NodeStanding {
 export interface SurveyedGroup {
   readonly name: string;
   readonly nodes: readonly SurveyedNode[];
-  /** By address: members that run and cannot tell how they stand, with their answer. */
+  /** Running members that cannot report their state, with their answer, by address. */
   readonly refusals: ReadonlyMap<string, BrokerError>;
 }
 

@@ -79,7 +79,7 @@ function certaintyOf({ isCommitted }: { readonly isCommitted: boolean }): string
   return isCommitted ? 'committed' : 'unknown';
 }
 
-/** @param hasBody a message comes with its whole record, as `log dump` shows it */
+/** @param hasBody whether a message comes with its whole record, as `log dump` shows it */
 export function itemJson(item: AssessedItem, hasBody: boolean): string {
   if (item.kind === 'unreadable') {
     return jsonLine({ kind: 'lostEntries', from: String(item.from), to: String(item.to) });
@@ -151,7 +151,7 @@ export class Tally {
   }
 }
 
-/** @param missingVoters as `missingVotersOf` gives them */
+/** @param missingVoters the result of `missingVotersOf` */
 export function summaryText(tally: Tally, missingVoters: readonly NodeId[] | null): string {
   const lost = Object.entries(tally.counts).map(([noun, { committed, unknown }]) => {
     const all = plural(committed + unknown, noun);
