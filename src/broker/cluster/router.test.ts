@@ -98,7 +98,7 @@ test('whatever node is asked, each message comes once and is acknowledged anywhe
   const nodes = fc.array(fc.nat(2), { minLength: 1, maxLength: 30 });
   const holders = fc.subarray(NAMES, { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(holders, nodes, nodes, async (having, senders, principals) => {
+    fc.asyncProperty(holders, nodes, nodes, async (having, senders, ackers) => {
       const { at } = await aCluster(having);
       for (const [i, node] of senders.entries()) {
         await ask(at(node), { kind: 'send', messages: [aMessage(`m${i}`)] }, CONTEXT);
@@ -106,14 +106,14 @@ test('whatever node is asked, each message comes once and is acknowledged anywhe
       const received: string[] = [];
       const handles: string[] = [];
       for (let i = 0; received.length < senders.length; i++) {
-        const { messages } = await ask(at(principals[i % principals.length] ?? 0), poll, CONTEXT);
+        const { messages } = await ask(at(ackers[i % ackers.length] ?? 0), poll, CONTEXT);
         ok(messages.length > 0, 'a poll finds what is there, in whichever group');
         received.push(...messages.map(({ messageId }) => messageId));
         handles.push(...messages.map(({ handle }) => handle));
       }
       deepEqual(received.sort(), senders.map((_, i) => `m${i}`).sort());
       const request = { kind: 'ack', group: 'g', topic: TOPIC, handles } as const;
-      const { outcomes } = await ask(at(principals[0] ?? 0), request, CONTEXT);
+      const { outcomes } = await ask(at(ackers[0] ?? 0), request, CONTEXT);
       deepEqual(new Set(outcomes), new Set(['ok']));
     }),
   );

@@ -57,7 +57,7 @@ export class Copier {
   /**
    * Copies up to `end`, or at least one page until the time is over.
    *
-   * @returns the new progress @throws SourceTrouble, BrokerError
+   * @returns the new progress @throws SourceError, BrokerError
    */
   async copy(
     part: QueuePart,

@@ -101,7 +101,7 @@ export class Exporter {
     return { isCaughtUp: errors.length === 0 && done.every(Boolean), errors };
   }
 
-  /** Sets the offsets of the consumer groups. @throws BrokerError, SourceTrouble unless all brokers answer */
+  /** Sets the offsets of the consumer groups. @throws BrokerError, SourceError unless all brokers answer */
   async look(): Promise<ExportState> {
     const { groups, surveys, there } = await this.#mover.move(ROUND_MS, this.#isExported);
     const arrivedCount = this.copiedCount - this.#copiedBefore;

@@ -35,7 +35,7 @@ export class GroupMover {
     this.#census = new ConsumerCensus(world.there, world.clock);
   }
 
-  /** @param workMs after this long each queue only finishes its page. @throws BrokerError, SourceTrouble */
+  /** @param workMs after this long each queue only finishes its page. @throws BrokerError, SourceError */
   async move(workMs: number, isExported: (topic: string) => boolean) {
     const { here, clock } = this.#world;
     // The members are read before the offsets, so that the offsets of a stopped group are final.
@@ -160,7 +160,7 @@ function isStopped(standing: Standing | undefined): boolean {
   return standing?.hereCount === 0 && standing.thereCount === 0;
 }
 
-/** The name servers omit a broker that is down, and no offset could be set for its messages. @throws SourceTrouble */
+/** The name servers omit a broker that is down, and no offset could be set for its messages. @throws SourceError */
 function requireBrokers({ brokers }: ThereSurvey, parts: readonly QueuePart[]): void {
   for (const part of parts) {
     const name = progressOf(part)?.to.broker;

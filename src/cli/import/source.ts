@@ -21,7 +21,7 @@ export function keysIn(variables: Readonly<Record<string, string | undefined>>):
   throw usageError('ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY must be set together', 'set both');
 }
 
-/** @returns the brokers in order of their names. @throws SourceTrouble */
+/** @returns the brokers in order of their names. @throws SourceError */
 export async function survey(source: SourceCluster): Promise<readonly SourceBroker[]> {
   const brokers = await source.findBrokers();
   // If one broker is missing, the queues of the others would get the wrong numbers.
@@ -30,7 +30,7 @@ export async function survey(source: SourceCluster): Promise<readonly SourceBrok
   return Promise.all(brokers.map((each) => surveyBroker(source, each)));
 }
 
-/** @throws SourceTrouble */
+/** @throws SourceError */
 export async function surveyBroker(source: SourceCluster, broker: string): Promise<SourceBroker> {
   const [topics, groups, offsets, settings] = await Promise.all([
     source.topics(broker),

@@ -86,7 +86,7 @@ export class Verifier {
     this.#options = options;
   }
 
-  /** @throws SourceTrouble, BrokerError unless every broker of both sides answers */
+  /** @throws SourceError, BrokerError unless every broker of both sides answers */
   async verify(): Promise<Verification> {
     const { source, planOf, clock } = this.#options;
     const startedAtMs = clock.wallMs();

@@ -30,7 +30,7 @@ const EMPTY_AFTER_MS = 1_000;
 /** How long `--until-empty` waits for pending messages that are not delivered. This is longer than an election. */
 const WITHHELD_MS_MAX = 15_000;
 const INVISIBLE_DEFAULT_MS = 30_000;
-/** RocketMQ's default; after this many attempts a message goes to the dead-letter topic. */
+/** In a group that this command creates, a message goes to the dead-letter topic after this many attempts. */
 const MAX_ATTEMPTS = 16;
 
 interface ConsumeOptions {

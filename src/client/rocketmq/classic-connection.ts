@@ -12,7 +12,7 @@ import { encodeFrames, type Frame, FrameReader } from '../../protocol/remoting/f
 
 /** The server is unreachable, or has refused the request. */
 export class SourceError extends Error {
-  override readonly name = 'SourceTrouble';
+  override readonly name = 'SourceError';
   /** Response code of RocketMQ; null: there was no answer. */
   readonly code: number | null;
   /** What an operator must do; null if the problem may pass by itself. */

@@ -88,7 +88,7 @@ export class FrontPool {
   }
 
   /** One function for each serving front, through which MergedAnswers asks that front. */
-  principals(): readonly AskProcess[] {
+  askFunctions(): readonly AskProcess[] {
     // A front gives the answer that is declared for the request.
     return this.#serving.map(
       (front) => ((request) => front.inTime(front.link.ask('sessions', request))) as AskProcess,

@@ -41,7 +41,7 @@ export class Fronts {
   }
 
   together(own: AskFront): AskFront {
-    return new MergedAnswers(own, () => this.#pool?.principals() ?? []).answer;
+    return new MergedAnswers(own, () => this.#pool?.askFunctions() ?? []).answer;
   }
 
   /** Resolves when all fronts serve. @throws FatalError when the address cannot be listened on */

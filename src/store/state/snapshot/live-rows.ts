@@ -114,7 +114,7 @@ function* unhashedWindowUnits(view: KvView, bounds: MessageListBounds): Generato
 
 function messageListChunk(view: KvView, number: number): Uint8Array {
   const chunk = view.get(messageListChunkKey(number));
-  assert(chunk !== null, 'the catalog reaches back as far as the window', () => ({ number }));
+  assert(chunk !== null, 'the message list covers the window', () => ({ number }));
   return chunk;
 }
 

@@ -182,7 +182,7 @@ export class MessageList {
    */
   rewind(): { readonly next: number; readonly newestStoreTimestampMs: number } {
     const wanted = { next: this.#next, newestStoreTimestampMs: this.#newestStoreTimestampMs };
-    assert(this.#tail === null, 'only a catalog that was just opened is rewound');
+    assert(this.#tail === null, 'only a message list that was just opened is rewound');
     this.#next = this.#first;
     this.#newestStoreTimestampMs = this.#floorStoreTimestampMs;
     this.#dirty = wanted.next > 0;
@@ -228,7 +228,7 @@ export class MessageList {
 
   #load(number: number): Chunk {
     const bytes = this.#overlay.get(messageListChunkKey(number));
-    if (bytes === null) return this.#overlay.failOnLostRow(`chunk ${number} of the catalog`);
+    if (bytes === null) return this.#overlay.failOnLostRow(`chunk ${number} of the message list`);
     return { number, bytes, view: viewOf(bytes), unitAt: unitPlaces(bytes) };
   }
 }
