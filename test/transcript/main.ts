@@ -138,13 +138,10 @@ class Night {
   }
 
   #tell(): void {
-    const { acknowledgedCount, failures, longestGapMs } = this.#producer;
+    const { acknowledgedCount, failures } = this.#producer;
+    assert.ok(acknowledgedCount > 0, 'the producer has sent');
     assert.deepEqual(failures, [], 'no send fails in that night');
-    this.blocks.set(
-      'producer',
-      `During this run, ${acknowledgedCount} sends were acknowledged and none failed. The longest gap ` +
-        `between two acknowledgements was ${Math.round(longestGapMs)} ms.`,
-    );
+    this.blocks.set('producer', 'During this run, no send failed.');
   }
 
   async #leader(): Promise<string> {

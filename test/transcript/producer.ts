@@ -20,10 +20,8 @@ export class Producer {
   readonly #topic: string;
   readonly #open = new Set<Promise<void>>();
   #timer: NodeJS.Timeout | null = null;
-  #lastAckAtMs = 0;
   acknowledgedCount = 0;
   readonly failures: string[] = [];
-  longestGapMs = 0;
 
   constructor(nameServer: string, topic: string) {
     this.#topic = topic;
@@ -46,7 +44,6 @@ export class Producer {
   }
 
   start(): void {
-    this.#lastAckAtMs = this.#clock.monotonicMs();
     this.#timer = setInterval(() => {
       const sending = this.#send().then(() => {
         this.#open.delete(sending);
@@ -75,9 +72,6 @@ export class Producer {
       this.failures.push(error.message);
       return;
     }
-    const nowMs = this.#clock.monotonicMs();
-    this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#lastAckAtMs);
-    this.#lastAckAtMs = nowMs;
     this.acknowledgedCount += 1;
   }
 
