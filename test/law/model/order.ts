@@ -1,6 +1,6 @@
 /** A key keeps its queue, and its messages are stored and consumed in the order in which they were sent. */
 import { isTakenFrom, keptCopiesOf, lettersOf, queuedCopiesOf } from './copies.ts';
-import type { Reader, Send } from './facts.ts';
+import type { Copy, Reader, Send } from './facts.ts';
 import { DELETED_MEANWHILE, type Ledger, storedUntilMs } from './ledger.ts';
 
 const STORED = 'a key is stored in order';
@@ -43,9 +43,7 @@ function judgePipelined(ledger: Ledger, later: Send): void {
   // A message without a copy is the subject of law.ts.
   if (first === undefined || second === undefined) return;
   const isApart = first.brokerGroup !== second.brokerGroup || first.queueId !== second.queueId;
-  const isRemade = first.events.some(
-    ({ atMs, kind }) => kind === 'topicDeletion' && atMs <= second.storedMs,
-  );
+  const isRemade = isDeletedBy(first, second.storedMs);
   const excuse = isRemade ? DELETED_MEANWHILE : isApart ? 'they were stored in two queues' : null;
   if (!ledger.judges('a connection is stored in order', excuse)) return;
   if (first.queueOffset < second.queueOffset) return;
@@ -55,20 +53,25 @@ function judgePipelined(ledger: Ledger, later: Send): void {
 
 const LATE = 'it was lost with a site, and sent again';
 
-/** Both have one key, and the first had its OK before the second was sent. */
+/** Both have one key and one topic, and the first had its OK before the second was sent. */
 function precedes(earlier: Send, later: Send): boolean {
   if (earlier === later || earlier.topic !== later.topic || earlier.key?.name !== later.key?.name)
     return false;
-  return earlier.okMs !== null && earlier.okMs <= later.firstTryMs;
+  if (earlier.okMs === null || earlier.okMs > later.firstTryMs) return false;
+  // If the log shows each copy deleted before the later message had one, they are in two topics that only share a name.
+  const [copies, [first]] = [queuedCopiesOf(earlier), queuedCopiesOf(later)];
+  if (copies.length === 0 || first === undefined) return true;
+  return !copies.every((copy) => isDeletedBy(copy, first.storedMs));
 }
 
-/** Messages in two topics of one name have no order. */
+function isDeletedBy({ events }: Copy, untilMs: number): boolean {
+  return events.some(({ atMs, kind }) => kind === 'topicDeletion' && atMs <= untilMs);
+}
+
+/** Whether a deletion may have put some of their copies into two topics of one name. */
 function isDeletedBetween(ledger: Ledger, earlier: Send, later: Send): boolean {
   const lastMs = Math.max(...queuedCopiesOf(later).map(({ storedMs }) => storedMs));
-  const isDeleted = queuedCopiesOf(earlier).some(({ events }) =>
-    events.some(({ atMs, kind }) => kind === 'topicDeletion' && atMs <= lastMs),
-  );
-  if (isDeleted) return true;
+  if (queuedCopiesOf(earlier).some((copy) => isDeletedBy(copy, lastMs))) return true;
   // A broker group that has retired applies no deletion to its copies.
   const groups = new Set(queuedCopiesOf(later).map(({ brokerGroup }) => brokerGroup));
   const isElsewhere = queuedCopiesOf(earlier).every(({ brokerGroup }) => !groups.has(brokerGroup));
