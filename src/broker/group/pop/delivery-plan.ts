@@ -412,7 +412,7 @@ class Planner {
   }
 }
 
-/** Of equally old heads, picks the first in rotation order: a Map keeps the order of insertion. */
+/** Picks the first in rotation order among equally old heads: a Map keeps the order of insertion. */
 function oldest(heads: ReadonlyMap<QueueView, QueueUnit>): QueueView | null {
   let found: QueueView | null = null;
   let foundMs = Infinity;
