@@ -194,6 +194,14 @@ const COMMANDS: Readonly<Record<string, readonly (readonly [string, ...number[]]
     ['', 0],
     ['get retention-hours', 0],
   ],
+  'cluster export': [
+    ['', 0],
+    ['exported.yaml', 0],
+  ],
+  'cluster apply': [
+    ['exported.yaml --dry-run', 0],
+    ['missing.yaml', 2],
+  ],
   'cluster unlock': [['', 0]],
   'unsafe-recover': [['DIRECTORY', 4]],
   recover: [['DIRECTORY --accept-loss 2-3', 4]],
@@ -204,6 +212,8 @@ suite('every verb of administration against real brokers', { timeout: 280_000 },
   const owner: Owner = { after: (release) => releases.push(release) };
   let cluster: TestCluster;
   let pids = '';
+  /** The commands share it, so that `cluster apply` reads what `cluster export` wrote. */
+  let cwd = '';
   const pidsNow = (): string =>
     ['n1', 'n2', 'n3'].map((node) => (cluster.isRunning(node) ? cluster.pidOf(node) : 0)).join();
 
@@ -211,6 +221,7 @@ suite('every verb of administration against real brokers', { timeout: 280_000 },
     cluster = await TestCluster.start();
     owner.after(() => cluster.close());
     pids = pidsNow();
+    cwd = aWorkingDirectory(owner);
   });
   after(() =>
     owning(async (all) => {
@@ -267,7 +278,6 @@ suite('every verb of administration against real brokers', { timeout: 280_000 },
 
   for (const [command, rows] of Object.entries(COMMANDS)) {
     test(`mq-raft ${command}`, async () => {
-      const cwd = aWorkingDirectory(owner);
       for (const [words, ...codes] of rows) {
         const typed = words.replace('DIRECTORY', cluster.node('n1').directory).split(' ');
         const line = [...command.split(' '), ...typed.filter((word) => word !== '')];
