@@ -244,8 +244,8 @@ export const CANARIES: readonly CanaryCase[] = [
   },
   {
     id: 'span-ends-early',
-    bug: "A queue's new owner continues one offset too early, so pull consumers skip its first message",
-    finds: ['unseen', 'out-of-turn'],
+    bug: "A queue's new owner continues one offset too early, so two messages share it",
+    finds: ['inconsistent-offsets', 'unseen', 'out-of-turn'],
     workloads: ['moves'],
     // The second group has to start and join first.
     seconds: 45,

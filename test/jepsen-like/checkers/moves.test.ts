@@ -12,9 +12,10 @@ function sent(sequence: number) {
   return operation({ verb: 'send', topic: TOPIC, producer: 'k', messages, receipts: [] }, MOVES);
 }
 
-function given(sequence: number) {
+function given(sequence: number, offset: number) {
   const unknown = { queueId: -1, queueOffset: -1, bodyCrc: 0, intact: true, attempt: 1 };
-  const deliveries = [{ ...unknown, id: `m${sequence}`, keyed: { key: 'k', sequence } }];
+  const keyed = { key: 'k', sequence, place: `0@${offset}` };
+  const deliveries = [{ ...unknown, id: `m${sequence}`, keyed }];
   return operation({ verb: 'receive', topic: TOPIC, group: 'g', deliveries, final: false }, MOVES);
 }
 
@@ -23,8 +24,8 @@ function later(places: readonly StoredPlace[]): StoredPlace[] {
 }
 
 /** The first message is in the first group. */
-function anomaliesOf(second: readonly StoredPlace[], deliveries = [0, 1]) {
-  const operations = [sent(0), sent(1), ...deliveries.map(given)];
+function anomaliesOf(second: readonly StoredPlace[], deliveries = [0, 1], offsets = deliveries) {
+  const operations = [sent(0), sent(1), ...deliveries.map((each, at) => given(each, offsets[at]!))];
   const made = evidence({ operations, places: [...stored('m0', 0), ...second] });
   const plan = { ...made.plan, laterNodes: ['b1', 'b2', 'b3'] };
   return verdictsOn({ ...made, plan }).flatMap(({ anomalies }) =>
@@ -42,6 +43,7 @@ for (const [name, found, expected] of [
   ['a message on a minority', anomaliesOf(MOVED.slice(2)), ['too-few-copies']],
   ['a key in another queue', anomaliesOf(later(stored('m1', 0, { queueId: 1 }))), ['key-moved']],
   ['a message that overtakes', anomaliesOf(MOVED, [1, 0]), ['out-of-turn']],
+  ['two messages at one offset', anomaliesOf(MOVED, [0, 1], [0, 0]), ['inconsistent-offsets']],
   ['a message that is never given', anomaliesOf(MOVED, [0]), ['unseen']],
 ] as const) {
   test(`moves: ${name}`, () => deepEqual(found, expected));

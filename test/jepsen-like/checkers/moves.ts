@@ -1,6 +1,7 @@
 /**
  * Topics that move between broker groups: each acknowledged message is on a majority of one group, in one place, and
  * reaches every consumer group. A key keeps its queue, and its messages are first given in the order of their numbers.
+ * No two messages are given with one offset.
  */
 import type { Evidence, StoredPlace } from '../history/evidence.ts';
 import { isVerb, type OperationOf } from '../history/operation.ts';
@@ -15,6 +16,7 @@ export function checkMoves(evidence: Evidence): Verdict {
     ...misplaced(sends, evidence),
     ...unseen(sends, receives),
     ...outOfOrder(receives),
+    ...sharedOffsets(receives),
   ];
   const { places, plan, faults } = evidence;
   const counts = {
@@ -71,6 +73,21 @@ export function unseen(
       .filter(([, ids]) => !ids.has(id))
       .map(([group]): Anomaly => ({ kind: 'unseen', what: `${group} was never given ${id}` }));
   });
+}
+
+/** If two owners of a queue use one offset, a consumer skips a message only in some runs. This finds the other runs. */
+function sharedOffsets(receives: readonly OperationOf<'receive'>[]): Anomaly[] {
+  const idAt = new Map<string, string>();
+  return receives.flatMap(({ action: { topic, deliveries } }) =>
+    deliveries.flatMap(({ id, keyed }): Anomaly[] => {
+      if (keyed?.place === undefined) return [];
+      const place = `${topic}/${keyed.place}`;
+      const first = idAt.get(place) ?? id;
+      idAt.set(place, first);
+      if (first === id) return [];
+      return [{ kind: 'inconsistent-offsets', what: `${first} and ${id} were given as ${place}` }];
+    }),
+  );
 }
 
 /** A classic consumer that lost its offset gets messages again, so only a jump forward is wrong. */

@@ -35,7 +35,12 @@ export interface Delivery {
   /** The body is what the sender of this id wrote. */
   readonly intact: boolean;
   /** What the body says, in the workload `moves`. */
-  readonly keyed?: { readonly key: string; readonly sequence: number };
+  readonly keyed?: {
+    readonly key: string;
+    readonly sequence: number;
+    /** `QUEUE@OFFSET` as the client sees it. After a move, the disks have another offset. */
+    readonly place?: string;
+  };
 }
 
 export interface Place {

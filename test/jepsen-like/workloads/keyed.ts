@@ -81,7 +81,7 @@ export async function told(
   recorder.fault({ ...line, endMs: recorder.nowMs(), note });
 }
 
-/** The clients tell neither places nor durations. A body is a key and a number. */
+/** The clients tell neither places on disk nor durations. A body is a key and a number. */
 export function record(recorder: Recorder, workload: string, { topic, client }: KeyedClient): void {
   const add = (outcome: Outcome, error: string | null, action: Action): void => {
     const [startMs, endMs] = [recorder.nowMs(), recorder.nowMs()];
@@ -104,9 +104,10 @@ export function record(recorder: Recorder, workload: string, { topic, client }: 
     if (kind === 'sent') add('ok', null, sendOf(fields[0]!, fields[1]!));
     if (kind === 'failed') add('info', fields[1]!.slice(0, 200), sendOf(fields[0]!, fields[0]!));
     if (kind !== 'received') return;
-    const [group = '', id = '', attempt, , , body = ''] = fields;
+    const [group = '', id = '', attempt, , , body = '', place] = fields;
     const unknown = { queueId: -1, queueOffset: -1, bodyCrc: 0, intact: true };
-    const deliveries = [{ ...unknown, id, attempt: Number(attempt), keyed: wordsOf(body) }];
+    const keyed = { ...wordsOf(body), ...(place !== undefined && { place }) };
+    const deliveries = [{ ...unknown, id, attempt: Number(attempt), keyed }];
     add('ok', null, { verb: 'receive', topic, group, deliveries, final: false });
   });
 }

@@ -99,12 +99,15 @@ public final class ClassicClient {
     producer.shutdown();
   }
 
-  /** Each lane sends the messages of one key to the queue that the key's hash selects. An orderly consumer takes them. */
+  /** Each lane sends the messages of one key to the queue that the key's hash selects. An orderly consumer takes them, and says their places. */
   private void order() throws Exception {
     DefaultMQProducer producer = startProducer();
     DefaultMQPushConsumer consumer = newConsumer();
     consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
-      sayReceived("push", messages);
+      for (MessageExt message : messages) {
+        say("received", "push", message.getMsgId(), String.valueOf(message.getReconsumeTimes() + 1), message.getTags(),
+            String.valueOf(message.getKeys()), textOf(message), message.getQueueId() + "@" + message.getQueueOffset());
+      }
       return ConsumeOrderlyStatus.SUCCESS;
     });
     consumer.start();
