@@ -60,9 +60,13 @@ export async function makeTopicAnew(stage: Stage): Promise<boolean> {
   await decide(stage, { kind: 'topicDeletion', topic, remade }, () =>
     operator.ask({ kind: 'topicDelete', topic }),
   );
+  // Until the operator creates the topic again, producers open it in one broker group after another.
+  const opening = { topic, fromMs: stage.ledger.nowMs(), untilMs: Infinity };
+  if (stage.ledger.hasSeveral) stage.ledger.openings.push(opening);
   await timeline.sleep(random.pick([0, 500, 5_000]));
   await operator.createTopic(topic);
   remade.atMs = stage.ledger.nowMs();
+  opening.untilMs = remade.atMs;
   operator.remade.delete(topic);
   return true;
 }
