@@ -15,6 +15,7 @@ const SETTLE_MS = 6_000;
 const CREATE = { kind: 'topicChange', topic: TOPIC, mayCreate: true, messageTypes: [] } as const;
 const SET = { ...CREATE, mayCreate: false } as const;
 const DELETE = { kind: 'topicDelete', topic: TOPIC } as const;
+const UNFINISHED = /deletion of topic "payments" is unfinished: broker group broker-c/;
 const SHOP = { kind: 'userChange', user: 'shop', mayCreate: true, secret: 'secret-0001' } as const;
 
 async function aCluster(t: TestContext) {
@@ -185,12 +186,49 @@ test('a topic that is deleted and created again while a group is cut off begins 
   await b.call(CREATE);
   await b.send({});
   const mend = await cutOff(groups, b);
-  await a.call(DELETE);
-  await a.call(CREATE);
+  // A catalogue of 0.3.0 waits for no group.
+  await a.commit(DELETE);
+  await a.send({});
+  await a.commit({ kind: 'catalogueEnter', topic: TOPIC, extendedUpTo: 3 });
   equal(countIn(b), 1);
   await mend();
   equal(countIn(b), 0);
   deepEqual(itemIn(b, `topic ${TOPIC}`), itemIn(a, `topic ${TOPIC}`));
+});
+
+test('a deletion fails, and its name is not free, until a group that nobody asked has copied it', async (t) => {
+  const { groups, a, b, c } = await aCluster(t);
+  await b.call(CREATE);
+  const mend = await cutOff(groups, c);
+  await rejects(b.call(DELETE), UNFINISHED);
+  // This message is acknowledged now and deleted later.
+  await c.send({});
+  for (const group of [a, b]) {
+    await rejects(group.call(DELETE), UNFINISHED);
+    await rejects(group.call(CREATE), UNFINISHED);
+    await rejects(group.call({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }), UNFINISHED);
+  }
+  ok((await b.call({ ...CREATE, topic: 'another' })).created);
+  await mend();
+  ok((await b.call(CREATE)).created);
+  await cutOff(groups, b);
+  ok(!(await c.call(CREATE)).created, 'a confirmed deletion holds nothing up');
+  equal(countIn(c), 0);
+});
+
+test('a new leader of the catalogue knows of an unfinished deletion from the journal', async (t) => {
+  const { groups, a, b } = await aCluster(t);
+  await a.call(CREATE);
+  await cutOff(groups, b);
+  await a.commit(DELETE);
+  await rejects(a.call(CREATE), /is unfinished: broker group broker-b/);
+});
+
+test('the deletion of a topic that is not in the catalogue needs no other group', async (t) => {
+  const { groups, a, b } = await aCluster(t);
+  await a.send({});
+  await cutOff(groups, b);
+  ok((await a.call(DELETE)).existed);
 });
 
 test('a group that is too far behind takes a whole copy, which deletes no topic', async (t) => {
@@ -199,7 +237,7 @@ test('a group that is too far behind takes a whole copy, which deletes no topic'
   await b.call(SHOP);
   await b.send({});
   const mend = await cutOff(groups, b);
-  await a.call(DELETE);
+  await rejects(a.call(DELETE), /is unfinished/);
   await a.call({ kind: 'userDelete', user: 'shop' });
   const quota = { kind: 'quotaPut', scope: 'user', name: '*', measure: 'connections' } as const;
   for (let at = 0; at <= CATALOGUE_JOURNAL_MAX; at += 1_024) {

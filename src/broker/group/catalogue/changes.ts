@@ -20,6 +20,7 @@ import { isReservedKind } from '../../common/names.ts';
 import { requireCaller } from '../../common/slices.ts';
 import type { AnyHandler, Handlers, ServeContext } from '../leader/handlers.ts';
 import type { Catalogue } from './catalogue.ts';
+import { Deletions } from './deletions.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
@@ -78,12 +79,14 @@ export class Changes {
   readonly #catalogue: Catalogue;
   readonly #handlers: Handlers;
   readonly #scoped: ScopedChanges;
+  readonly #deletions: Deletions;
 
   constructor(context: Surroundings, catalogue: Catalogue, handlers: Handlers) {
     this.#context = context;
     this.#catalogue = catalogue;
     this.#handlers = handlers;
     this.#scoped = new ScopedChanges(context, catalogue, handlers);
+    this.#deletions = new Deletions(context, catalogue);
   }
 
   /** Any request that the leader answers. */
@@ -120,8 +123,12 @@ export class Changes {
     const { admissions } = this.#catalogue;
     await this.#catalogue.requireHere();
     await this.#catalogue.requireSole();
+    if ((request.kind === 'topicPut' || request.kind === 'topicChange') && creates(request)) {
+      await this.#deletions.requireCopied(request.topic);
+    }
     requireCaller(call.signal);
     const answer = await this.#here(request, call);
+    if (request.kind === 'topicDelete') await this.#deletions.requireCopied(request.topic);
     if (
       request.kind === 'topicPut' ||
       request.kind === 'topicChange' ||
