@@ -42,7 +42,7 @@ function covers(
   if ('topic' in decision && (decision.topic ?? send.topic) !== send.topic) return false;
   switch (decision.kind) {
     case 'topicDeletion':
-      // A broker group whose copy of the catalogue is behind deletes it late.
+      // The command does not wait for a retired broker group, and a standby that takes over may delete it again.
       return true;
     case 'expiry': {
       // The leader takes the store time before the entry commits.
