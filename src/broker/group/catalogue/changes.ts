@@ -86,7 +86,7 @@ export class Changes {
     this.#catalogue = catalogue;
     this.#handlers = handlers;
     this.#scoped = new ScopedChanges(context, catalogue, handlers);
-    this.#deletions = new Deletions(context, catalogue);
+    this.#deletions = new Deletions(context, catalogue.head);
   }
 
   /** Any request that the leader answers. */
@@ -124,11 +124,11 @@ export class Changes {
     await this.#catalogue.requireHere();
     await this.#catalogue.requireSole();
     if ((request.kind === 'topicPut' || request.kind === 'topicChange') && creates(request)) {
-      await this.#deletions.requireCopied(request.topic);
+      await this.#deletions.requireCopied(request.topic, call);
     }
     requireCaller(call.signal);
     const answer = await this.#here(request, call);
-    if (request.kind === 'topicDelete') await this.#deletions.requireCopied(request.topic);
+    if (request.kind === 'topicDelete') await this.#deletions.requireCopied(request.topic, call);
     if (
       request.kind === 'topicPut' ||
       request.kind === 'topicChange' ||
@@ -236,7 +236,8 @@ export class Changes {
   async #ask(home: string, request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
     // The caller may have given up, and gone on to a change that this one would undo.
     if (call.signal.aborted) throw brokerError('callerGone');
-    return this.#context.brokerGroups().ask(home, request, call.remainingMs);
+    const timeoutMs = Math.max(call.remainingMs / 2, call.remainingMs - CATALOGUE.replyMs);
+    return this.#context.brokerGroups().ask(home, request, timeoutMs);
   }
 }
 

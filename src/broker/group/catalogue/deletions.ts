@@ -13,30 +13,33 @@ import {
   splitKey,
 } from '../../../store/state/features/catalogue/tables.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import type { Catalogue } from './catalogue.ts';
-import type { Surroundings } from './head.ts';
+import type { ServeContext } from '../leader/handlers.ts';
+import type { Head, Surroundings } from './head.ts';
 import { activeMembers } from './topic-shares.ts';
 
 export class Deletions {
   readonly #context: Surroundings;
-  readonly #catalogue: Catalogue;
+  readonly #head: Head;
   /** The version of each deletion that a member may lack, by item key. A new leader doubts all in the journal. */
   readonly #unconfirmed = new Map<string, number>();
   #read = { catalogueId: '', version: 0 };
 
-  constructor(context: Surroundings, catalogue: Catalogue) {
+  constructor(context: Surroundings, head: Head) {
     this.#context = context;
-    this.#catalogue = catalogue;
+    this.#head = head;
   }
 
   /** Resolves once no broker group has a deleted topic of this name. @throws BrokerError timeout */
-  async requireCopied(topic: string): Promise<void> {
+  async requireCopied(topic: string, { remainingMs }: ServeContext): Promise<void> {
     this.#readJournal();
     if (!this.#unconfirmed.has(itemKey('topic', topic))) return;
     const askedAt = this.#read.version;
-    await mapBounded(activeMembers(this.#context), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+    const { brokerGroups, groupId } = this.#context;
+    const others = activeMembers(this.#context).filter((each) => each !== groupId);
+    await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
       try {
-        await this.#catalogue.reached(brokerGroup);
+        // The caller must still be there to hear which group is missing.
+        await brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, remainingMs / 2);
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
         throw brokerError('deletionNotCopied', { topic, brokerGroup, why: error });
@@ -50,7 +53,7 @@ export class Deletions {
   /** Reads each line once, so that thousands of creations do not each read the whole journal. */
   #readJournal(): void {
     const { state } = this.#context;
-    const head = this.#catalogue.head.row;
+    const head = this.#head.row;
     const isSame = head.catalogueId === this.#read.catalogueId;
     if (!isSame) this.#unconfirmed.clear();
     const from = { version: isSame ? this.#read.version + 1 : 0 };

@@ -18,6 +18,8 @@ export const CATALOGUE = {
   questionMs: 2_000,
   /** Time for a broker group to bring its copy up to date. A move asks again. */
   catchUpMs: 3_000,
+  /** A change that is passed to the catalogue ends this long before its caller gives up, who then hears the cause. */
+  replyMs: 250,
   /** A tool that deletes a topic in the cluster asks all broker groups within this time. */
   deletionRoundMs: 60_000,
   /** Pairs of a topic and a broker group. */
