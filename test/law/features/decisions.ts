@@ -141,7 +141,8 @@ export const DECISIONS: readonly Feature[] = [
           offsets: [letter.letterOffset],
           copyTo: null,
           isRepeated,
-          runId: `run ${replay.fromMs}`,
+          // Two commands can begin in the same millisecond.
+          runId: `run ${replay.fromMs}.${replays.length}`,
         },
         brokerGroup,
       );
