@@ -46,6 +46,18 @@ export function trustsItsCatalogue(): Plant {
   }));
 }
 
+/** A broker group says that it has caught up with the catalogue, and has not looked. */
+export function claimsToBeCurrent(): Plant {
+  return (options) => {
+    const broker = createBroker(options);
+    const serve: Broker['serve'] = async (request, context) =>
+      request.kind === 'catalogueCatchUp'
+        ? { kind: 'catalogueCaughtUp' }
+        : broker.serve(request, context);
+    return withOverrides(broker, { serve });
+  };
+}
+
 /** The new owner delivers without waiting for the messages of the former one. */
 export function ignoresEarlierSpans(): Plant {
   // Resets and pulls ask too, and need a true answer.

@@ -13,6 +13,7 @@ import {
   takesOldCopiesForItsOwn,
 } from './planted.ts';
 import {
+  claimsToBeCurrent,
   forgetsStarts,
   forgetsStoppedBroadcasters,
   forgetsToSeal,
@@ -114,6 +115,12 @@ const CANARIES: readonly Canary[] = [
     plant: trustsItsCatalogue,
     stressed: [...MOVING, 'stale catalogue'],
     foundBy: 'offsetTwice',
+  },
+  {
+    bug: 'a deletion ends while a broker group still takes sends for the topic',
+    plant: claimsToBeCurrent,
+    stressed: ['several groups', 'grpc sends', 'grpc push', 'topic made anew', 'stale catalogue'],
+    foundBy: 'removed',
   },
   {
     bug: 'a message overtakes one from before a move',

@@ -50,6 +50,14 @@ function retain(stage: Stage, subject: Subject, limit: Partial<Stage['cluster'][
   });
 }
 
+/** With `--endpoints` the command asks one broker group. That suffices for a topic of the catalogue. */
+async function deleteTopic({ cluster, operator, random }: Stage, topic: string): Promise<void> {
+  const request = { kind: 'topicDelete', topic } as const;
+  const asksOne = cluster.hasSeveral && cluster.isListed(topic) && random.chance(1, 2);
+  if (asksOne && (await operator.ask(request, random.pick(cluster.names))) !== null) return;
+  await operator.ask(request);
+}
+
 export async function makeTopicAnew(stage: Stage): Promise<boolean> {
   const { operator, random, timeline } = stage;
   const topic = random.pick(TOPICS);
@@ -57,9 +65,7 @@ export async function makeTopicAnew(stage: Stage): Promise<boolean> {
   if (operator.remade.has(topic)) return false;
   operator.remade.add(topic);
   const remade = { atMs: Infinity };
-  await decide(stage, { kind: 'topicDeletion', topic, remade }, () =>
-    operator.ask({ kind: 'topicDelete', topic }),
-  );
+  await decide(stage, { kind: 'topicDeletion', topic, remade }, () => deleteTopic(stage, topic));
   // Until the operator creates the topic again, producers open it in one broker group after another.
   const opening = { topic, fromMs: stage.ledger.nowMs(), untilMs: Infinity };
   if (stage.ledger.hasSeveral) stage.ledger.openings.push(opening);

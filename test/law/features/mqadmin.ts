@@ -1,7 +1,5 @@
 /** RocketMQ's tools, addressed to one broker. They may take only what that broker group stores. */
-import { itemOf } from '../../../src/broker/group/catalogue/items.ts';
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
-import { itemKey } from '../../../src/store/state/features/catalogue/tables.ts';
 import { ClassicWire } from '../clients/classic-wire.ts';
 import { Program } from '../clients/program.ts';
 import { TOPICS } from '../world/world.ts';
@@ -14,7 +12,7 @@ const CHOSEN = new WeakMap<object, Map<string, string>>();
 /** Whether another broker group takes messages of the topic, so that it has to outlive the request. */
 function isShared({ cluster }: Stage, topic: string, name: string): boolean {
   // A topic that only clients have created is a separate one in each broker group, and is deleted there.
-  if (itemOf(cluster.groups[0]!.options.log.state, itemKey('topic', topic)).id === 0) return false;
+  if (!cluster.isListed(topic)) return false;
   const { closed = [], spans = [] } = cluster.placementOf(topic) ?? {};
   const owners = [...new Map(spans.map((span) => [span.queueId, span.brokerGroup])).values()];
   // A broker group that has only just started has no topic yet.

@@ -43,7 +43,11 @@ function covers(
   switch (decision.kind) {
     case 'topicDeletion':
       // The command does not wait for a retired broker group, and a standby that takes over may delete it again.
-      return true;
+      return (
+        atMs <= decision.untilMs ||
+        ledger.leavingOf(send, copy, atMs) !== undefined ||
+        ledger.siteLosses.some(({ fromMs }) => fromMs <= atMs)
+      );
     case 'expiry': {
       // The leader takes the store time before the entry commits.
       const fromMs = Math.max(

@@ -1,5 +1,6 @@
 /** The broker groups of a run, their name server and the network between them. */
 import type { NodeId } from '../../../src/base/units.ts';
+import { itemOf } from '../../../src/broker/group/catalogue/items.ts';
 import type { RetentionLimits } from '../../../src/broker/group/retention/retention-decision.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
 import { MqClient, type MqClientOptions } from '../../../src/client/mq-client.ts';
@@ -7,6 +8,7 @@ import { NodeDirectory } from '../../../src/client/node-directory.ts';
 import type { Clock } from '../../../src/io/clock.ts';
 import type { BrokerCall } from '../../../src/protocol/broker-api.ts';
 import type { TopicPlacement } from '../../../src/protocol/requests/placement.ts';
+import { itemKey } from '../../../src/store/state/features/catalogue/tables.ts';
 import type { StackBugs } from '../../stack/stack-bugs.ts';
 import type { BrokerGroup, BrokerGroupOptions } from './broker-group.ts';
 import type { BrokerNode } from './broker-node.ts';
@@ -157,6 +159,11 @@ export class Cluster implements Network {
   /** What the catalogue says. The first broker group has it. */
   placementOf(topic: string): TopicPlacement | null {
     return this.groups[0]!.options.log.state.layout(topic)?.placement ?? null;
+  }
+
+  /** Whether the catalogue has the topic. It lacks one that only clients have created. */
+  isListed(topic: string): boolean {
+    return itemOf(this.groups[0]!.options.log.state, itemKey('topic', topic)).id > 0;
   }
 
   /** The production client that nodes and the command line call broker groups with. */
