@@ -1,6 +1,7 @@
 /** Broker groups find one catalogue and copy it. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { ask } from '../../src/broker/common/broker-api.ts';
 import { itemOf } from '../../src/broker/group/catalogue/items.ts';
 import { catalogueHeadOf } from '../../src/store/state/features/catalogue/tables.ts';
 import { brokerGroups } from '../../src/store/state/features/placement/broker-groups.ts';
@@ -215,6 +216,33 @@ test('a deletion fails, and its name is not free, until a group that nobody aske
   ok(!(await c.call(CREATE)).created, 'a confirmed deletion holds nothing up');
   equal(countIn(c), 0);
 });
+
+for (const [how, holdsRead] of [
+  ['its time is over', true],
+  ['it has cancelled', false],
+] as const) {
+  test(`a deletion that was passed to the catalogue does not outlive its caller when ${how}`, async (t) => {
+    const { groups, a, b } = await aCluster(t);
+    const { clock } = groups;
+    await b.call(CREATE);
+    const after = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
+    // The group waits for its copy, and then a node of the catalogue that is behind holds the request.
+    groups.intercept = async ({ request }, pass) => {
+      if (request.kind === 'catalogueRead' && holdsRead) await after(2_000);
+      if (request.kind === 'topicDelete') await after(2_000);
+      return pass();
+    };
+    const caller = new AbortController();
+    const deadlineAtMonotonicMs = clock.monotonicMs() + 3_000;
+    const failed = rejects(
+      ask(b.gateway, DELETE, { deadlineAtMonotonicMs, signal: caller.signal }),
+    );
+    if (!holdsRead) clock.setTimer(1_000, () => caller.abort());
+    await clock.advanceSettling(SETTLE_MS);
+    await failed;
+    ok(itemIn(a, `topic ${TOPIC}`).id > 0);
+  });
+}
 
 test('a new leader of the catalogue knows of an unfinished deletion from the journal', async (t) => {
   const { groups, a, b } = await aCluster(t);

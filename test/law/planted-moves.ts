@@ -123,10 +123,10 @@ function withoutAsking(
   return (options) => {
     const brokerGroups = (): BrokerGroups => {
       const real = options.brokerGroups!();
-      const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) =>
+      const ask: BrokerGroups['ask'] = async (name, request, timeoutMs, signal) =>
         request.kind === kind && isMeant(request, timeoutMs)
           ? checkedAnswer(request, answer)
-          : real.ask(name, request, timeoutMs);
+          : real.ask(name, request, timeoutMs, signal);
       return withOverrides(real, { ask });
     };
     return createBroker({ ...options, brokerGroups });

@@ -49,9 +49,9 @@ export class WholeCluster {
     brokerGroup: string,
     request: R,
     timeoutMs: number,
+    signal = new AbortController().signal,
   ): Promise<AnswerTo<R>> {
     const { clock, gateway, groupId, others } = this.#options;
-    const { signal } = new AbortController();
     if (brokerGroup !== groupId) {
       // A retired group is not among the names, but may still hold locks and know the fate of receipts.
       if (!others.names.includes(brokerGroup) && !gateway.listed?.(brokerGroup)) {

@@ -8,11 +8,17 @@ export interface BrokerGroups {
   readonly groups: readonly string[];
   /** Asks the name servers again. @returns false while none has answered, so that `groups` may lack some */
   refresh?(): Promise<boolean>;
-  /** Only the named broker group answers. @throws BrokerError */
+  /**
+   * Only the named broker group answers.
+   *
+   * @param signal that of the caller whose change is passed on. Without it, retries outlive that caller
+   * @throws BrokerError
+   */
   ask<R extends BrokerRequest>(
     brokerGroup: string,
     request: R,
     timeoutMs: number,
+    signal?: AbortSignal,
   ): Promise<AnswerTo<R>>;
 }
 

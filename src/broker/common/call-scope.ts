@@ -26,6 +26,7 @@ export class CallScope {
   #controller: AbortController | null = null;
   readonly #options: ScopeOptions;
   readonly #timer: Timer;
+  readonly #deadlineAtMonotonicMs: number;
   readonly #onAbort = (): void => this.end('gone');
   #onEnd: ((end: ScopeEnd) => void) | null = null;
   #isOver = false;
@@ -35,6 +36,7 @@ export class CallScope {
   constructor(options: ScopeOptions) {
     this.#options = options;
     const { clock, callerSignal, remainingMs } = options;
+    this.#deadlineAtMonotonicMs = clock.monotonicMs() + remainingMs;
     this.#timer = clock.setTimer(Math.max(0, remainingMs), () => this.end('timedOut'));
     if (callerSignal === NEVER) return;
     callerSignal.addEventListener('abort', this.#onAbort, { once: true });
@@ -50,7 +52,7 @@ export class CallScope {
   }
 
   get remainingMs(): number {
-    return this.#options.remainingMs;
+    return Math.max(0, this.#deadlineAtMonotonicMs - this.#options.clock.monotonicMs());
   }
 
   get isRetry(): boolean {

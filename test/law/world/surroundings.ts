@@ -63,8 +63,8 @@ function tuned(node: BrokerNode, wired: BrokerOptions): BrokerOptions {
 
 /** Only the answers of the catalogue are lost. A broken link would also fail the calls beside them. */
 function withStaleCopy({ group }: BrokerNode, real: BrokerGroups): BrokerGroups {
-  const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) => {
-    const answer = await real.ask(name, request, timeoutMs);
+  const ask: BrokerGroups['ask'] = async (name, request, ...limits) => {
+    const answer = await real.ask(name, request, ...limits);
     if (
       request.kind !== 'catalogueRead' ||
       group.options.timeline.monotonicMs() >= group.staleUntilMs

@@ -237,7 +237,7 @@ export class Changes {
     // The caller may have given up, and gone on to a change that this one would undo.
     if (call.signal.aborted) throw brokerError('callerGone');
     const timeoutMs = Math.max(call.remainingMs / 2, call.remainingMs - CATALOGUE.replyMs);
-    return this.#context.brokerGroups().ask(home, request, timeoutMs);
+    return this.#context.brokerGroups().ask(home, request, timeoutMs, call.signal);
   }
 }
 

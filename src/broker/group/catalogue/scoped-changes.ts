@@ -185,9 +185,10 @@ export class ScopedChanges {
   }
 
   /** Resolves once this group has copied the result. */
-  async #askCatalogue<R extends BrokerRequest>(request: R, { remainingMs }: ServeContext) {
+  async #askCatalogue<R extends BrokerRequest>(request: R, call: ServeContext) {
     const { copy, head, isHere } = this.#catalogue;
-    const answer = await this.#context.brokerGroups().ask(head.row.home, request, remainingMs);
+    const groups = this.#context.brokerGroups();
+    const answer = await groups.ask(head.row.home, request, call.remainingMs, call.signal);
     if (!isHere) await copy.catchUp();
     return answer;
   }

@@ -99,17 +99,12 @@ export class RateLimiter {
     if (slowestOf(meters) !== null)
       meters = await this.#awaitTokens(subjects, beganAtMs + patienceMs, context.signal);
     const waitedMs = Math.floor(clock.monotonicMs() - beganAtMs);
-    const { isRetry, remainingMs, signal } = context;
     const rest = {
       ...request,
       ...batchWithin(meters, request),
       waitMs: Math.max(0, request.waitMs - waitedMs),
     };
-    const answer = await plain.answer(rest, {
-      isRetry,
-      signal,
-      remainingMs: remainingMs - waitedMs,
-    });
+    const answer = await plain.answer(rest, context);
     for (const meter of refilled(this.#options, subjects, RECEIVING)) {
       const amount = amountOf(meter, deliveredBy(answer));
       meter.bucket.take(amount);
