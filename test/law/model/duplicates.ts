@@ -116,6 +116,7 @@ function excuseOf(ledger: Ledger, send: Send, { copy, first }: Stored, atMs: num
     return 'the first copy was removed before the retry';
   if (ledger.leavingOf(send, copy, atMs) !== undefined)
     return 'the first copy was left behind before the retry';
+  if (isPassingLost(ledger, copy)) return 'a failover undid that the first copy was passed on';
   // The time until the check counts from the arrival of the try, also if it commits much later.
   if (
     send.transaction !== null &&
@@ -123,6 +124,14 @@ function excuseOf(ledger: Ledger, send: Send, { copy, first }: Stored, atMs: num
   )
     return 'the first half message was soon to be checked';
   return isInDoubt(ledger, send, first) ? 'a try went through a node that was cut off' : null;
+}
+
+/** The broker group that held the message has lost the entries in which it passed it on, so it holds it again. */
+function isPassingLost({ siteLosses }: Ledger, { passedBy = '', storedMs }: Copy): boolean {
+  return siteLosses.some(
+    ({ brokerGroups, fromMs, untilMs }) =>
+      brokerGroups.includes(passedBy) && fromMs <= storedMs && storedMs <= untilMs,
+  );
 }
 
 /** A node that is cut off still passes classic sends on, and nobody can ask it whether its answer has arrived. */
