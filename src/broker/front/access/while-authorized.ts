@@ -4,7 +4,9 @@ import type { Needs } from '../../../protocol/security/access.ts';
 import {
   type AuthorizedUser,
   BrokerError,
+  type BrokerReply,
   type BrokerRequest,
+  type BrokerResponse,
   type CallContext,
 } from '../../common/broker-api.ts';
 import type { Principal } from './authenticator.ts';
@@ -19,8 +21,18 @@ interface Gate {
   authorize(principal: Principal, needs: Needs, request: BrokerRequest, purpose: Purpose): unknown;
 }
 
+/** The refusal of a poll that already had its answer. The deliveries in that answer are still assigned to the client. */
+export class WithheldAnswer extends BrokerError {
+  readonly answer: BrokerResponse | BrokerReply;
+
+  constructor({ code, message, reason }: BrokerError, answer: BrokerResponse | BrokerReply) {
+    super(code, message, { reason });
+    this.answer = answer;
+  }
+}
+
 /** Attaches the principal to the request, for the leader to check. Also ends a poll here when its user loses the right. */
-export function whileAuthorized<T, Context extends Within>(
+export function whileAuthorized<T extends BrokerResponse | BrokerReply, Context extends Within>(
   gate: Gate,
   principal: Principal,
   request: BrokerRequest,
@@ -52,7 +64,7 @@ interface Authorized {
   readonly request: BrokerRequest;
 }
 
-async function poll<T>(
+async function poll<T extends BrokerResponse | BrokerReply>(
   gate: Gate,
   { principal, needs, request }: Authorized,
   gone: AbortSignal,
@@ -71,7 +83,11 @@ async function poll<T>(
         await authorizeAgain();
       throw error;
     });
-    await authorizeAgain();
+    try {
+      await authorizeAgain();
+    } catch (error) {
+      throw error instanceof BrokerError ? new WithheldAnswer(error, answer) : error;
+    }
     return answer;
   } finally {
     unwatch();

@@ -11,7 +11,13 @@ import {
 } from '../../../../../test/grpc/requests.ts';
 import { setUp } from '../../../../../test/grpc/set-up.ts';
 import type { SystemProperties } from '../../../../protocol/grpc-v2/types.ts';
-import { BrokerError, type BrokerGateway } from '../../../common/broker-api.ts';
+import {
+  type AuthorizedUser,
+  BrokerError,
+  type BrokerGateway,
+} from '../../../common/broker-api.ts';
+import type { Principal } from '../../access/authenticator.ts';
+import { whileAuthorized } from '../../access/while-authorized.ts';
 import { CODE } from '../status-codes.ts';
 
 describe('a receive', () => {
@@ -203,6 +209,34 @@ describe('a receive', () => {
     await until(() => gateway.calls.length === 1, 'the poll arrived');
     cancel();
     await until(() => gateway.calls[0]!.context.signal.aborted, 'the poll was aborted');
+  });
+
+  test('whose user is refused after the wait gives its messages back, without a failed attempt', async (t) => {
+    const { gateway, connect, start, until } = await setUp(t);
+    const lapsed = {
+      authorizedUserOf: () => ({}) as AuthorizedUser,
+      watch: () => () => {},
+      authorize: () => Promise.reject(new BrokerError('timeout', 'The rules may be outdated.')),
+    };
+    const guarded: BrokerGateway = {
+      local: gateway.local,
+      elsewhere: async () => [],
+      makeTopic: async () => undefined,
+      call: (request, context) =>
+        whileAuthorized(lapsed, {} as Principal, request, context, () =>
+          gateway.call(request, context),
+        ),
+    };
+    const { address } = await start({ gateway: guarded });
+    await send(connect('p'), aMessage());
+    const client = new RawClient(address, 'c');
+    t.after(() => client.close());
+    const poll = aPoll({ autoRenew: true, invisibleDuration: null, attemptId: '1' });
+    const [first, second] = await client.collect<ReceivedElement>('receiveMessage', poll);
+    deepEqual([first?.status?.code, second?.message], [CODE.proxyTimeout, null]);
+    await until(() => gateway.requests('changeInvisible').length === 1, 'it was given back');
+    const [{ invisibleMs, isSuspended } = {}] = gateway.requests('changeInvisible');
+    deepEqual([invisibleMs, isSuspended], [0, true]);
   });
 
   test('whose client left while its messages were on the way gives them back', async (t) => {

@@ -23,6 +23,7 @@ import {
   type ReceiveRequest,
 } from '../../../common/broker-api.ts';
 import { AUTO_RENEW, CONSUME_LIMITS } from '../../../common/limits.ts';
+import { WithheldAnswer } from '../../access/while-authorized.ts';
 import { type PollBudget, pollBudget, remainingMs } from '../budgets.ts';
 import { type Caller, callerOf } from '../caller.ts';
 import { toWireMessage } from '../delivery.ts';
@@ -124,6 +125,11 @@ async function receiveAsGuest(
     );
     clientDrain.handedOut(caller.clientId, response.messages.length);
     return response.messages;
+  } catch (error) {
+    // Otherwise they are renewed for hours, if the client's assignments no longer name this node.
+    if (error instanceof WithheldAnswer && error.answer.kind === 'received')
+      giveBack(environment, call, error.answer.messages);
+    throw error;
   } finally {
     end();
   }
@@ -197,7 +203,7 @@ export function messageFilterOf(filter: FilterExpression | null): MessageFilter 
   return { tags };
 }
 
-/** The client disconnected before it got its messages: release them to other consumers now. */
+/** Releases messages that the client will never get. That uses up none of their attempts. */
 function giveBack(
   environment: Environment,
   call: ReceiveCall,
@@ -209,6 +215,6 @@ function giveBack(
   const topic = storageName(call.request.messageQueue?.topic ?? null, namespace);
   for (const { handle } of messages) {
     const request = { kind: 'changeInvisible', group, topic, handle, invisibleMs: 0 } as const;
-    environment.background.submit(`handle ${handle}`, request);
+    environment.background.submit(`handle ${handle}`, { ...request, isSuspended: true });
   }
 }
