@@ -37,6 +37,8 @@ export const LEVEL_OF = {
   groupPause: 4,
   /** A retiring broker group leaves its account to its successor. */
   inheritedAccount: 4,
+  /** The attempt in a classic POP handle has a mark of its topic. */
+  markedAttempts: 4,
   readers: 4,
   restorePoints: 4,
   retryHandOver: 4,

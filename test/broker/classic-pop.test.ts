@@ -70,6 +70,22 @@ test('a popped message is hidden until it is acknowledged, or its time is over',
   equal((await pop(client)).code, CODE.popNotFound);
 });
 
+test('the handle of a deleted topic does nothing to the next topic of that name', async (t) => {
+  const { client, clock, send, serve } = await start(t);
+  const popOnly = async (messageId: string) => {
+    await serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+    await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+    await send({ messageId });
+    return named(messagesIn(await pop(client))[0]!);
+  };
+  const [old, current] = [await popOnly('old'), await popOnly('new')];
+  equal(old.offset, current.offset);
+  equal((await client.ask(REQUEST.ackMessage, old)).code, CODE.noMessage);
+  await client.ask(REQUEST.changeInvisibleTime, { ...old, invisibleTime: 2 * INVISIBLE_MS });
+  await clock.advanceSettling(INVISIBLE_MS);
+  deepEqual(timesIn(await pop(client)), [1]);
+});
+
 test('a member moves the end of its time, and the name that it makes then is good', async (t) => {
   const { client, clock, replica, send } = await start(t);
   await send({ messageId: 'a' });

@@ -90,8 +90,19 @@ export function handleOfAttempt(place: Omit<ReceiptHandle, 'deliveryId'>, attemp
   return encodeReceiptHandle({ ...place, deliveryId: `${OF_ATTEMPT}${attempt}` });
 }
 
-export function isAttempt(deliveryId: string, attempt: number): boolean {
-  return deliveryId.startsWith(OF_ATTEMPT) && deliveryId === `${OF_ATTEMPT}${attempt}`;
+/** @returns null if the id is not that of a handle from `handleOfAttempt` */
+export function attemptOf(deliveryId: string): number | null {
+  return deliveryId.startsWith(OF_ATTEMPT) ? Number(deliveryId.slice(OF_ATTEMPT.length)) : null;
+}
+
+/** A classic handle has 20 bits for the attempt and the mark. Lower numbers are the plain attempts of older versions. */
+const MARKED = { min: 2 ** 12, end: 2 ** 20, attemptCount: 16 } as const;
+const MARK_COUNT = (MARKED.end - MARKED.min) / MARKED.attemptCount;
+
+/** Without the mark, a slow consumer of a deleted topic would acknowledge the next topic's message at the same offset. */
+export function markedAttempt(attempt: number, topicNumber: number): number {
+  const { attemptCount, min } = MARKED;
+  return min + (topicNumber % MARK_COUNT) * attemptCount + (attempt % attemptCount);
 }
 
 /**

@@ -6,9 +6,10 @@ import type { DerivedState, InFlight, TopicConfig } from '../../../store/state/d
 import { BrokerError } from '../../common/broker-api.ts';
 import { liteHomeOf } from '../../common/names.ts';
 import {
+  attemptOf,
   decodeReceiptHandle,
   encodeReceiptHandle,
-  isAttempt,
+  markedAttempt,
   type ReceiptHandle,
 } from '../../common/receipt-handle.ts';
 
@@ -78,8 +79,11 @@ export function handleFor(
   const queueOffset = QueueOffset(local);
   const handle = local === decoded.queueOffset ? decoded : { ...decoded, queueOffset };
   const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
-  if (inFlight === null || !isAttempt(deliveryId, inFlight.attempt)) return handle;
-  return { ...handle, deliveryId: inFlight.deliveryId };
+  const named = attemptOf(deliveryId);
+  if (inFlight === null || named === null) return handle;
+  const { attempt } = inFlight;
+  const isCurrent = named === attempt || named === markedAttempt(attempt, state.topicNumber(topic));
+  return isCurrent ? { ...handle, deliveryId: inFlight.deliveryId } : handle;
 }
 
 export function invalidHandle(why: string): BrokerError {

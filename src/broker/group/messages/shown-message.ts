@@ -1,14 +1,21 @@
 /** Records have local offsets. The offsets that clients and operators see differ after a queue move or a failover. */
 
 import { PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { isHeld } from '../../../protocol/message/message-record.ts';
 import { deliveredMessageOf } from '../../../protocol/message-contents.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
+import {
+  decodeReceiptHandle,
+  handleOfAttempt,
+  markedAttempt,
+} from '../../common/receipt-handle.ts';
 
 type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
+type Delivery = Parameters<typeof deliveredMessageOf>[1];
 
 export function shownOffsetOf(
   state: DerivedState,
@@ -31,20 +38,29 @@ export function localPhysicalOf(state: DerivedState, shown: PhysicalOffset): Phy
 export function polledMessageOf(
   state: DerivedState,
   stored: StoredMessage,
-  delivery: Parameters<typeof deliveredMessageOf>[1],
+  delivery: Delivery,
   { isClassic }: Pick<ReceiveRequest, 'isClassic'>,
 ): DeliveredMessage {
-  const message = shownMessageOf(state, stored, delivery);
-  const level = isClassic === true ? stored.properties.get(MESSAGE_PROPERTY.delayLevel) : undefined;
+  if (isClassic !== true) return shownMessageOf(state, stored, delivery);
+  const handle = classicHandleOf(state, delivery);
+  const message = shownMessageOf(state, stored, { ...delivery, handle });
+  const level = stored.properties.get(MESSAGE_PROPERTY.delayLevel);
   return level !== undefined && /^\d{1,9}$/.test(level)
     ? { ...message, delayLevel: Number(level) }
     : message;
 }
 
+/** Below the level, the next leader may be of a version that does not know the mark. */
+function classicHandleOf(state: DerivedState, { attempt, handle }: Delivery): string {
+  const place = state.featureLevel < LEVEL_OF.markedAttempts ? null : decodeReceiptHandle(handle);
+  if (place === null) return handle;
+  return handleOfAttempt(place, markedAttempt(attempt, state.topicNumber(place.topic)));
+}
+
 export function shownMessageOf(
   state: DerivedState,
   stored: StoredMessage,
-  delivery: Parameters<typeof deliveredMessageOf>[1],
+  delivery: Delivery,
 ): DeliveredMessage {
   const message = deliveredMessageOf(stored, delivery);
   const queueOffset = shownOffsetOf(state, stored);

@@ -2,9 +2,9 @@
  * POP consumption, served by the same receive requests as RocketMQ 5 clients use.
  *
  * A client identifies a delivery by a text of eight fields, and rebuilds that text itself after changing the invisible time.
- * RocketMQ's "revive queue" field holds the attempt number here: with the message's position it identifies the delivery on any
- * node and under any leader. With several broker groups the field also holds the number of the one that delivered, and the
- * text has that group's local offset.
+ * RocketMQ's "revive queue" field holds the attempt number here, with the leader's mark of the topic. Together with the
+ * message's position it identifies the delivery on any node and under any leader. With several broker groups the field also
+ * holds the number of the one that delivered, and the text has that group's local offset.
  */
 
 import { QueueOffset } from '../../../../base/units.ts';
@@ -22,7 +22,7 @@ import {
 import { U32_MAX } from '../../../../protocol/wire/protobuf-bytes.ts';
 import { ask, type DeliveredMessage, type ReceiveRequest } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits.ts';
-import { decodeReceiptHandle, handleOfAttempt } from '../../../common/receipt-handle.ts';
+import { attemptOf, decodeReceiptHandle, handleOfAttempt } from '../../../common/receipt-handle.ts';
 import { checkNameSizes } from '../../../common/request-bounds.ts';
 import { type Answer, OK, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
@@ -89,8 +89,8 @@ async function answerOf(
     const place = { queueId, queueOffset, storeTimestampMs };
     const stored = storedMessageOf({ ...message, isTraced: true }, null, place, storeHost);
     const { handle, groupNumber } = readNumberedHandle(message.handle);
-    const local = decodeReceiptHandle(handle)?.queueOffset ?? queueOffset;
-    const delivery = attempt + groupNumber * GROUP_UNIT;
+    const { deliveryId = '', queueOffset: local = queueOffset } = decodeReceiptHandle(handle) ?? {};
+    const delivery = (attemptOf(deliveryId) ?? attempt) + groupNumber * GROUP_UNIT;
     const name = [local, popTime, invisibleTime, delivery, IS_NO_RETRY, brokerName, queueId, local];
     const properties = new Map(stored.properties).set(PROPERTY, name.join(' '));
     return { ...stored, properties, reconsumeTimes: attempt - 1 };
