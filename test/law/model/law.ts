@@ -361,13 +361,17 @@ function holdsBack(ledger: Ledger, reader: Reader, send: Send, removedMs: number
     each.fromMs <= removedMs;
   if (ledger.decisions.some(isDeletedSince)) return false;
   const knownMs = knownFromMs(ledger, reader, send.topic, send.firstTryMs);
-  return (
-    // The leader decides some time before its entry commits.
-    knownMs <= Math.max(send.firstTryMs, removedMs - ANSWER_MS_MAX) ||
-    !ledger.polls.some(
-      (poll) => poll.topic === send.topic && poll.reader !== reader && poll.fromMs < knownMs,
-    )
+  // The leader decides some time before its entry commits.
+  if (knownMs <= Math.max(send.firstTryMs, removedMs - ANSWER_MS_MAX)) return true;
+  const isPolled = ledger.polls.some(
+    (poll) => poll.topic === send.topic && poll.reader !== reader && poll.fromMs < knownMs,
   );
+  // The log also has the polls whose answer was lost.
+  const isSubscribed = ledger.subscriptions.some(
+    ({ fromMs, group, topic }) =>
+      topic === send.topic && group !== reader.group && fromMs < Math.min(knownMs, removedMs),
+  );
+  return !isPolled && !isSubscribed;
 }
 
 /** From when the broker knows for certain that the reader reads the topic, as both are at the given time. */
