@@ -49,7 +49,7 @@ export class WholeCluster {
     brokerGroup: string,
     request: R,
     timeoutMs: number,
-    signal = new AbortController().signal,
+    signal: AbortSignal = new AbortController().signal,
   ): Promise<AnswerTo<R>> {
     const { clock, gateway, groupId, others } = this.#options;
     if (brokerGroup !== groupId) {
