@@ -209,7 +209,9 @@ test('whatever a user receives or causes to be stored, a rule allows', async () 
   const { breaches, answered } = await explore(asAlice, [...eachAlone(forms), ...mixed]);
   deepEqual([...breaches], []);
   const unanswered = forms.map(({ kind }) => kind).filter((kind) => !answered.has(kind));
-  deepEqual(unanswered, [], 'teach drawn-requests.ts the fields of these');
+  // A catch-up needs a catalogue, and is answered only in the mixed runs. Its answer has no fields.
+  const expected = mixed.length === 0 ? ['catalogueCatchUp'] : [];
+  deepEqual(unanswered, expected, 'teach drawn-requests.ts the fields of these');
 });
 
 test('the property finds the side doors of a gate that judges only the names in a request', async () => {

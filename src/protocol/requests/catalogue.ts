@@ -176,9 +176,14 @@ export const catalogueRead = defineRequest('catalogueRead', 1003, {
   routeBy: 'namedGroup',
 });
 
-/** The answer comes once the asked broker group has every change that the catalogue had before the request. */
+/**
+ * The answer comes once the asked broker group has every change that the catalogue had before the request.
+ *
+ * It shows nothing, and only waits for what the group does anyway. As administration, it would be refused when the
+ * catalogue's leader connects from an address that it does not advertise, and no topic's deletion could end.
+ */
 export const catalogueCatchUp = defineRequest('catalogueCatchUp', 1004, {
-  needs: 'operator',
+  needs: 'anyUser',
   since: LEVEL_OF.catalogue,
   fields: {},
   answer: answer('catalogueCaughtUp', 1004, {}),

@@ -50,6 +50,8 @@ test('by default, an outsider has only the administration of the first release',
       (await site.start(OUTSIDER, `mq-raft check ${groupA}`).end()).stdout,
       /admin-from:\s+brokers/,
     );
+    // The other group does not know this leader's address, and must still confirm the deletion.
+    await site.run(1, `mq-raft transfer n3 ${groupA}`);
     for (const words of [
       'topic create old --queues 2',
       'topic set old --min-retention 1h',
