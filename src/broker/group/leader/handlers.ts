@@ -7,7 +7,7 @@ import type { BrokerForms, BrokerRequest, BrokerResponse } from '../../common/br
 
 /** How a call is served on this node. */
 export interface ServeContext {
-  /** What is left of the caller's time at the moment of reading. */
+  /** Time until the caller's deadline. It decreases while the call runs. */
   readonly remainingMs: number;
   /** Aborted when nobody will read the answer. May be made on first use. */
   readonly signal: AbortSignal;
