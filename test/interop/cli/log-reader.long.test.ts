@@ -1,5 +1,5 @@
 /** A server whose output nobody reads: `2>&1 | less`, a terminal after Ctrl-S, a log shipper that hangs. */
-import { equal, match, notEqual, ok } from 'node:assert/strict';
+import { equal, notEqual, ok } from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
@@ -109,13 +109,16 @@ suite('a log that nobody reads', { timeout: 180_000 }, () => {
       const sent = await mqRaft(owner, folder, 'send', 'orders', 'hello', ...at);
       equal(sent.code, 0, sent.stderr);
 
-      ok(pipe.read().startsWith('..'));
+      // A server may write as soon as the first read makes room, and each of the four streams has its own timer.
       let log = '';
       await waitFor('the lines that waited', async () => {
         log += pipe.read();
-        return /"log.opened"/.test(log) && /"namesrv.node_joined"/.test(log) ? true : null;
+        const areReady = log.match(/"event":"ready"/g)?.length === 2;
+        return areReady && /"log.opened"/.test(log) && /"namesrv.node_joined"/.test(log)
+          ? true
+          : null;
       });
-      match(log, /"event":"ready"/);
+      ok(log.startsWith(FILLER));
 
       pipe.fill();
       equal(await stopped(broker), 0);
