@@ -22,6 +22,8 @@ export interface KnownGroup {
   readonly cluster: string;
   readonly group: string;
   readonly master: string | null;
+  /** Time since the master last registered, when the name servers answered. */
+  readonly masterSilentMs?: number;
   readonly nodes: readonly KnownNode[];
 }
 
@@ -242,10 +244,13 @@ function mergedGroups(routes: readonly GroupRoute[]): readonly KnownGroup[] {
       nodes.set(nodeId, { node, silentMs });
     }
     if (nodes.size === 0) continue;
+    const master = ofHighest.find((view) => view.master !== null)?.master ?? null;
+    const masterSilentMs = master === null ? undefined : nodes.get(master)?.silentMs;
     groups.push({
       cluster: route.cluster,
       group: route.group,
-      master: ofHighest.find(({ master }) => master !== null)?.master ?? null,
+      master,
+      ...(masterSilentMs !== undefined && { masterSilentMs }),
       nodes: [...nodes.values()].map(({ node }) => node).sort(byNodeId),
     });
   }

@@ -11,6 +11,7 @@ import {
   type BrokerResponse,
   type CallContext,
   failureReplyOf,
+  type LiveNode,
   type LocalView,
   type TopicDescription,
 } from '../common/broker-api.ts';
@@ -24,6 +25,8 @@ import { liveNodesOf } from './live-nodes.ts';
 export interface GatewayOptions extends LeaderCallsOptions {
   /** What this node tells clients about itself. */
   readonly ownAddresses: NodeAddresses;
+  /** The leader from which this node is cut off. Routes name only that node. */
+  readonly unreachedLeader?: () => LiveNode | null;
   /**
    * Calls `run` once all simultaneous calls have arrived, so that they are passed on together. Default: at the end of this
    * turn, when everything from one socket read has arrived.
@@ -85,6 +88,8 @@ class GroupGateway implements Gateway {
       topic: (name) => options.broker.describeTopic(name),
       group: (name) => replica.state.group(name),
       liveNodes: () => {
+        const unreached = options.unreachedLeader?.() ?? null;
+        if (unreached !== null) return [unreached];
         const { isStale, staleNodeIds } = options.broker.freshness;
         const isLeaving = isStale || this.local.isLeaving();
         return liveNodesOf(replica, { grpcAddress: ownAddresses.grpc, isLeaving }, staleNodeIds);

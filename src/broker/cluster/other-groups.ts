@@ -35,6 +35,8 @@ export interface OtherGroupsOptions {
   /** The catalogue's list: the same array until it changes. Its groups count even if no name server has them. */
   readonly listed?: () => readonly ListedGroup[];
   readonly clock: Clock;
+  /** Gets what the same lookups list for this node's own group. */
+  readonly onOwnGroup?: (own: KnownGroup, askedAtMs: number) => void;
 }
 
 /** What the topic's placement says. */
@@ -195,7 +197,8 @@ export class OtherGroups {
   }
 
   async #poll(): Promise<void> {
-    const { client, clusterId, groupId } = this.#options;
+    const { client, clock, clusterId, groupId, onOwnGroup } = this.#options;
+    const askedAtMs = clock.monotonicMs();
     client.directory.forget();
     let found: readonly KnownGroup[] = [];
     try {
@@ -204,6 +207,8 @@ export class OtherGroups {
     } catch (error) {
       if (!(error instanceof NoNodesKnown)) throw error;
     }
+    const own = found.find(({ cluster, group }) => cluster === clusterId && group === groupId);
+    if (own !== undefined) onOwnGroup?.(own, askedAtMs);
     const others = found.filter(
       ({ cluster, group }) =>
         clusterNameOf(cluster) === clusterNameOf(clusterId) && group !== groupId,

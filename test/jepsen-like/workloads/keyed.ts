@@ -19,7 +19,7 @@ import type { WorkloadContext } from './workload.ts';
 
 /** Each client has a fixed topic. @param releases gets what stops them */
 export async function startKeyed(
-  { cluster, grpcEndpoints }: WorkloadContext,
+  { cluster, grpcEndpoints }: Pick<WorkloadContext, 'cluster' | 'grpcEndpoints'>,
   releases: (() => Promise<void>)[],
 ): Promise<readonly KeyedClient[]> {
   const programs = await keyedPrograms();

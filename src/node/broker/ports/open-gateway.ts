@@ -4,6 +4,7 @@ import type { NodeId } from '../../../base/units.ts';
 import { ClusterGateway } from '../../../broker/cluster/cluster-gateway.ts';
 import { createGateway, type Gateway } from '../../../broker/cluster/gateway.ts';
 import { OtherGroups } from '../../../broker/cluster/other-groups.ts';
+import { UnreachedLeader } from '../../../broker/cluster/unreached-leader.ts';
 import { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
 import type { BrokerErrorCode } from '../../../broker/common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../broker/common/limits.ts';
@@ -36,12 +37,14 @@ export function openGateway(
   // Runs after sockets have been polled, so that calls from many clients, and gRPC calls that arrive one by one, are
   // batched.
   const soon = (run: () => void) => void clock.setTimer(0, run);
+  const unreachedLeader = new UnreachedLeader(replica, clock);
   const own = createGateway({
     replica,
     clock,
     broker,
     transport: network.forwards,
     ownAddresses: options.advertised,
+    unreachedLeader: () => unreachedLeader.find(),
     memberRaftAddress,
     soon,
   });
@@ -62,6 +65,7 @@ export function openGateway(
     hasNameServers,
     clock,
     listed: listedGroups(replica.state),
+    onOwnGroup: (listed, askedAtMs) => unreachedLeader.take(listed, askedAtMs),
   });
   const started = others.start();
   access.recogniseBrokers(
