@@ -1,8 +1,9 @@
 /** Lag tells the truth: it counts at least what certainly waits, and nothing once all is consumed. */
 import { keptCopiesOf, lettersOf, takingsOf } from './copies.ts';
 import type { Copy, LagReport, Reader, Send } from './facts.ts';
-import { firstPollOf, isBeforeStart, knownFromMs } from './law.ts';
+import { firstPollOf, knownFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
+import { isBeforeStart } from './starts.ts';
 
 export function judgeLag(ledger: Ledger): void {
   for (const reader of ledger.readers) {

@@ -1,8 +1,8 @@
 /** A key keeps its queue, and its messages are stored and consumed in the order in which they were sent. */
 import { keptCopiesOf, lettersOf, queuedCopiesOf, takingsOf } from './copies.ts';
 import type { Copy, CopyEvent, Reader, Send } from './facts.ts';
-import { isLeftAtStart } from './law.ts';
 import { type Ledger, storedUntilMs } from './ledger.ts';
+import { isLeftAtStart } from './starts.ts';
 
 const STORED = 'a key is stored in order';
 const CONSUMED = 'a key is consumed in order';

@@ -1,0 +1,55 @@
+/** A dead letter stays until a named decision takes it. */
+import { hasEvent, lettersOf, removalOf } from './copies.ts';
+import type { Excuse } from './excuses.ts';
+import type { Copy, Decision, Letter, Reader, Send } from './facts.ts';
+import type { Ledger } from './ledger.ts';
+import { type Debt, hasTaken, mayTake } from './takers.ts';
+
+/** @param listedMs when the last complete listing of dead letters began */
+export function judgeLetters(ledger: Ledger, { reader, send }: Debt, listedMs: number): void {
+  for (const letter of ledger.accountOf(reader, send).letters) {
+    const { isUnlisted, lastSeenMs } = letter;
+    const copy = copyOfLetter(reader, send, letter);
+    const isInLog = copy !== undefined && removalOf(copy) === undefined;
+    const isThere = lastSeenMs >= listedMs || (isUnlisted === true && isInLog);
+    const taker = isThere || !copy ? null : takerOfLetter(ledger, { reader, send }, letter, copy);
+    if (!ledger.judges('a dead letter stays', taker) || isThere) continue;
+    const what = `the letter of ${reader.name} for ${send.name}, last seen at ${lastSeenMs} ms, is gone`;
+    ledger.violate('letterLost', what, send, reader);
+  }
+}
+
+function copyOfLetter(reader: Reader, send: Send, letter: Letter): Copy | undefined {
+  const { brokerGroup, diedMs, letterOffset } = letter;
+  // A dead-letter topic that is deleted and created again reuses its offsets.
+  const distanceMs = ({ storedMs }: Copy) => Math.abs(storedMs - diedMs);
+  return lettersOf(send, reader)
+    .filter((each) => each.brokerGroup === brokerGroup && each.queueOffset === letterOffset)
+    .toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
+}
+
+function takerOfLetter(
+  ledger: Ledger,
+  { reader, send }: Debt,
+  { diedMs, isGivenUp, isReplayed, lastSeenMs }: Letter,
+  copy: Copy,
+): Excuse | null {
+  if (isGivenUp && hasEvent(copy, 'purge')) return 'purge';
+  // Its message is then owed again (sites/loss.ts).
+  if (hasEvent(copy, 'siteLoss')) return 'lostWithSite';
+  const mayTakeLetter = (each: Decision) =>
+    (each.kind === 'groupDeletion' && each.withTopics && each.group === reader.group) ||
+    (['sizeLimit', 'leftBehind'].includes(each.kind) && isReplayed) ||
+    (each.kind === 'expiry' && isReplayed && ledger.keptFromMs.has(send.topic)) ||
+    (each.kind === 'expiry' &&
+      each.topic === null &&
+      mayTake(ledger, each, { reader, send }, copy));
+  const owed = { fromMs: diedMs, untilMs: diedMs };
+  const taker = ledger.decisions.find(
+    (each) =>
+      each.untilMs >= lastSeenMs &&
+      mayTakeLetter(each) &&
+      hasTaken(ledger, each, { reader, send, owed }, copy),
+  );
+  return taker?.kind === 'leftBehind' ? 'replayed' : (taker?.kind ?? null);
+}

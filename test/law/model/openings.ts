@@ -1,0 +1,104 @@
+/** Since when a reader is owed a message: a reset, a replay or a failover gives it anew. */
+import { keptCopiesOf, removalOf } from './copies.ts';
+import type { Excuse } from './excuses.ts';
+import type { Copy, CopyEvent, Decision, Interval, Place, Reader, Replay, Send } from './facts.ts';
+import type { Ledger } from './ledger.ts';
+import { isDeletedBy, isLost } from './takers.ts';
+
+export type Opening = Omit<Replay, 'isDone'>;
+
+/** The send, or the last replay, reset or failover that gave the message to the reader anew. */
+export function lastOpening(
+  ledger: Ledger,
+  reader: Reader,
+  send: Send,
+  withFailovers = true,
+): Opening {
+  const sent = { fromMs: send.firstTryMs, untilMs: send.lastTryMs };
+  const resets = resetsBefore(ledger, reader, send).filter(
+    (reset) => excuseOfReset(ledger, reset, send) === null,
+  );
+  const replays = ledger
+    .accountOf(reader, send)
+    .replays.filter(({ isDone, isFailover }) => isDone && (withFailovers || isFailover !== true));
+  return [...resets, ...replays].reduce<Opening>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
+}
+
+type Reset = Extract<Decision, { kind: 'reset' }>;
+
+/** Those that have answered with an offset at or before the message. */
+export function resetsBefore({ decisions }: Ledger, reader: Reader, send: Send): readonly Reset[] {
+  return decisions
+    .filter((each) => each.kind === 'reset')
+    .filter(
+      (each) =>
+        each.group === reader.group &&
+        each.topic === send.topic &&
+        send.places.some((place) => isReachedBy(each, place)),
+    );
+}
+
+/** @returns why the reset does not bring the message back. The reader is then owed what it was owed before. */
+export function excuseOfReset(ledger: Ledger, reset: Reset, send: Send): Excuse | null {
+  if (ledger.decisions.some((each) => isDeletedBy(each, send) && each.fromMs <= reset.untilMs))
+    return 'topicDeletion';
+  if (isRemovedBefore(ledger, reset, send)) return 'removedBeforeReset';
+  const isLeft = (copy: Copy) => ledger.leavingOf(send, copy, reset.untilMs) !== undefined;
+  return keptCopiesOf(send).some(isLeft) ? 'leftBehindBeforeReset' : null;
+}
+
+function isReachedBy({ to }: Reset, { brokerGroup, queueId, queueOffset }: Place): boolean {
+  return to.some(
+    (each) =>
+      (each.brokerGroup ?? brokerGroup) === brokerGroup &&
+      each.queueId === queueId &&
+      each.queueOffset <= queueOffset,
+  );
+}
+
+/** The answer of a reset may name an offset at or before a removed message: if it went during the command, or lies in a gap. */
+function isRemovedBefore(ledger: Ledger, reset: Reset, send: Send): boolean {
+  const own = keptCopiesOf(send);
+  // A log rewinds only what it still has.
+  const isGone = (copy: Copy) =>
+    removalOf(copy, reset.untilMs) !== undefined &&
+    rewindsOf(copy, reset).every((each) => each.isElsewhere === true || isLost(ledger, copy, each));
+  if (own.length === 0 || !own.every(isGone)) return false;
+  const hasJustGone = ({ events }: Copy) =>
+    events.some((each) => each.group === null && isDuring(reset, each));
+  return (
+    own.some(hasJustGone) ||
+    send.places.every((at) => !isReachedBy(reset, at) || isInGap(ledger, reset, send, at))
+  );
+}
+
+function rewindsOf({ events }: Copy, reset: Reset): readonly CopyEvent[] {
+  return events.filter(
+    (each) => each.kind === 'rewind' && each.group === reset.group && isDuring(reset, each),
+  );
+}
+
+function isDuring({ fromMs, untilMs }: Interval, { atMs }: CopyEvent): boolean {
+  return fromMs <= atMs && atMs <= untilMs;
+}
+
+/** A fixed queue has a gap when one broker group has removed its span, and another still has an earlier one. */
+function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boolean {
+  const isRewound = (copy: Copy) => rewindsOf(copy, reset).length > 0;
+  // A failover may have undone a removal.
+  const isLeft = (copy: Copy) => removalOf(copy, reset.fromMs) === undefined || isRewound(copy);
+  const own = keptCopiesOf(send);
+  const isEarlier = (other: Place) =>
+    other.queueId === place.queueId && other.queueOffset < place.queueOffset;
+  // For a converted topic, the answer names only the broker group of the last span. The log shows the other spans.
+  return sends.some((other) => {
+    if (other.topic !== send.topic) return false;
+    const isReached = other.places.some((at) => isEarlier(at) && isReachedBy(reset, at));
+    return keptCopiesOf(other).some(
+      (copy) =>
+        (isReached || (isEarlier(copy) && isRewound(copy))) &&
+        isLeft(copy) &&
+        own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup),
+    );
+  });
+}

@@ -1,0 +1,151 @@
+/** What a decision may take from a reader, and whether the logs show that it has. */
+import { hasEvent, takingsOf } from './copies.ts';
+import {
+  ANSWER_MS_MAX,
+  type Copy,
+  type CopyEvent,
+  type Decision,
+  type Interval,
+  type Reader,
+  type Send,
+  SKEW_MS_MAX,
+} from './facts.ts';
+import { isKept } from './keeping.ts';
+import { knownFromMs } from './known.ts';
+import type { Ledger } from './ledger.ts';
+
+/** A message, and a reader that it may be owed to. */
+export interface Debt {
+  readonly reader: Reader;
+  readonly send: Send;
+}
+
+/** Retention is in force for long, and what it may take is judged at the moment at which it took this copy. */
+export function mayTake(ledger: Ledger, decision: Decision, entry: Debt, copy: Copy): boolean {
+  if (decision.kind !== 'expiry' && decision.kind !== 'sizeLimit')
+    return takes(ledger, decision, entry, copy);
+  // After a failover it may take the copy a second time.
+  return takingsOf(ledger, entry, copy).some(
+    ({ atMs, kind }) =>
+      kind === decision.kind &&
+      atMs >= decision.fromMs &&
+      takes(ledger, { ...decision, untilMs: Math.min(decision.untilMs, atMs) }, entry, copy),
+  );
+}
+
+/** Whether the logs show that a decision of this kind has taken the copy from the reader. */
+export function hasTaken(
+  ledger: Ledger,
+  decision: Decision,
+  { reader, send, owed }: Debt & { readonly owed: Interval },
+  copy: Copy,
+): boolean {
+  if ('brokerGroup' in decision && decision.brokerGroup !== copy.brokerGroup) return false;
+  const takings = takingsOf(ledger, { reader, send }, copy);
+  switch (decision.kind) {
+    case 'leftBehind':
+      return ledger.leavingOf(send, copy) !== undefined;
+    case 'reset':
+      return takings.some(
+        ({ atMs, kind }) => kind === 'skip' && atMs >= Math.max(owed.fromMs, decision.fromMs),
+      );
+    case 'groupDeletion':
+      return copy.group === reader.group && hasEvent(copy, 'topicDeletion');
+    default:
+      return takings.some(({ atMs, kind }) => kind === decision.kind && atMs >= decision.fromMs);
+  }
+}
+
+/** Its places may then be those of other messages, in the next topic of that name. */
+export function isDeletedBy(decision: Decision, send: Send): boolean {
+  return (
+    decision.kind === 'topicDeletion' &&
+    decision.topic === send.topic &&
+    send.firstTryMs <= decision.untilMs
+  );
+}
+
+function takes(ledger: Ledger, decision: Decision, { reader, send }: Debt, copy: Copy): boolean {
+  if ('topic' in decision && (decision.topic ?? send.topic) !== send.topic) return false;
+  if ('group' in decision && decision.group !== reader.group) return false;
+  const wasInQueue = queuedFromMs(send) <= decision.untilMs;
+  switch (decision.kind) {
+    case 'topicDeletion':
+      return isDeletedBy(decision, send);
+    case 'purge':
+      return wasInQueue || (decision.withDelayed && send.dueMs !== null);
+    case 'reset':
+      return wasInQueue && queuedFromMs(send) <= decision.beforeMs + SKEW_MS_MAX;
+    case 'groupDeletion':
+      // Retries and dead letters go with its topics.
+      return wasInQueue && decision.withTopics;
+    case 'expiry': {
+      const oldMs = queuedFromMs(send) + decision.ageMs - SKEW_MS_MAX;
+      const { untilMs } = decision;
+      const isKnown = knownFromMs(ledger, reader, send.topic, untilMs) <= send.firstTryMs;
+      const isSpared =
+        isKept(ledger, send, { fromMs: oldMs, untilMs }, isKnown) &&
+        holdsBack(ledger, { reader, send }, copy, untilMs);
+      return oldMs <= decision.untilMs && !isSpared;
+    }
+    case 'sizeLimit':
+      return wasInQueue && !holdsBack(ledger, { reader, send }, copy, decision.untilMs);
+    case 'leftBehind':
+      // It waits for every consumer group and broadcasting member that has polled the topic.
+      return (
+        wasInQueue && knownFromMs(ledger, reader, send.topic, decision.untilMs) >= decision.fromMs
+      );
+  }
+}
+
+/** It cannot have been in a queue before. */
+function queuedFromMs({ dueMs, firstTryMs, transaction }: Send): number {
+  return Math.max(firstTryMs, (dueMs ?? 0) - SKEW_MS_MAX, transaction?.atMs ?? 0);
+}
+
+/** The size limit spares what a group that polls has not consumed, and what nobody has polled or skipped. */
+function holdsBack(ledger: Ledger, { reader, send }: Debt, copy: Copy, removedMs: number): boolean {
+  if (reader.isBroadcasting) return false;
+  const isDeletedSince = (each: Decision) =>
+    each.kind === 'groupDeletion' &&
+    each.group === reader.group &&
+    each.untilMs >= send.firstTryMs &&
+    each.fromMs <= removedMs;
+  if (ledger.decisions.some(isDeletedSince)) return false;
+  // A retry may be stored in the next topic of that name, which the reader has to poll anew.
+  const isInNext = ledger.isDeleted(send.topic, send.firstTryMs, copy.storedMs);
+  const knownMs = knownFromMs(
+    ledger,
+    reader,
+    send.topic,
+    isInNext ? copy.storedMs : send.firstTryMs,
+  );
+  // The leader decides some time before its entry commits.
+  if (knownMs <= Math.max(send.firstTryMs, removedMs - ANSWER_MS_MAX)) return true;
+  const isPolled = ledger.polls.some(
+    (poll) => poll.topic === send.topic && poll.reader !== reader && poll.fromMs < knownMs,
+  );
+  // The log also has the polls whose answer was lost.
+  const isSubscribed = ledger.subscriptions.some(
+    ({ fromMs, group, topic }) =>
+      topic === send.topic && group !== reader.group && fromMs < Math.min(knownMs, removedMs),
+  );
+  // A reset makes a group a reader of the topic, even if it has never polled.
+  const moves = copy.events.filter((each) => each.atMs <= removedMs && !isLost(ledger, copy, each));
+  const isSkipped = moves.some(
+    ({ group }) =>
+      group !== reader.group && moves.findLast((each) => each.group === group)?.kind === 'skip',
+  );
+  return !isPolled && !isSubscribed && !isSkipped;
+}
+
+export function isLost(
+  { siteLosses }: Ledger,
+  { brokerGroup }: Copy,
+  { atMs }: CopyEvent,
+): boolean {
+  return siteLosses.some(
+    ({ brokerGroups, fromMs, untilMs }) =>
+      brokerGroups.includes(brokerGroup) && fromMs < atMs && atMs <= untilMs,
+  );
+}
