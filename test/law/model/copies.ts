@@ -27,9 +27,10 @@ export function queuedCopiesOf({ copies }: Send): readonly Copy[] {
   return copies.filter(({ isHeld, role }) => role === 'original' && !isHeld);
 }
 
-/** The queued copies without those that were lost with a site. */
-export function keptCopiesOf(send: Send): readonly Copy[] {
-  return queuedCopiesOf(send).filter((copy) => !hasEvent(copy, 'siteLoss'));
+/** The queued copies without those that were lost with a site by then. */
+export function keptCopiesOf(send: Send, untilMs = Infinity): readonly Copy[] {
+  const isLoss = ({ atMs, kind }: CopyEvent) => kind === 'siteLoss' && atMs <= untilMs;
+  return queuedCopiesOf(send).filter(({ events }) => !events.some(isLoss));
 }
 
 export function lettersOf({ copies }: Send, reader: Reader): readonly Copy[] {

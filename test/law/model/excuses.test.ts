@@ -471,7 +471,7 @@ test('a start setting excuses only a message that a member has passed, and that 
 });
 
 test('a message may come after a later one if an allowed start had passed it by then', () => {
-  const verdictOf = (queueOffset: number, atMs: number, subscribedMs: number) => {
+  const verdictOf = (queueOffset: number, atMs: number, subscribedMs: number, isLost = false) => {
     const story = new Story();
     const reader: Reader = { ...READER, order: 'offsets', start: 'time' };
     const { ledger } = story;
@@ -486,9 +486,11 @@ test('a message may come after a later one if an allowed start had passed it by 
     });
     ledger.accountOf(reader, later!).receivedMs.push(3_000);
     ledger.accountOf(reader, earlier!).receivedMs.push(5_000);
+    if (isLost) earlier!.copies[0]!.events.push({ kind: 'siteLoss', group: null, atMs: 4_000 });
     return story.verdictOf(judgeOrder);
   };
-  deepEqual(verdictOf(1, 2_500, 2_000), []);
+  deepEqual([verdictOf(1, 2_500, 2_000), verdictOf(1, 2_500, 2_000, true)], [[], []]);
+  deepEqual(verdictOf(0, 2_500, 2_000, true), ['outOfOrder']);
   deepEqual(
     [verdictOf(0, 2_500, 2_000), verdictOf(1, 4_000, 2_000), verdictOf(1, 2_500, 0)],
     [['outOfOrder'], ['outOfOrder'], ['outOfOrder']],

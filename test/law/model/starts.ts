@@ -16,7 +16,9 @@ import type { Debt } from './takers.ts';
 /** Whether a start was allowed to pass the message, and had done so by the end of that time. */
 export function isLeftAtStart(ledger: Ledger, reader: Reader, send: Send, owed: Interval): boolean {
   const isPassed = (copy: Copy) => isPassedAtStart(ledger, { reader, send }, copy, owed.untilMs);
-  return isBeforeStart(ledger, reader, send, owed) && keptCopiesOf(send).some(isPassed);
+  return (
+    isBeforeStart(ledger, reader, send, owed) && keptCopiesOf(send, owed.untilMs).some(isPassed)
+  );
 }
 
 /**
@@ -25,7 +27,7 @@ export function isLeftAtStart(ledger: Ledger, reader: Reader, send: Send, owed: 
  */
 export function isBeforeStart(ledger: Ledger, reader: Reader, send: Send, owed: Interval): boolean {
   const { fromMs, untilMs } = owed;
-  const copies = keptCopiesOf(send);
+  const copies = keptCopiesOf(send, untilMs);
   const hasSetting = reader.start !== undefined;
   if (!(hasSetting || reader.isBroadcasting) || copies.length === 0) return false;
   const deletionsMs = ledger.decisions.flatMap((each) =>
