@@ -8,17 +8,24 @@ import { KIB, MIB } from '../../../base/sizes.ts';
 export const ARENA_VALUE_SIZE_BYTES_MIN = KIB;
 /** A value that does not fit stays in its own buffer. Only the used part of the arena is resident. */
 export const ARENA_SIZE_BYTES = 8 * MIB;
+/** Until a commit has needed more. V8 counts untouched memory too when it schedules a full collection. */
+const FIRST_SIZE_BYTES = 64 * KIB;
 
 export class ValueArena {
   #memory: ArrayBufferLike | null = null;
+  #sizeBytes = FIRST_SIZE_BYTES;
   #usedBytes = 0;
+  #hasOverflowed = false;
 
   /** @returns the same bytes, valid until `clear` */
   keep(value: Uint8Array): Uint8Array {
     const { length } = value;
-    if (length < ARENA_VALUE_SIZE_BYTES_MIN || this.#usedBytes + length > ARENA_SIZE_BYTES)
+    if (length < ARENA_VALUE_SIZE_BYTES_MIN) return value;
+    if (this.#usedBytes + length > this.#sizeBytes) {
+      this.#hasOverflowed = true;
       return value;
-    this.#memory ??= Buffer.allocUnsafeSlow(ARENA_SIZE_BYTES).buffer;
+    }
+    this.#memory ??= Buffer.allocUnsafeSlow(this.#sizeBytes).buffer;
     const kept = new Uint8Array(this.#memory, this.#usedBytes, length);
     kept.set(value);
     this.#usedBytes += length;
@@ -33,5 +40,8 @@ export class ValueArena {
 
   clear(): void {
     this.#usedBytes = 0;
+    if (!this.#hasOverflowed || this.#sizeBytes === ARENA_SIZE_BYTES) return;
+    this.#sizeBytes = ARENA_SIZE_BYTES;
+    this.#memory = null;
   }
 }
