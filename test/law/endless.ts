@@ -3,7 +3,7 @@
  * of the process, so a busy or paused machine raises no alarm.
  */
 import { writeSync } from 'node:fs';
-import { isMainThread, Worker, workerData } from 'node:worker_threads';
+import { parentPort, Worker } from 'node:worker_threads';
 import { endProcess } from '../../src/io/node/process/end-process.ts';
 
 /** Ten times what the dearest run takes. */
@@ -16,27 +16,34 @@ interface Watch {
   readonly untilCpuMs: number;
 }
 
-if (!isMainThread) {
-  const { failure, untilCpuMs }: Watch = workerData;
+/** Serves all runs of the process, and ends with it. */
+let watcher: Worker | undefined;
+
+if (parentPort !== null) {
+  let watch: Watch | null = null;
+  parentPort.on('message', (next: Watch | null) => {
+    watch = next;
+  });
   setInterval(() => {
-    if (cpuMs() < untilCpuMs) return;
-    writeSync(STDOUT, `${failure}\n`);
+    if (watch === null || cpuMs() < watch.untilCpuMs) return;
+    writeSync(STDOUT, `${watch.failure}\n`);
     endProcess(1);
   }, CHECK_PERIOD_MS);
 }
 
-/** Prints `failure` and ends the process with exit code 1 if `run` takes too much CPU time. */
+/** Prints `failure` and ends the process with exit code 1 if `run` takes too much CPU time. One run at a time. */
 export async function unlessEndless<Result>(
   run: () => Promise<Result>,
   failure: string,
   cpuMsMax = RUN_CPU_MS_MAX,
 ): Promise<Result> {
-  const watch: Watch = { failure, untilCpuMs: cpuMs() + cpuMsMax };
-  const watcher = new Worker(new URL(import.meta.url), { workerData: watch, execArgv: [] });
+  watcher ??= new Worker(new URL(import.meta.url), { execArgv: [] });
+  watcher.unref();
+  watcher.postMessage({ failure, untilCpuMs: cpuMs() + cpuMsMax } satisfies Watch);
   try {
     return await run();
   } finally {
-    await watcher.terminate();
+    watcher.postMessage(null);
   }
 }
 

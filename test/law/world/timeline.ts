@@ -1,19 +1,14 @@
 /** True time. It goes from timer to timer, and the event loop turns between two. */
 import type { Clock, Timer } from '../../../src/io/clock.ts';
 import { settled } from '../../memory/manual-clock.ts';
+import { TimerQueue } from './timer-queue.ts';
 
 const WALL_START_MS = 1_700_000_000_000;
-
-interface Waiting {
-  readonly dueMs: number;
-  onFire: (() => void) | null;
-}
 
 export class Timeline implements Clock {
   eventCount = 0;
   #nowMs = 0;
-  /** The next one is last. */
-  readonly #waiting: Waiting[] = [];
+  readonly #timers = new TimerQueue();
 
   monotonicMs(): number {
     return this.#nowMs;
@@ -24,19 +19,7 @@ export class Timeline implements Clock {
   }
 
   setTimer(delayMs: number, onFire: () => void): Timer {
-    const waiting: Waiting = { dueMs: this.#nowMs + Math.max(0, Math.ceil(delayMs)), onFire };
-    let [low, high] = [0, this.#waiting.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#waiting[middle]!.dueMs > waiting.dueMs) low = middle + 1;
-      else high = middle;
-    }
-    this.#waiting.splice(low, 0, waiting);
-    return {
-      cancel: () => {
-        waiting.onFire = null;
-      },
-    };
+    return this.#timers.add(this.#nowMs + Math.max(0, Math.ceil(delayMs)), onFire);
   }
 
   sleep(ms: number): Promise<void> {
@@ -51,7 +34,7 @@ export class Timeline implements Clock {
     work.then(end, end);
     await settled();
     while (!isOver) {
-      const next = this.#waiting.pop();
+      const next = this.#timers.takeNext();
       if (next === undefined) throw new Error('The run waits, and no timer is left');
       if (next.onFire === null) continue;
       if (++this.eventCount > eventsMax)
