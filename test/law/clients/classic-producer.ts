@@ -146,9 +146,8 @@ export class ClassicProducer {
       brokerName = queue.brokerName;
       const [to, fromMs] = [wire.routes.master(brokerName), program.nowMs];
       const brokerGroup = to === null ? '' : groupOfNode(to);
-      const bornMs = ledger.stamp(sends[0]!, timeline.wallMs());
+      const bornMs = ledger.stamp(sends, timeline.wallMs());
       for (const send of sends) {
-        ledger.stamp(send, bornMs);
         if (send.okMs !== null) continue;
         ledger.tried(send, brokerGroup, to);
         if (to !== null) program.world.onlooker.tried(send, to);

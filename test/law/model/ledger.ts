@@ -151,12 +151,15 @@ export class Ledger {
     );
   }
 
-  /** @returns the born time for a try or a copy of the send: the given one, unless another send of its body has that */
-  stamp(send: Send, wishedMs: number): number {
+  /** @returns the born time for a try or a copy of a send or a batch: the given one, unless another send of such a body has that */
+  stamp(sent: Send | readonly Send[], wishedMs: number): number {
+    const sends = [sent].flat();
     let bornMs = wishedMs;
-    while ((this.find({ ...send, bornMs }) ?? send) !== send) bornMs++;
-    send.triedMs.set(bornMs, this.nowMs());
-    this.#stamps.set(keyOf({ ...send, bornMs }), send);
+    while (sends.some((send) => (this.find({ ...send, bornMs }) ?? send) !== send)) bornMs++;
+    for (const send of sends) {
+      send.triedMs.set(bornMs, this.nowMs());
+      this.#stamps.set(keyOf({ ...send, bornMs }), send);
+    }
     return bornMs;
   }
 
