@@ -33,12 +33,28 @@ function resolved(type: protobuf.Type): protobuf.Type {
 export interface MessageCodec<T> {
   encode(message: T): Uint8Array;
   /** @throws CodecError when the bytes are not this message. */
-  decode(bytes: Uint8Array): T;
+  decode(bytes: Uint8Array | protobuf.Reader): T;
 }
 
 /** Bytes that are not the message they should be; carries the schema name, never the bytes. */
 export class CodecError extends Error {
   override readonly name = 'CodecError';
+}
+
+/** Every tag and every length is a varint, so their count bounds the objects that decoding creates. */
+class BoundedReader extends protobuf.BufferReader {
+  varintCount = 0;
+  readonly #varintsMax: number;
+
+  constructor(bytes: Buffer, varintsMax: number) {
+    super(bytes);
+    this.#varintsMax = varintsMax;
+  }
+
+  override uint32(): number {
+    if (++this.varintCount > this.#varintsMax) throw new RangeError('too many fields');
+    return super.uint32();
+  }
 }
 
 /** @param fullName e.g. `mqraft.Command` */
@@ -77,15 +93,22 @@ export interface MethodDefinition {
   readonly responseDeserialize: (bytes: Buffer) => object;
 }
 
+export interface SchemaMethod extends MethodDefinition {
+  readonly requestDeserializeBounded: (
+    bytes: Buffer,
+    varintsMax: number,
+  ) => { readonly message: object; readonly varintCount: number };
+}
+
 /**
  * Definition of a gRPC service for `new Server().addService` and `makeGenericClientConstructor`.
  * Keys are method names with a lower-case first letter.
  *
  * @param fullName e.g. `apache.rocketmq.v2.MessagingService`
  */
-export function serviceDefinition(fullName: string): Readonly<Record<string, MethodDefinition>> {
+export function serviceDefinition(fullName: string): Readonly<Record<string, SchemaMethod>> {
   const service = root.lookupService(fullName);
-  const methods: Record<string, MethodDefinition> = {};
+  const methods: Record<string, SchemaMethod> = {};
   for (const method of service.methodsArray) {
     const request = messageCodec<object>(typeNameOf(service, method.requestType));
     const response = messageCodec<object>(typeNameOf(service, method.responseType));
@@ -96,6 +119,10 @@ export function serviceDefinition(fullName: string): Readonly<Record<string, Met
       responseStream: method.responseStream === true,
       requestSerialize: (message) => asBuffer(request.encode(message)),
       requestDeserialize: (bytes) => request.decode(bytes),
+      requestDeserializeBounded: (bytes, varintsMax) => {
+        const reader = new BoundedReader(bytes, varintsMax);
+        return { message: request.decode(reader), varintCount: reader.varintCount };
+      },
       responseSerialize: (message) => asBuffer(response.encode(message)),
       responseDeserialize: (bytes) => response.decode(bytes),
     };

@@ -205,6 +205,14 @@ describe('answers that are never read', () => {
     equal(clients[2]?.connection.isClosed, false);
   });
 
+  test('PORT_HELD_BYTES_MAX: a connection that had nothing else to write is told why', () => {
+    const rig = new Rig();
+    const client = rig.user().say(NO_WINDOW, headers(3, '/listen'));
+    for (let sizeBytes = 0; sizeBytes < LIMITS.PORT_HELD_BYTES_MAX; sizeBytes += answer.length)
+      rig.served[1]!.write(answer);
+    isClosedFor(rig, client, /out of memory/);
+  });
+
   test('TRANSFER_MS_MAX: the answer is dropped, although a byte is read now and then', () => {
     const rig = new Rig();
     const client = rig.user().say(NO_WINDOW);

@@ -129,7 +129,8 @@ export class Connection implements CallHost, FrameListener {
     this.#writingBytes = bytes?.length ?? 0;
     this.#countBuffers();
     this.#port.shed();
-    return bytes;
+    // The port may just have closed this connection, with a GOAWAY.
+    return bytes ?? this.output.take();
   }
 
   tick(nowMs: number): void {

@@ -11,6 +11,7 @@ import {
   remoting,
   sql,
   state,
+  tls,
   zstd,
 } from './constants.ts';
 import { count, type Section, size, time } from './page.ts';
@@ -305,6 +306,16 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       ],
       ['gRPC request', size(USER.requestSizeBytesMax), '`RESOURCE_EXHAUSTED`'],
       [
+        'Protobuf tags, lengths and small numbers in a gRPC request',
+        count(grpc.LARGE_REQUESTS.varintsMax),
+        'it counts as malformed',
+      ],
+      [
+        `Decoded gRPC requests in progress, of more than ${size(grpc.LARGE_REQUESTS.freeBytes)} each`,
+        `${size(grpc.LARGE_REQUESTS.sendsBytesMax)} of sends, ${size(grpc.LARGE_REQUESTS.othersBytesMax)} of others`,
+        'busy',
+      ],
+      [
         'Classic frame',
         `${size(FRAME.sizeBytesMax)}; a header of ${size(FRAME.headerSizeBytesMax)} with ${count(FRAME.fieldCountMax)} fields`,
         "a request closes the connection; an answer becomes an error. mqadmin's full lists fit up to the default numbers of topics and groups",
@@ -382,6 +393,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         'Compressed requests that expand at once',
         count(http2.INFLATIONS_MAX),
         'connections take turns',
+      ],
+      [
+        'Connections that are silent or in their TLS handshake',
+        count(tls.HANDSHAKES_MAX),
+        'the oldest is closed',
       ],
       ['Time for the preface', time(http2.PREFACE_MS_MAX), 'the connection is closed'],
       [

@@ -12,6 +12,7 @@ import * as transactionModule from '../../../src/broker/group/messages/transacti
 import * as movesModule from '../../../src/broker/group/moves/limits.ts';
 import * as callModule from '../../../src/client/call-client.ts';
 import * as settingsModule from '../../../src/config/broker-settings.ts';
+import * as tlsModule from '../../../src/io/node/tls/tls-acceptor.ts';
 import * as namesrvModule from '../../../src/namesrv/limits.ts';
 import * as auditModule from '../../../src/node/broker/security/audit-trail.ts';
 import * as monitoringModule from '../../../src/node/monitoring/limits.ts';
@@ -61,6 +62,7 @@ export const classic = recording('broker/front/classic/limits.ts ', classicModul
 export const grpc = recording('broker/front/grpc/limits.ts ', grpcModule);
 export const http = recording('broker/front/http/limits.ts ', httpModule);
 export const http2 = recording('rpc/http2/limits.ts ', http2Module);
+export const tls = recording('io/node/tls/tls-acceptor.ts ', tlsModule);
 export const admin = recording('broker/group/admin/limits.ts ', adminModule);
 export const account = recording('protocol/requests/account.ts ', accountModule);
 export const trace = recording('broker/group/message-trace/limits.ts ', traceModule);

@@ -33,6 +33,7 @@ import { getOffset, pullMessage, queryOffset, updateOffset } from './consume/pul
 import { receiveMessage } from './consume/receiving.ts';
 import { EndpointCounters, type EndpointCounts } from './counters.ts';
 import type { Environment } from './environment.ts';
+import { LargeRequests } from './large-requests.ts';
 import { CLOSE_GRACE_MS } from './limits.ts';
 import { heartbeat, notifyClientTermination } from './liveness.ts';
 import { OpenConnections } from './open-connections.ts';
@@ -140,6 +141,7 @@ export function environmentOf(
     clients,
     held: new HeldDeliveries({ gateway: options.gateway, clock: options.clock, counters, closing }),
     inFlight,
+    largeRequests: new LargeRequests(),
     closing,
     clientDrain,
     clusterName: options.clusterName,

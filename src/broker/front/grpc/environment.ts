@@ -12,6 +12,7 @@ import type { ClientRegistry } from './clients/client-registry.ts';
 import type { HeldDeliveries } from './clients/held-deliveries.ts';
 import type { Closing, InFlightCalls } from './closing.ts';
 import type { EndpointCounters } from './counters.ts';
+import type { LargeRequests } from './large-requests.ts';
 import type { OpenConnections } from './open-connections.ts';
 
 export interface Environment {
@@ -28,6 +29,7 @@ export interface Environment {
   readonly clients: ClientRegistry;
   readonly held: HeldDeliveries;
   readonly inFlight: InFlightCalls;
+  readonly largeRequests: LargeRequests;
   readonly closing: Closing;
   readonly clientDrain: ClientDrain;
   readonly clusterName: string;

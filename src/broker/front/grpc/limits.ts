@@ -1,4 +1,5 @@
 /** Bounds and times of the RocketMQ 5 endpoint; docs/protocol/grpc-v2.md describes their effect on clients. HTTP/2 has its own in rpc/http2/. */
+import { KIB, MIB } from '../../../base/sizes.ts';
 
 export const LONG_POLL_MS_MAX = 20_000;
 /** A poll is answered this long before the client gives up on it. */
@@ -74,3 +75,13 @@ export const CLOSE_GRACE_MS = 3_000;
 export const PLAIN_TEXT_MS_MAX = 10_000;
 /** A closed connection is logged at most this often for each reason: any stranger can cause one. */
 export const CLOSURE_WARNING_PERIOD_MS = 60_000;
+
+export const LARGE_REQUESTS = {
+  /** A request up to this size is part of a call's ordinary cost. */
+  freeBytes: 2 * KIB,
+  /** Tags, lengths and small numbers. A full batch with 128 properties in each message has about 830,000. */
+  varintsMax: 1_000_000,
+  /** Estimated memory of the requests that are being served. */
+  sendsBytesMax: 256 * MIB,
+  othersBytesMax: 128 * MIB,
+} as const;

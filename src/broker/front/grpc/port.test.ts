@@ -17,7 +17,7 @@ import { FRAME, SETTING } from '../../../rpc/http2/frames.ts';
 import { STRANGER_LIMITS, UNSENT_BYTES_MAX } from '../../../rpc/http2/limits.ts';
 import { withProxyProtocol } from '../../../rpc/proxy-acceptor.ts';
 import { SILENT_LOGGER } from '../endpoint-logger.ts';
-import { PLAIN_TEXT_MS_MAX } from './limits.ts';
+import { LARGE_REQUESTS, PLAIN_TEXT_MS_MAX } from './limits.ts';
 import { CODE } from './status-codes.ts';
 
 const { receiveMessage, sendMessage } = serviceDefinition(SERVICE);
@@ -40,6 +40,55 @@ test('a compressed send is stored', async (t) => {
   await bed.until(() => heard.stream(1).isEnded, 'the answer');
   const [message] = await receiveMessages(bed.connect('c'));
   equal(message?.systemProperties?.messageId, 'packed');
+});
+
+function compressedCall(id: number, path: string, packed: Buffer): Buffer {
+  const headers = wire.headers(id, path, [...CLIENT, ['grpc-encoding', 'gzip']]);
+  return Buffer.concat([headers, wire.data(id, wire.message(packed, 1), true)]);
+}
+
+test('a request of too many fields is not decoded, and the fullest batch is', async (t) => {
+  const bed = await setUp(t);
+  const { heard, socket } = open(bed);
+  const emptyMessages = Buffer.alloc(LARGE_REQUESTS.varintsMax + 2, Buffer.of(10, 0));
+  socket.write(compressedCall(1, sendMessage!.path, gzipSync(emptyMessages)));
+  await bed.until(() => heard.stream(1).isEnded, 'the answer');
+  equal(heard.status(1), '13 Error deserializing request');
+
+  const userProperties = Object.fromEntries(Array.from({ length: 128 }, (_, at) => [at, 'v']));
+  const one = sendMessage!.requestSerialize({ messages: [{ ...aMessage({}), userProperties }] });
+  const { varintCount } = sendMessage!.requestDeserializeBounded(one, LARGE_REQUESTS.varintsMax);
+  ok(1_024 * varintCount < LARGE_REQUESTS.varintsMax);
+});
+
+test('waiting polls hold a bounded memory in their requests, and keep no send out', async (t) => {
+  const bed = await setUp(t);
+  const { heard, socket } = open(bed);
+  const { path, requestSerialize } = receiveMessage!;
+  const sizeBytes = 15 * MIB;
+  const poll = Buffer.concat([
+    requestSerialize({ attemptId: 'x'.repeat(sizeBytes) }),
+    requestSerialize(aPoll({ attemptId: '', longPollingTimeout: { seconds: 20 } })),
+  ]);
+  const packed = gzipSync(poll);
+  const count = Math.ceil(LARGE_REQUESTS.othersBytesMax / sizeBytes);
+  const ids = Array.from({ length: count }, (_, at) => 2 * at + 1);
+  const ended = () => ids.filter((id) => heard.stream(id).isEnded);
+  for (const id of ids) socket.write(compressedCall(id, path, packed));
+  await bed.until(() => ended().length > 0, 'the refusal');
+  deepEqual(
+    ended().map((id) => heard.body(id).includes('too many large requests')),
+    [true],
+  );
+
+  const client = bed.connect('c');
+  const large = { ...aMessage({}), body: Buffer.alloc(4 * LARGE_REQUESTS.freeBytes) };
+  equal((await send(client, large)).status?.code, CODE.ok);
+  await bed.until(() => ended().length === 2, 'the delivery');
+  const brief = gzipSync(requestSerialize({ longPollingTimeout: { seconds: 0 } }));
+  socket.write(compressedCall(99, path, Buffer.concat([packed, brief])));
+  await bed.until(() => heard.stream(99).isEnded, 'a poll in the room that became free');
+  match(heard.body(99).toString(), /No message is there/);
 });
 
 test('the poll of a client that does not read is refused, and its message loses no attempt', async (t) => {

@@ -86,14 +86,15 @@ function closureReporter({ clock, counters, logger }: Environment): ClosureListe
   };
 }
 
-function serviceOf({ access, counters, held, logger }: Environment, handlers: Handlers): Service {
+function serviceOf(environment: Environment, handlers: Handlers): Service {
+  const { access, counters, held, largeRequests, logger } = environment;
   const methods = new Map<string, Method>();
   for (const [name, method] of Object.entries(serviceDefinition(SERVICE))) {
     const serve = handlers[name];
     if (serve === undefined) continue;
     methods.set(method.path, {
       kind: method.requestStream ? 'duplex' : method.responseStream ? 'serverStream' : 'unary',
-      decode: method.requestDeserialize,
+      decode: (bytes) => largeRequests.decode(method, bytes),
       encode: method.responseSerialize,
       serve: serve as Method['serve'],
     });

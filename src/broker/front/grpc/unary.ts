@@ -73,7 +73,7 @@ function metered(
 type UnaryCall<Request> = RequestCall<Request, UnaryResponse>;
 export type UnaryHandler<Request> = (call: UnaryCall<Request>) => void;
 
-export function unary<Request>(
+export function unary<Request extends object>(
   environment: Environment,
   rpc: string,
   work: UnaryWork<Request>,
@@ -101,7 +101,7 @@ export type WriteWork<Request> = (
  * Wraps the calls that are made for each message. It does what `unary` and `trackingClient` do, but builds no environment
  * and no gateways for the caller.
  */
-export function writing<Request>(
+export function writing<Request extends object>(
   environment: Environment,
   rpc: string,
   work: WriteWork<Request>,
@@ -136,7 +136,7 @@ function writeAs<R extends SendRequest | AckRequest>(
   });
 }
 
-function handlerOf<Request>(
+function handlerOf<Request extends object>(
   environment: Environment,
   rpc: string,
   work: (call: UnaryCall<Request>, context: UnaryContext) => Promise<UnaryResponse>,
@@ -192,11 +192,11 @@ export function trackingClient<Request>(work: UnaryWork<Request>): UnaryWork<Req
 export async function serve<Response extends UnaryResponse>(
   environment: Environment,
   rpc: string,
-  call: IncomingCall & { readonly request: unknown },
+  call: IncomingCall & { readonly request: object },
   work: () => Promise<Response>,
 ): Promise<UnaryResponse> {
   try {
-    const response = await work();
+    const response = await environment.largeRequests.during(rpc, call.request, work);
     if (response.status.code !== CODE.ok) {
       environment.counters.countRejection(response.status.code);
     }

@@ -1,7 +1,7 @@
-import { equal, match, notEqual, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { connect as connectTcp, type Socket } from 'node:net';
+import { connect as connectTcp, Socket } from 'node:net';
 import { after, test } from 'node:test';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import {
@@ -17,7 +17,7 @@ import {
 import fc from 'fast-check';
 import { createGrpcServer, TLS_ONLY } from '../../grpc-server.ts';
 import { type CertificatePair, createSelfSigned } from '../../x509.ts';
-import { createTlsAcceptor, type TlsAcceptorOptions } from './tls-acceptor.ts';
+import { createTlsAcceptor, HANDSHAKES_MAX, type TlsAcceptorOptions } from './tls-acceptor.ts';
 import { tlsChannelCredentials } from './tls-channel.ts';
 
 const ECHO_PATH = '/test.Echo/Echo';
@@ -168,6 +168,18 @@ test('a handshake that does not go on ends', async () => {
   socket.resume();
   socket.write(Buffer.from('1603010200', 'hex'));
   await once(socket, 'close');
+});
+
+test('beyond HANDSHAKES_MAX, the connections that have waited longest are closed', () => {
+  const certificate = new ChangingCertificate();
+  const acceptor = createTlsAcceptor({ certificate, takesPlainText: true }).open(() => {});
+  closing.push(() => acceptor.close());
+  const sockets = Array.from({ length: HANDSHAKES_MAX + 2 }, () => new Socket());
+  for (const socket of sockets) acceptor.receive(socket);
+  deepEqual(
+    sockets.flatMap(({ destroyed }, at) => (destroyed ? [at] : [])),
+    [0, 1],
+  );
 });
 
 test('a server closes although a connection says nothing or is in its handshake', async () => {

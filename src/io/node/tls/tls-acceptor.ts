@@ -28,6 +28,8 @@ import type { CertificatePair } from '../../x509.ts';
 
 /** Timeout for the first byte, and for a handshake. HTTP/2 clients speak first. */
 const SILENCE_MS_MAX = 10_000;
+/** Connections of a port that are silent or in their handshake. Beyond it, the oldest is closed. */
+export const HANDSHAKES_MAX = 4_096;
 const TLS_HANDSHAKE = 0x16;
 const HTTP2_PREFACE = 'PRI * HTTP/2.0';
 
@@ -75,7 +77,7 @@ class TlsAcceptor implements OpenAcceptor {
   readonly #protocol: ApplicationProtocol;
   /** Created for the first handshake: it takes milliseconds, and most ports never see one. */
   #tls: TlsServer | null = null;
-  /** Connections that have not been admitted. */
+  /** Connections that have not been admitted, oldest first. */
   readonly #waiting = new Set<Socket>();
   /** Connections with an identity, and their certificate with its issuers. */
   readonly #identified = new Map<TLSSocket, Chain['path']>();
@@ -129,6 +131,11 @@ class TlsAcceptor implements OpenAcceptor {
   receive(connection: Duplex): void {
     assert(connection instanceof Socket, 'ports accept sockets');
     this.#waiting.add(connection);
+    for (const oldest of this.#waiting) {
+      if (this.#waiting.size <= HANDSHAKES_MAX) break;
+      this.#waiting.delete(oldest);
+      oldest.destroy();
+    }
     // A `close` event follows each error. Without a listener, the error would end the process.
     connection.on('error', () => {});
     connection.once('close', () => this.#waiting.delete(connection));
