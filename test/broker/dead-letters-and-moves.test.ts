@@ -20,6 +20,30 @@ test('a dead-letter topic cannot become fixed, nor a fixed topic take dead lette
   await rejects(plan(moveTo('broker-c', { topic: 'graves', makesFixed: true })), /dead letters/);
 });
 
+for (const isForThisGroup of [false, true]) {
+  test(`a new fixed topic cannot take the name that ${isForThisGroup ? 'one broker group' : 'the cluster'} has chosen for dead letters`, async (t) => {
+    const { ask, create, run } = await aCluster(t);
+    const change = { kind: 'groupChange', group: GROUP, mayCreate: true } as const;
+    await ask(change);
+    await run();
+    await ask({ ...change, isForThisGroup, deadLetterTopic: TOPIC });
+    await rejects(create(1), /takes the dead letters/);
+    await ask({ ...change, deadLetterTopic: '' });
+    await create(1);
+  });
+}
+
+test('a consumer group can be paused although its dead-letter topic would now be refused', async (t) => {
+  const { a, ask, consume, create, send } = await aCluster(t);
+  const change = { kind: 'groupChange', group: GROUP, mayCreate: true } as const;
+  await ask({ ...change, deadLetterTopic: TOPIC });
+  await create(1, false);
+  await send(a);
+  await consume(a);
+  await ask({ ...change, isPaused: true });
+  equal(a.replica.state.group(GROUP)?.isPaused, true);
+});
+
 test('a retired broker group refuses the copy of a failed message', async (t) => {
   const { ask, b, c, carryOut, create } = await aCluster(t);
   await create(1, false);

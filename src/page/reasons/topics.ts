@@ -33,6 +33,7 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   replayTooLarge: '本次重放包含 {count} 条死信，上限为 {countMax} 条。请分批重放。',
   replayWhileLeaving:
     'Broker 组 {brokerGroup} 正在退役，不会再次重放死信。可用 `mq-raft dlq export` 保存它们。',
+  deadLetterTopicFixed: '主题“{topic}”用于存放某个消费者组的死信，不能使用固定队列。请换一个名称。',
   systemTopicFixed: '主题“{topic}”属于 Broker，不能使用固定队列。',
   noGroupForQueue: '目前没有 Broker 组可以接收队列。见：mq-raft check',
   topicNotFixed:

@@ -79,6 +79,10 @@ export const TOPICS = {
     'forbidden',
     'Broker group {brokerGroup} is leaving, and replays no dead letter a second time. `mq-raft dlq export` saves them.',
   ],
+  deadLetterTopicFixed: [
+    'badRequest',
+    'Topic "{topic}" takes the dead letters of a consumer group, and cannot be fixed. Choose another name.',
+  ],
   systemTopicFixed: ['illegalTopic', 'Topic "{topic}" belongs to the broker, and cannot be fixed.'],
   noGroupForQueue: ['busy', 'No broker group can take a queue now. See: mq-raft check'],
   topicNotFixed: [

@@ -6,7 +6,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { overridesTextOf } from '../../../store/state/features/catalogue/overrides.ts';
+import {
+  catalogueOverrides,
+  overridesTextOf,
+} from '../../../store/state/features/catalogue/overrides.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import type { BrokerRequest } from '../../common/broker-api.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
@@ -25,8 +28,16 @@ const PLAIN = [
 ];
 export const OVERRIDABLE = [...PLAIN, 'messageTypes', 'isClassicExempt'];
 
-export function overridesOf({ overrides = '[]' }: CatalogueItem): Overrides {
+export function overridesOf({ overrides = '[]' }: Pick<CatalogueItem, 'overrides'>): Overrides {
   return new Map(JSON.parse(overrides));
+}
+
+/** Whether a consumer group has chosen the topic for its dead letters, in all broker groups or by an override. */
+export function isChosenForDeadLetters(state: DerivedState, topic: string): boolean {
+  if (state.tables.groups.countWithDeadLetterTopic(topic) > 0) return true;
+  return [...state.rows(catalogueOverrides).rows()]
+    .flatMap(({ json }) => [...overridesOf({ overrides: json }).values()])
+    .some(({ deadLetterTopic }) => deadLetterTopic === topic);
 }
 
 /** No command if this log has them already, or cannot store them yet. */

@@ -123,7 +123,8 @@ export class Groups {
     const own = deadLetterTopicOf({ group, deadLetterTopic: null });
     const wanted = change.deadLetterTopic ?? (before === null ? '' : deadLetterTopicOf(before));
     const deadLetterTopic = wanted === own ? '' : wanted;
-    if (deadLetterTopic !== '') this.#checkDeadLetterTopic(group, deadLetterTopic);
+    if (deadLetterTopic !== '' && deadLetterTopic !== had.deadLetterTopic)
+      this.#checkDeadLetterTopic(group, deadLetterTopic);
     const { firstDelayMs = had.firstDelayMs, lastDelayMs = had.lastDelayMs } = change;
     const isSame =
       deadLetterTopic === had.deadLetterTopic &&

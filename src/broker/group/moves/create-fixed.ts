@@ -5,6 +5,7 @@ import type { Command } from '../../../store/state/features/commands.ts';
 import type { BrokerError } from '../../common/broker-api.ts';
 import { isReservedKind } from '../../common/names.ts';
 import { openPlacement } from '../catalogue/items.ts';
+import { isChosenForDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
 import { askMembers, fitGroups } from './survey.ts';
 
@@ -13,6 +14,9 @@ export function checkFixedCreation({ state }: GroupContext, topic: string): void
   if (isReservedKind(topic)) {
     throw brokerError('systemTopicFixed', { topic });
   }
+  // A dead-letter topic is created only with its first letter.
+  if (state.topic(topic) === null && isChosenForDeadLetters(state, topic))
+    throw brokerError('deadLetterTopicFixed', { topic });
   if (state.topic(topic) !== null && !state.layout(topic)?.placement.fixedCount)
     throw existsSpread(topic);
 }
