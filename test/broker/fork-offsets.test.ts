@@ -206,6 +206,27 @@ test('receipt handles of both protocols settle a survivor, and never a later mes
   deepEqual([await site.ack(later!.handle), inFlight()], [['ok'], 0]);
 });
 
+for (const isClassic of [false, true]) {
+  test(`the ${isClassic ? 'classic' : 'gRPC'} handle of a lost delivery gets no OK while its message is still to come`, async (t) => {
+    const main = await openMain(t);
+    await main.send(...named('a', 'b').map((each) => ({ ...each, messageGroup: 'key' })));
+    await main.send(...named('c'));
+    const [a] = await main.receive({ isClassic });
+    await main.ack(a!.handle);
+    await main.send(...named('d'));
+    const kept = end(main);
+    const lost = await main.receive({ isClassic });
+    deepEqual(ids(lost), ['b', 'd']);
+    const handles = [a!, ...lost].map(({ handle }) => handle);
+    const site = await standbyOf(t, main, kept);
+    deepEqual(await site.ack(...handles), ['ok', 'staleHandle', 'staleHandle']);
+    const giveUp = { kind: 'deadLetter', ...QUEUE, handle: handles[2]!, messageId: 'd' } as const;
+    await rejects(site.serve(giveUp, 'deadLettered'), { code: 'invalidHandle' });
+    await site.ack(...(await site.receive({ isClassic })).map(({ handle }) => handle));
+    deepEqual(await site.ack(...handles), ['ok', 'ok', 'ok']);
+  });
+}
+
 test('the number of a lost dead letter replays nothing, and lists go across the jump', async (t) => {
   const main = await openMain(t);
   await main.serve({ kind: 'groupPut', group: GROUP, maxAttempts: 1 }, 'groupPut');

@@ -106,7 +106,7 @@ export const receive = defineRequest('receive', 11, {
   }),
 });
 
-/** `staleHandle`: the delivery was replaced; the caller no longer holds the message. */
+/** `staleHandle`: the delivery was replaced or undone; the caller no longer holds the message. */
 const ACK_OUTCOMES = ['ok', 'staleHandle', 'invalidHandle'] as const;
 
 /** The outcomes are in the order of the handles. */

@@ -24,14 +24,21 @@ export interface DeliveryName {
   readonly deliveryId: string;
 }
 
-/** @returns `gone` when the message is not in flight, `stale` when another delivery holds it */
+/**
+ * @returns `gone` when the consumer group has finished the message. `stale` when another delivery holds it, or when it is
+ * still to come because a reset, a failover or a restore has undone this one.
+ */
 export function deliveryOf(
   state: DerivedState,
   { group, topic, queueId, queueOffset, deliveryId }: DeliveryName,
 ): InFlight | 'gone' | 'stale' {
-  const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
-  if (inFlight === null) return 'gone';
-  return inFlight.deliveryId === deliveryId ? inFlight : 'stale';
+  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
+  const inFlight = deliveries.at(queueOffset);
+  if (inFlight !== null) return inFlight.deliveryId === deliveryId ? inFlight : 'stale';
+  const unit = state.queueUnit(topic, queueId, queueOffset);
+  if (unit === null) return 'gone';
+  const firstToCome = order.waiting(unit.orderKey)?.firstOffset ?? nextOffset;
+  return queueOffset >= firstToCome ? 'stale' : 'gone';
 }
 
 /** Whether finishing this message may have unblocked the next of its message group, or of its queue for a poll in queue order. */

@@ -93,7 +93,7 @@ function noLongerInFlight(why: 'gone' | 'stale'): BrokerError {
   return invalidHandle(
     why === 'gone'
       ? 'belongs to a message that was acknowledged'
-      : 'was replaced by a later delivery',
+      : 'names a delivery that was replaced or undone',
   );
 }
 

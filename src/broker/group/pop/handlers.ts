@@ -101,7 +101,7 @@ async function deadLetter(
     case 'gone':
       return;
     case 'stale':
-      throw invalidHandle('was replaced by a later delivery');
+      throw invalidHandle('names a delivery that was replaced or undone');
     default:
       unreachable(outcome);
   }

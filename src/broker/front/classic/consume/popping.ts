@@ -188,7 +188,7 @@ async function acknowledgeAll(
   if (outcomes.every((outcome) => outcome === 'ok')) return OK;
   throw new Refusal(
     CODE.noMessage,
-    'The invisible time has expired, and the message was delivered again.',
+    'The delivery has expired or was undone, so the message is delivered again.',
   );
 }
 

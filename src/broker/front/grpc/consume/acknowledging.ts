@@ -62,7 +62,7 @@ function statusOfOutcome(outcome: AckOutcome): Status {
     case 'staleHandle':
       return {
         code: CODE.invalidReceiptHandle,
-        message: 'The invisible time ran out and the message was delivered again',
+        message: 'The delivery has expired or was undone, so the message is delivered again',
       };
     case 'invalidHandle':
       return {
