@@ -1,4 +1,5 @@
 /** One run: features act at random, then faults stop and consumers work until nothing is owed, then the law is checked. */
+
 import { createHash } from 'node:crypto';
 import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
 import { Prng } from '../prng.ts';
@@ -20,6 +21,7 @@ import { judgeOrder } from './model/order.ts';
 import { judgeRefusals } from './model/refusals.ts';
 import { judgeRemovals } from './model/removals.ts';
 import { storyOf } from './model/story.ts';
+import { countUndone } from './model/undone.ts';
 import { type Act, type Script, type ScriptOptions, scriptOf } from './script.ts';
 import { openStage, withStream } from './stage.ts';
 import { NO_BUG, type Plant } from './world/broker-node.ts';
@@ -146,6 +148,7 @@ async function play(stage: Stage, script: Script, features: readonly Feature[]):
     judgeFixedQueues(ledger);
     judgeRefusals(ledger);
     judgeAccounts(stage);
+    countUndone(ledger);
     return stage.cluster.check();
   }
 }

@@ -12,14 +12,13 @@ const RECOVERED_MS = 10_000;
 export const POLL_UPS: Feature = {
   name: 'look-ups',
   perMinute: 3,
-  act: async ({ cluster, has, ledger, operator, random }) => {
+  act: async ({ cluster, ledger, operator, random }) => {
     // A message that is sent on keeps the id that its first producer gave it.
     const overGrpc = new Set(
       ledger.sends.flatMap(({ port, token }) => (port === 'grpc' ? token : [])),
     );
     const stored = ledger.sends.filter(({ okMs, token }) => okMs !== null && !overGrpc.has(token));
-    // The witness learns of a lost log only after the survivors have answered.
-    if (stored.length === 0 || has('site lost')) return false;
+    if (stored.length === 0) return false;
     const send = random.pick(stored);
     const copies = keptCopiesOf(send);
     const query = { topic: send.topic, key: `ID${send.token}`, countMax: 64, fromMs: 0 };
@@ -35,7 +34,7 @@ export const POLL_UPS: Feature = {
     const standing = copies.filter((copy) => {
       const isGone = wasRemovedSince(copy, askedMs) || ledger.leavingOf(send, copy) !== undefined;
       const excuse = answered.has(copy.brokerGroup) ? null : 'lookUpFailed';
-      return !isGone && ledger.judges('a look-up finds what is stored', excuse);
+      return ledger.judges('a look-up finds what is stored', isGone ? 'goneBeforeLookUp' : excuse);
     });
     for (const copy of standing) {
       if (!bornMs.has(copy.bornMs))

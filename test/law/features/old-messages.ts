@@ -13,7 +13,7 @@ import { bodyOf } from '../clients/bodies.ts';
 import { newMessage } from '../clients/classic-message.ts';
 import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
 import { messageIdOf } from '../clients/grpc-producer.ts';
-import { wasRemovedSince } from '../model/copies.ts';
+import { hasEvent, wasRemovedSince } from '../model/copies.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature } from './feature.ts';
 import { insist, newContents } from './sends.ts';
@@ -76,9 +76,7 @@ export const OFFSET_IDS: Feature = {
   name: 'offset ids',
   perMinute: 2,
   act: async (stage) => {
-    const { has, ledger, operator, random, timeline } = stage;
-    // The witness learns of a lost log only after the survivors have answered.
-    if (has('site lost') || has('restored')) return false;
+    const { ledger, operator, random, timeline } = stage;
     const message = newMessage(random.pick(TOPICS), newContents(stage), 'none');
     message.properties.set('TIMER_DELAY_MS', String(DELAY_MS));
     const producer = random.pick(stage.classicProducers);
@@ -92,8 +90,12 @@ export const OFFSET_IDS: Feature = {
     const request = { kind: 'findByPlace', physicalOffset, withWaiting: true } as const;
     const askedMs = ledger.nowMs();
     const found = await operator.ask(request, send.copies[0]?.brokerGroup);
-    if (wasRemovedSince(send.copies.at(-1)!, askedMs)) return false;
-    if (!ledger.judges('an offset id finds its message', found === null ? 'lookUpFailed' : null))
+    const originals = send.copies.filter(({ role }) => role === 'original');
+    const isGone =
+      wasRemovedSince(originals.at(-1)!, askedMs) ||
+      originals.some((copy) => hasEvent(copy, 'siteLoss'));
+    const failed = found === null ? 'lookUpFailed' : null;
+    if (!ledger.judges('an offset id finds its message', isGone ? 'goneBeforeLookUp' : failed))
       return false;
     const [record] = decodeMessageRecords(found!.records);
     if (record === undefined || !send.triedMs.has(record.bornTimestampMs))

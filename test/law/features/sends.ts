@@ -1,4 +1,5 @@
 /** What producers do. */
+
 import { msToWireTime } from '../../../src/protocol/grpc-v2/time.ts';
 import { MESSAGE_TYPES } from '../../../src/protocol/message/message-types.ts';
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
@@ -9,6 +10,7 @@ import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
 import { OK, resource } from '../clients/grpc-wire.ts';
 import type { Program } from '../clients/program.ts';
 import { decide } from '../clients/transactions.ts';
+import { isRecallUndone } from '../model/copies.ts';
 import type { Contents, Send } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';
@@ -132,7 +134,7 @@ async function mayRecall(
   send.recall = 'asked';
   const isDone = await ask();
   // An earlier try may have been stored as another message, of which the application has no handle.
-  if (isDone && send.firstTryMs === send.lastTryMs) send.recall = 'done';
+  if (isDone && send.firstTryMs === send.lastTryMs && !isRecallUndone(send)) send.recall = 'done';
   stage.ledger.tell(send, `it is recalled: ${isDone}`);
   if (isDone) stage.saw(mark);
 }

@@ -57,12 +57,19 @@ export function placeOfSeen(send: Send, seen: Place): Place {
 }
 
 /** Whether it has happened by then, and no failover or restore has undone it by then. */
-function isInForce({ atMs, undoneMs }: CopyEvent, untilMs: number): boolean {
+export function isInForce({ atMs, undoneMs }: CopyEvent, untilMs: number): boolean {
   return atMs <= untilMs && (undoneMs === undefined || untilMs < undoneMs);
 }
 
 export function hasEvent({ events }: Copy, kind: CopyEvent['kind']): boolean {
   return events.some((each) => each.kind === kind && isInForce(each, Infinity));
+}
+
+/** A failover or a restore has lost the entry of its recall, and holds the message again. */
+export function isRecallUndone({ copies }: Send): boolean {
+  return copies.some(({ events }) =>
+    events.some(({ kind, undoneMs }) => kind === 'recall' && undoneMs !== undefined),
+  );
 }
 
 /** Also those that were undone. */

@@ -62,9 +62,9 @@ function reopeningOf(ledger: Ledger, delivery: Delivery, untilMs: number): Excus
   );
   if (isUndone) return 'endUndone';
   const { replays } = ledger.accountOf(reader, send);
-  const replay = replays.find((each) => each.untilMs >= fromMs && each.fromMs <= untilMs);
-  if (replay === undefined) return null;
-  return replay.isFailover === true ? 'endUndone' : 'replayed';
+  return replays.some((each) => each.untilMs >= fromMs && each.fromMs <= untilMs)
+    ? 'replayed'
+    : null;
 }
 
 /** A node without a leader serves pulls from its last state, which may lack the pause. */

@@ -236,7 +236,7 @@ function excuseOf(
 }
 
 /** The broker group that held the message has lost the entries in which it passed it on, so it holds it again. */
-function isPassingLost({ siteLosses }: Ledger, { passedBy = '', storedMs }: Copy): boolean {
+export function isPassingLost({ siteLosses }: Ledger, { passedBy = '', storedMs }: Copy): boolean {
   return siteLosses.some(
     ({ brokerGroups, fromMs, untilMs }) =>
       brokerGroups.includes(passedBy) &&

@@ -1,110 +1,16 @@
 /** The smallest stories on either side of an excuse. The model must accept the one and reject the other. */
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { isFromLeaderlessNode, judgeAcknowledged } from './deliveries.ts';
 import { judgeDuplicates } from './duplicates.ts';
-import type {
-  Advance,
-  Copy,
-  CopyEvent,
-  Decision,
-  Interval,
-  LeaderlessPull,
-  Reader,
-  Send,
-} from './facts.ts';
+import type { Advance, Copy, CopyEvent, Interval, LeaderlessPull, Reader, Send } from './facts.ts';
 import { judgeMessages } from './law.ts';
-import { Ledger } from './ledger.ts';
 import { judgeOrder } from './order.ts';
 import { judgeRefusals } from './refusals.ts';
 import { judgeRemovals } from './removals.ts';
 import { count, idleChecksOf, type Tally, tableOf } from './tally.ts';
-
-const TOPIC = 'orders';
-const ALWAYS = { fromMs: 0, untilMs: 1_000_000 };
-const SIZE_LIMIT: Decision = { kind: 'sizeLimit', ...ALWAYS };
-const EXPIRY: Decision = { kind: 'expiry', topic: null, ageMs: 1_000, ...ALWAYS };
-const READER: Reader = {
-  name: 'billing',
-  group: 'billing',
-  topics: [TOPIC],
-  order: 'messageGroups',
-  isLite: false,
-  isBroadcasting: false,
-  acknowledgesEach: true,
-  accepts: () => true,
-};
-
-/** Each step takes a second. */
-class Story {
-  readonly ledger: Ledger;
-  #nowMs = 0;
-
-  constructor(decisions: readonly Decision[] = [], hasSeveral = false) {
-    this.ledger = new Ledger(() => this.#nowMs, hasSeveral);
-    this.ledger.readers.push(READER);
-    this.ledger.decisions.push(...decisions);
-  }
-
-  begin(): Send {
-    const token = `m${this.ledger.sends.length}`;
-    const send = this.ledger.begin(TOPIC, { token, tag: 'a', amount: 1 });
-    send.port = 'grpc';
-    send.key = { name: 'alice', by: 'messageGroup' };
-    return send;
-  }
-
-  /** A try that is stored and gets its OK. */
-  store(send: Send, queueOffset: number, brokerGroup = 'broker-a'): Copy {
-    this.ledger.tried(send, brokerGroup, null);
-    send.okMs = this.#step();
-    const bornMs = this.ledger.stamp(send, this.#nowMs);
-    const copy: Copy = {
-      brokerGroup,
-      queueId: 0,
-      queueOffset,
-      role: 'original',
-      group: null,
-      source: null,
-      isHeld: false,
-      bornMs,
-      storedMs: this.#nowMs,
-      events: [],
-      handOuts: [],
-    };
-    send.copies.push(copy);
-    return copy;
-  }
-
-  happen(copy: Copy, kind: CopyEvent['kind'], group: string | null = null): void {
-    copy.events.push({ kind, group, atMs: this.#step() });
-  }
-
-  deliver(send: Send, copy: Copy) {
-    return this.ledger.received(READER, { ...send, bornMs: copy.bornMs }, copy, this.#step())!;
-  }
-
-  consume(send: Send, copy: Copy): void {
-    const delivery = this.deliver(send, copy);
-    this.ledger.consumed(delivery);
-    this.ledger.acknowledged(delivery);
-  }
-
-  bury(send: Send, source: Copy): void {
-    const letter = { role: 'letter', group: READER.group, source, storedMs: this.#step() } as const;
-    send.copies.push({ ...source, ...letter, events: [] });
-  }
-
-  verdictOf(judge: (ledger: Ledger) => void): readonly string[] {
-    judge(this.ledger);
-    return this.ledger.violations.map(({ kind }) => kind);
-  }
-
-  #step(): number {
-    this.#nowMs += 1_000;
-    return this.#nowMs;
-  }
-}
+import { ALWAYS, EXPIRY, READER, SIZE_LIMIT, Story, TOPIC } from './test-story.ts';
 
 test('the tries at one broker group are stored in two only if it has passed them on', () => {
   const verdictOf = (passedOnCount: number) => {
@@ -157,8 +63,7 @@ test('after a failover has lost its dead letter, a message is excused only by wh
     story.bury(send, retry);
     story.happen(send.copies.at(-1)!, 'expiry');
     story.happen(send.copies.at(-1)!, 'siteLoss');
-    const failover = { fromMs: ledger.nowMs(), untilMs: ledger.nowMs(), isFailover: true };
-    ledger.accountOf(READER, send).replays.push({ ...failover, isDone: true });
+    ledger.letterSeen(READER, send, { brokerGroup: 'broker-a', letterOffset: 0, diedMs: 2_000 });
     if (isRetryExpired) story.happen(retry, 'expiry');
     return story.verdictOf(() => judgeMessages(ledger, 0));
   };
@@ -422,8 +327,7 @@ test('the size limit may take a message that nobody has polled only if a reset h
     const story = new Story([SIZE_LIMIT]);
     const copy = story.store(story.begin(), 0);
     for (const kind of moves) story.happen(copy, kind, 'audit');
-    const loss = { brokerGroups: [copy.brokerGroup], fromMs: 1_500, untilMs: 2_500 };
-    if (isLost) story.ledger.siteLosses.push(loss);
+    if (isLost) copy.events[0]!.undoneMs = 2_500;
     story.happen(copy, 'sizeLimit');
     return story.verdictOf((ledger) => judgeMessages(ledger, 0));
   };

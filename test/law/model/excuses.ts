@@ -149,6 +149,7 @@ export const EXCUSES = {
     detail: 'passes new ones on',
   },
   resent: { when: 'it was lost with a site, and sent again', row: 'lists it and sends it again' },
+  goneBeforeLookUp: { when: 'it was no longer stored', row: 'of a stored message finds it' },
   lookUpFailed: { when: 'the look-up failed in its broker group', row: 'says what it left out' },
   takenUnfinished: { when: 'a decision took it before it was finished', row: 'left by a decision' },
 

@@ -191,8 +191,8 @@ export interface Account {
   readonly consumedMs: number[];
   /** When the application had first consumed it. */
   doneMs: number;
-  /** The broker said OK to an acknowledgement. */
-  acknowledged: { readonly receivedMs: number; readonly atMs: number } | null;
+  /** The reader's own retry or dead letter was lost, and nothing is left to bring the message again. */
+  lostBy?: 'passedAfterBackup' | 'lostWithGroup';
   /** Until then a retry with a delay that the client chose may wait outside the queues. */
   heldUntilMs: number;
   readonly letters: Letter[];
@@ -221,8 +221,6 @@ export interface Interval {
 
 export interface Replay extends Interval {
   isDone: boolean;
-  /** No operator asked for it: a failover may have undone the end of a delivery. */
-  readonly isFailover?: boolean;
 }
 
 export type Decision = Interval &

@@ -1,6 +1,8 @@
 /** From when the broker knows that a reader reads a topic. */
+
 import type { Reader } from './facts.ts';
 import type { Ledger } from './ledger.ts';
+import { mayBeUndone } from './undone.ts';
 
 /** A call that fails, a pause, and the next call. */
 const TELLING_MS = 4_000;
@@ -20,14 +22,21 @@ export function firstPollOf(ledger: Ledger, reader: Reader, topic: string, atMs:
   );
   const madeMs = Math.max(-1, ...deletions.map(({ untilMs }) => untilMs));
   return ledger.polls.find(
-    (poll) => poll.reader === reader && poll.topic === topic && poll.fromMs > madeMs,
+    (poll) =>
+      poll.reader === reader &&
+      poll.topic === topic &&
+      poll.fromMs > madeMs &&
+      !mayBeUndone(ledger, poll),
   );
 }
 
 /** The broker group that was polled tells the others, which takes a while without a fault. */
-function toldFromMs({ faults, hasSeveral, staleCopies }: Ledger, polledMs: number): number {
+function toldFromMs(
+  { faults, hasSeveral, siteLosses, staleCopies }: Ledger,
+  polledMs: number,
+): number {
   if (!hasSeveral) return polledMs;
-  const obstacles = [...faults.filter(({ host }) => host === null), ...staleCopies];
+  const obstacles = [...faults.filter(({ host }) => host === null), ...staleCopies, ...siteLosses];
   return obstacles
     .sort((a, b) => a.fromMs - b.fromMs)
     .reduce(

@@ -1,13 +1,15 @@
 /** Lag tells the truth: it counts at least what certainly waits, and nothing once all is consumed. */
+
 import { keptCopiesOf, lettersOf, takingsOf } from './copies.ts';
 import type { Copy, LagReport, Reader, Send } from './facts.ts';
 import { firstPollOf, knownFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
 import { isBeforeStart } from './starts.ts';
+import { lagReportsOf } from './undone.ts';
 
 export function judgeLag(ledger: Ledger): void {
   for (const reader of ledger.readers) {
-    const reports = ledger.lagReports.filter(({ group }) => group === reader.group);
+    const reports = lagReportsOf(ledger, reader.group);
     for (const report of reader.isBroadcasting ? reports : reports.slice(-1))
       for (const topic of report.lags.keys())
         judgeEmpty(ledger, reader, topic, report, report === reports.at(-1));

@@ -2,16 +2,18 @@
  * For each acknowledged message and each reader exactly one holds: it is still to be consumed, it was consumed, it is a dead
  * letter, or a named decision took it. Where the order of a send and a decision is not known, the broker may choose.
  */
+
 import { hasEvent, isAt, keptCopiesOf, lettersOf, movesOf, removalOf } from './copies.ts';
 import type { LOSSES, NOT_OWED } from './excuses.ts';
-import type { Copy, Decision, Interval, Reader, Send } from './facts.ts';
+import type { Copy, Interval, Reader, Send } from './facts.ts';
 import { knownFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
-import { judgeLetters } from './letters.ts';
-import { excuseOfReset, lastOpening, type Opening, resetsBefore } from './openings.ts';
+import { isDeadSince, judgeLetters } from './letters.ts';
+import { excuseOfReset, lastOpening, resetsBefore } from './openings.ts';
 import { repeatFateOf, storedEqualsOf } from './repeats.ts';
 import { isLeftAtStart } from './starts.ts';
 import { type Debt, hasTaken, mayTake } from './takers.ts';
+import { lagReportsOf } from './undone.ts';
 
 /** Besides these, the check for lost messages accepts nothing. */
 export type Fate = 'open' | 'consumed' | 'dead' | keyof typeof LOSSES | keyof typeof NOT_OWED;
@@ -43,7 +45,8 @@ function verdictOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   const fate = fateOf(ledger, reader, send, owed);
   if (fate !== 'open') return fate;
   if (isSettledByEqual(ledger, reader, send, owed.fromMs)) return 'equalInstead';
-  if (send.lostBy !== undefined) return send.lostBy;
+  const lostBy = send.lostBy ?? ledger.accountOf(reader, send).lostBy;
+  if (lostBy !== undefined) return lostBy;
   return isLeftAtStart(ledger, reader, send, { ...owed, untilMs: Infinity }) ? 'start' : fate;
 }
 
@@ -57,24 +60,18 @@ function isSettledByEqual(ledger: Ledger, reader: Reader, send: Send, fromMs: nu
   });
 }
 
-function fateOf(ledger: Ledger, reader: Reader, send: Send, opening: Opening): Fate {
+function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Interval): Fate {
   if (!reader.accepts(send)) return 'filter';
   if (send.transaction?.outcome === 'rollback') return 'rollback';
-  const { consumedMs, letters } = ledger.accountOf(reader, send);
-  if (consumedMs.some((atMs) => atMs >= opening.fromMs)) return 'consumed';
-  if (letters.some(({ diedMs }) => diedMs >= opening.fromMs)) return 'dead';
-  // A failover that loses a dead letter brings back no copy. The message is where the standby last knew it.
-  const owed = opening.isFailover === true ? lastOpening(ledger, reader, send, false) : opening;
-  const isUndone = ({ fromMs, untilMs }: Decision) =>
-    owed !== opening &&
-    ledger.siteLosses.some((loss) => loss.fromMs < fromMs && untilMs <= loss.untilMs);
+  if (ledger.accountOf(reader, send).consumedMs.some((atMs) => atMs >= owed.fromMs))
+    return 'consumed';
+  if (isDeadSince(ledger, { reader, send }, owed.fromMs)) return 'dead';
   const copies = withoutDead(withoutRemoved(owedCopiesOf(send), owed.fromMs), reader, send);
   const isRecalled = send.recall !== null && send.copies.some((copy) => hasEvent(copy, 'recall'));
   if (isRecalled && keptCopiesOf(send).length === 0) return 'recall';
-  const missedMs = missedFromMs(ledger, reader, send, opening);
+  const missedMs = missedFromMs(ledger, reader, send, owed);
   const allowed = ledger.decisions.filter(
-    (each) =>
-      each !== owed && each.untilMs >= owed.fromMs && each.fromMs <= missedMs && !isUndone(each),
+    (each) => each !== owed && each.untilMs >= owed.fromMs && each.fromMs <= missedMs,
   );
   // The reader has passed the message on to its retry topic or its dead letters.
   const passed = send.copies.findLast(
@@ -111,7 +108,9 @@ function withoutRemoved(copies: readonly Copy[], untilMs: number): readonly Copy
 /** A replay brings back only one of several copies. The others stay dead letters, unless a reset brings them back. */
 function withoutDead(copies: readonly Copy[], reader: Reader, send: Send): readonly Copy[] {
   const isDead = (copy: Copy): boolean => {
-    const diedMs = lettersOf(send, reader).findLast(({ source }) => isAt(source, copy))?.storedMs;
+    const diedMs = lettersOf(send, reader).findLast(
+      (each) => isAt(each.source, copy) && !hasEvent(each, 'siteLoss'),
+    )?.storedMs;
     const isLater = ({ atMs }: { readonly atMs: number }) => atMs > (diedMs ?? 0);
     const isBack =
       copy.handOuts.some((each) => each.group === reader.group && isLater(each)) ||
@@ -131,15 +130,25 @@ function missedFromMs(ledger: Ledger, reader: Reader, send: Send, owed: Interval
   const isUnsure = send.transaction !== null && receivedMs.length === 0;
   if (reader.isBroadcasting || reader.isLite || isUnsure) return Infinity;
   const dueMs = (send.dueMs ?? 0) + send.lastTryMs - send.firstTryMs;
-  const queuedMs = Math.max(owed.untilMs, dueMs, heldUntilMs, ...receivedMs) + UNQUEUED_MS_MAX;
-  const report = ledger.lagReports.find(
-    ({ fromMs, group, lags, untilMs }) =>
-      group === reader.group &&
+  const queuedMs =
+    Math.max(owed.untilMs, dueMs, heldUntilMs, backFromMs(reader, send), ...receivedMs) +
+    UNQUEUED_MS_MAX;
+  const report = lagReportsOf(ledger, reader.group).find(
+    ({ fromMs, lags, untilMs }) =>
       fromMs > queuedMs &&
       [...lags.values()].every((lag) => lag === 0) &&
       knownFromMs(ledger, reader, send.topic, untilMs) < fromMs,
   );
   return report?.untilMs ?? Infinity;
+}
+
+/** After the loss of a copy, the message may be in no queue until `site reconcile` has stored it again. */
+function backFromMs({ group }: Reader, { copies }: Send): number {
+  const own = copies.filter((copy) => (copy.group ?? group) === group);
+  const lostMs = own.flatMap(({ events }) =>
+    events.flatMap(({ atMs, kind }) => (kind === 'siteLoss' ? atMs : [])),
+  );
+  return lostMs.length === 0 ? 0 : Math.max(...lostMs, ...own.map(({ storedMs }) => storedMs));
 }
 
 export function isMissed(ledger: Ledger, { reader, send }: Entry): boolean {

@@ -1,5 +1,5 @@
 /** Keeps the facts of a run, and checks what can be told at the moment of a delivery. The other checks run at its end. */
-import { hasEvent, isAt, placeOfSeen } from './copies.ts';
+import { hasEvent, isAt, placeOfSeen, queuedCopiesOf } from './copies.ts';
 import type { Excuse } from './excuses.ts';
 import {
   type Account,
@@ -175,7 +175,6 @@ export class Ledger {
       receivedMs: [],
       consumedMs: [],
       doneMs: Infinity,
-      acknowledged: null,
       heldUntilMs: 0,
       letters: [],
       replays: [],
@@ -193,8 +192,8 @@ export class Ledger {
     }
     const receivedMs = this.nowMs();
     this.lastDeliveryMs = receivedMs;
-    if (place !== null && !send.places.some((at) => isAt(at, place))) send.places.push(place);
     const stored = place && placeOfSeen(send, place);
+    if (stored !== null) notePlace(send, stored);
     const delivery = { reader, send, place: stored, askedMs, receivedMs, acknowledgedMs: null };
     const account = this.accountOf(reader, send);
     account.deliveries.push(delivery);
@@ -212,9 +211,7 @@ export class Ledger {
   }
 
   acknowledged(delivery: Delivery): void {
-    const { reader, send, receivedMs } = delivery;
     delivery.acknowledgedMs ??= this.nowMs();
-    this.accountOf(reader, send).acknowledged = { receivedMs, atMs: this.nowMs() };
   }
 
   letterSeen(
@@ -262,12 +259,12 @@ export class Ledger {
     );
   }
 
-  /** @param send null: it concerns all messages */
   advanced(advance: Omit<Advance, 'untilMs'>): void {
     if (advance.toOffset > advance.fromOffset)
       this.advances.push({ ...advance, untilMs: this.nowMs() });
   }
 
+  /** @param send null: it concerns all messages */
   tell(send: Send | null, text: string): void {
     (send?.story ?? this.events).push({ atMs: this.nowMs(), text });
   }
@@ -288,8 +285,10 @@ export class Ledger {
     if (send.recall === 'done' || transaction?.outcome === 'rollback') return 'unwanted';
     // The log knows the outcome of a recall that got no OK, unless a failover has undone it.
     const held = send.copies.filter((copy) => copy.isHeld && copy.bornMs === bornMs);
-    const isRecalled = held.length > 0 && held.every((copy) => hasEvent(copy, 'recall'));
-    if (isRecalled && this.siteLosses.length === 0) return 'unwanted';
+    const isRecalled =
+      held.length > 0 &&
+      held.every((copy) => hasEvent(copy, 'recall') && !hasEvent(copy, 'siteLoss'));
+    if (isRecalled) return 'unwanted';
     if (transaction?.outcome === 'open') return 'early';
     return dueMs !== null && this.nowMs() < dueMs - SKEW_MS_MAX ? 'early' : null;
   }
@@ -298,6 +297,13 @@ export class Ledger {
 /** No try of it was stored later. */
 export function storedUntilMs({ lastTryMs, okMs }: Send): number {
   return okMs ?? lastTryMs + ANSWER_MS_MAX;
+}
+
+/** An answer from a lost log may arrive after the loss, when its place names nothing any more. */
+function notePlace(send: Send, place: Place): void {
+  const copy = queuedCopiesOf(send).findLast((each) => isAt(each, place));
+  if (copy !== undefined && hasEvent(copy, 'siteLoss')) return;
+  if (!send.places.some((at) => isAt(at, place))) send.places.push(place);
 }
 
 function keyOf({ topic, token, bornMs }: Stamp): string {

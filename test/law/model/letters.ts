@@ -19,6 +19,14 @@ export function judgeLetters(ledger: Ledger, { reader, send }: Debt, listedMs: n
   }
 }
 
+/** A letter that was lost with a site settles nothing. The message is where the surviving logs have it. */
+export function isDeadSince(ledger: Ledger, { reader, send }: Debt, fromMs: number): boolean {
+  return ledger.accountOf(reader, send).letters.some((letter) => {
+    const copy = copyOfLetter(reader, send, letter);
+    return letter.diedMs >= fromMs && (copy === undefined || !hasEvent(copy, 'siteLoss'));
+  });
+}
+
 function copyOfLetter(reader: Reader, send: Send, letter: Letter): Copy | undefined {
   const { brokerGroup, diedMs, letterOffset } = letter;
   // A dead-letter topic that is deleted and created again reuses its offsets.
@@ -35,7 +43,7 @@ function takerOfLetter(
   copy: Copy,
 ): Excuse | null {
   if (isGivenUp && hasEvent(copy, 'purge')) return 'purge';
-  // Its message is then owed again (sites/loss.ts).
+  // Its message is then owed again.
   if (hasEvent(copy, 'siteLoss')) return 'lostWithSite';
   const mayTakeLetter = (each: Decision) =>
     (each.kind === 'groupDeletion' && each.withTopics && each.group === reader.group) ||

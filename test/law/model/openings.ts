@@ -1,27 +1,22 @@
-/** Since when a reader is owed a message: a reset, a replay or a failover gives it anew. */
+/** Since when a reader is owed a message: a reset or a replay gives it anew. */
+
 import { keptCopiesOf, removalOf } from './copies.ts';
 import type { Excuse } from './excuses.ts';
-import type { Copy, CopyEvent, Decision, Interval, Place, Reader, Replay, Send } from './facts.ts';
+import type { Copy, CopyEvent, Decision, Interval, Place, Reader, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
-import { isDeletedBy, isLost } from './takers.ts';
+import { isDeletedBy } from './takers.ts';
+import { mayBeUndone } from './undone.ts';
 
-export type Opening = Omit<Replay, 'isDone'>;
-
-/** The send, or the last replay, reset or failover that gave the message to the reader anew. */
-export function lastOpening(
-  ledger: Ledger,
-  reader: Reader,
-  send: Send,
-  withFailovers = true,
-): Opening {
+/** The send, or the last replay or reset that gave the message to the reader anew. */
+export function lastOpening(ledger: Ledger, reader: Reader, send: Send): Interval {
   const sent = { fromMs: send.firstTryMs, untilMs: send.lastTryMs };
   const resets = resetsBefore(ledger, reader, send).filter(
     (reset) => excuseOfReset(ledger, reset, send) === null,
   );
   const replays = ledger
     .accountOf(reader, send)
-    .replays.filter(({ isDone, isFailover }) => isDone && (withFailovers || isFailover !== true));
-  return [...resets, ...replays].reduce<Opening>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
+    .replays.filter((each) => each.isDone && !mayBeUndone(ledger, each));
+  return [...resets, ...replays].reduce<Interval>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
 }
 
 type Reset = Extract<Decision, { kind: 'reset' }>;
@@ -42,6 +37,7 @@ export function resetsBefore({ decisions }: Ledger, reader: Reader, send: Send):
 export function excuseOfReset(ledger: Ledger, reset: Reset, send: Send): Excuse | null {
   if (ledger.decisions.some((each) => isDeletedBy(each, send) && each.fromMs <= reset.untilMs))
     return 'topicDeletion';
+  if (mayBeUndone(ledger, reset)) return 'decisionLost';
   if (isRemovedBefore(ledger, reset, send)) return 'removedBeforeReset';
   const isLeft = (copy: Copy) => ledger.leavingOf(send, copy, reset.untilMs) !== undefined;
   return keptCopiesOf(send).some(isLeft) ? 'leftBehindBeforeReset' : null;
@@ -58,11 +54,13 @@ function isReachedBy({ to }: Reset, { brokerGroup, queueId, queueOffset }: Place
 
 /** The answer of a reset may name an offset at or before a removed message: if it went during the command, or lies in a gap. */
 function isRemovedBefore(ledger: Ledger, reset: Reset, send: Send): boolean {
-  const own = keptCopiesOf(send);
+  const own = keptCopiesOf(send).filter((copy) => isReachedBy(reset, copy));
   // A log rewinds only what it still has.
   const isGone = (copy: Copy) =>
     removalOf(copy, reset.untilMs) !== undefined &&
-    rewindsOf(copy, reset).every((each) => each.isElsewhere === true || isLost(ledger, copy, each));
+    rewindsOf(copy, reset).every(
+      (each) => each.isElsewhere === true || each.undoneMs !== undefined,
+    );
   if (own.length === 0 || !own.every(isGone)) return false;
   const hasJustGone = ({ events }: Copy) =>
     events.some((each) => each.group === null && isDuring(reset, each));

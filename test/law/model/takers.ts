@@ -1,9 +1,8 @@
 /** What a decision may take from a reader, and whether the logs show that it has. */
-import { hasEvent, takingsOf } from './copies.ts';
+import { hasEvent, isInForce, takingsOf } from './copies.ts';
 import {
   ANSWER_MS_MAX,
   type Copy,
-  type CopyEvent,
   type Decision,
   type Interval,
   type Reader,
@@ -131,21 +130,10 @@ function holdsBack(ledger: Ledger, { reader, send }: Debt, copy: Copy, removedMs
       topic === send.topic && group !== reader.group && fromMs < Math.min(knownMs, removedMs),
   );
   // A reset makes a group a reader of the topic, even if it has never polled.
-  const moves = copy.events.filter((each) => each.atMs <= removedMs && !isLost(ledger, copy, each));
+  const moves = copy.events.filter((each) => isInForce(each, removedMs));
   const isSkipped = moves.some(
     ({ group }) =>
       group !== reader.group && moves.findLast((each) => each.group === group)?.kind === 'skip',
   );
   return !isPolled && !isSubscribed && !isSkipped;
-}
-
-export function isLost(
-  { siteLosses }: Ledger,
-  { brokerGroup }: Copy,
-  { atMs }: CopyEvent,
-): boolean {
-  return siteLosses.some(
-    ({ brokerGroups, fromMs, untilMs }) =>
-      brokerGroups.includes(brokerGroup) && fromMs < atMs && atMs <= untilMs,
-  );
 }

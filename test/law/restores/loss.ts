@@ -54,7 +54,8 @@ function hasMessage({ payload, type }: CommittedEntry): boolean {
  */
 export function noteLost(ledger: Ledger, restored: readonly string[], lostMs: number): void {
   for (const send of ledger.sends) {
-    forgetReused(send);
+    forgetReused(ledger, send);
+    noteLostRetries(ledger, send, lostMs);
     // An OK for a later try is a promise of the restored cluster.
     if (send.lastTryMs > lostMs || send.lostBy !== undefined) continue;
     const originals = send.copies.filter(({ role }) => role === 'original');
@@ -72,12 +73,28 @@ export function noteLost(ledger: Ledger, restored: readonly string[], lostMs: nu
   }
 }
 
+/** A consumer sends its own copy to any broker group. The one that has delivered the message does not give it again. */
+function noteLostRetries(ledger: Ledger, send: Send, lostMs: number): void {
+  for (const reader of ledger.readers) {
+    const own = send.copies.filter(({ group }) => (group ?? reader.group) === reader.group);
+    const isPassedOn = (copy: Copy, at: number) => {
+      const before = own.slice(0, at);
+      const source = before.findLast((each) => !hasEvent(each, 'siteLoss'));
+      const isOfConsumer =
+        copy.group !== null && before.every(({ bornMs }) => bornMs !== copy.bornMs);
+      return isOfConsumer && source !== undefined && source.brokerGroup !== copy.brokerGroup;
+    };
+    if (own.some((copy, at) => isLostAt(copy, lostMs) && isPassedOn(copy, at)))
+      ledger.accountOf(reader, send).lostBy = 'passedAfterBackup';
+  }
+}
+
 function isLostAt({ events }: Copy, lostMs: number): boolean {
   return events.some(({ atMs, kind }) => kind === 'siteLoss' && atMs === lostMs);
 }
 
 /** The offsets of lost copies are given to other messages. */
-function forgetReused(send: Send): void {
+function forgetReused(ledger: Ledger, send: Send): void {
   const lost = queuedCopiesOf(send).filter((copy) => hasEvent(copy, 'siteLoss'));
   if (lost.length === 0) return;
   const kept = keptCopiesOf(send);
@@ -86,6 +103,10 @@ function forgetReused(send: Send): void {
       ({ queueId, queueOffset }) =>
         queueOffset === at.queueOffset && queueId === (at.queueId ?? queueId),
     );
-  if (send.receipt !== null && !isKept(send.receipt)) send.receipt = null;
+  if (
+    send.receipt !== null &&
+    !ledger.judges('a receipt stays true', isKept(send.receipt) ? null : 'lostWithSite')
+  )
+    send.receipt = null;
   send.places.splice(0, Infinity, ...send.places.filter(isKept));
 }

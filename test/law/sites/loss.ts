@@ -1,4 +1,5 @@
 /** What a failover has really lost, told from the two logs and the ledger, and what follows for the law and the list. */
+
 import type { AssessedItem, AssessedMessage } from '../../../src/cli/site/reconcile/run.ts';
 import { messageIdOf, type StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import { incarnationOf } from '../../../src/raft/incarnation.ts';
@@ -6,20 +7,14 @@ import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
 import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
-import {
-  type CopyEvent,
-  type Interval,
-  type Place,
-  type Reader,
-  type Send,
-  SKEW_MS_MAX,
-} from '../model/facts.ts';
+import { chosenFromMs, isRecallUndone } from '../model/copies.ts';
+import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
+import { OUTLIVES } from '../model/undone.ts';
 import { sendOf } from '../witness.ts';
 
 /** Shorter than any invisible time, also after a frozen connection. */
 const PROMPT_MS = 500;
-const KEPT = 'a decision, poll or report outlives a failover';
 
 export interface LostGroup {
   readonly name: string;
@@ -41,7 +36,6 @@ interface Disaster {
 export interface Loss extends Disaster {
   /** Acknowledged sends of which no broker group has a record any more. */
   readonly lost: readonly Send[];
-  /** These two leave out what a spared broker group may have recorded. */
   readonly acknowledged: readonly (readonly [Reader, Send])[];
   readonly recalled: readonly Send[];
   readonly idsOf: ReadonlyMap<Send, string | null>;
@@ -64,14 +58,22 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
   const idsOf = new Map([...kept, ...tail]);
   const lost = [...tail.keys()].filter((send) => !kept.has(send) && send.okMs !== null);
   const acknowledged: [Reader, Send][] = [];
+  const brokerGroups = groups.map(({ name }) => name);
+  const isLostRecall = ({ atMs, kind }: CopyEvent) => kind === 'recall' && atMs >= fromMs;
   const recalled = ledger.sends.filter(
-    ({ recall, story }) =>
-      recall === 'done' && story.some(({ atMs, text }) => atMs >= fromMs && /recalled/.test(text)),
+    (send) =>
+      send.recall === 'done' &&
+      send.copies.some(
+        (copy) =>
+          brokerGroups.includes(copy.brokerGroup) &&
+          copy.events.some(isLostRecall) &&
+          (isRecallUndone(send) || tail.has(send)),
+      ),
   );
   for (const send of ledger.sends) {
     if (!kept.has(send) && idsOf.has(send)) send.isLate = true;
     if (kept.has(send) && recalled.includes(send)) {
-      ledger.judges(KEPT, 'decisionLost');
+      ledger.judges(OUTLIVES, 'decisionLost');
       send.recall = 'asked';
     }
     const places = send.places.filter((place) => {
@@ -83,57 +85,24 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
     });
     send.places.splice(0, Infinity, ...places);
     for (const reader of ledger.readers) {
-      const account = ledger.accountOf(reader, send);
-      const { acknowledged: ack, letters, replays } = account;
-      if (!elsewhere.has(send) && isWrittenAfter(ledger, reader, send, fromMs))
+      const done = ledger
+        .accountOf(reader, send)
+        .deliveries.findLast(({ acknowledgedMs }) => (acknowledgedMs ?? -1) >= fromMs);
+      if (done !== undefined && isAcknowledgementLost(ledger, done, brokerGroups, fromMs))
         acknowledged.push([reader, send]);
-      for (const replay of replays.filter(({ isDone }) => isDone))
-        replay.isDone = ledger.judges(KEPT, replay.untilMs >= fromMs ? 'decisionLost' : null);
-      const anew = { fromMs: ledger.nowMs(), untilMs: ledger.nowMs(), isFailover: true };
-      // As after a reset, it may come again, and an old handle gets an OK that means nothing.
-      const mayComeAgain = account.receivedMs.length > 0 && (ack?.atMs ?? Infinity) >= fromMs;
-      if (mayComeAgain) replays.push({ ...anew, isDone: false });
-      const wasSettled =
-        account.doneMs < fromMs || letters.some(({ diedMs }) => diedMs < fromMs + SKEW_MS_MAX);
-      for (const letter of letters) {
-        if (letter.diedMs < fromMs - SKEW_MS_MAX) continue;
-        // Without its letter the reader is owed the message again, unless a lost replay or reset had brought it back.
-        const isLost =
-          keptIn.has(letter.brokerGroup) &&
-          letter.diedMs > fromMs + SKEW_MS_MAX &&
-          !elsewhere.has(send);
-        replays.push({ ...anew, isDone: isLost && !wasSettled });
-      }
     }
   }
-  ledger.siteLosses.push({
-    brokerGroups: groups.map(({ name }) => name),
-    fromMs,
-    untilMs: ledger.nowMs(),
-  });
+  ledger.siteLosses.push({ brokerGroups, fromMs, untilMs: ledger.nowMs() });
   forgetSince(ledger, fromMs);
-  const lostRecalls = recalled.filter((send) => !elsewhere.has(send));
-  return { ...disaster, lost, acknowledged, recalled: lostRecalls, idsOf };
+  return { ...disaster, lost, acknowledged, recalled, idsOf };
 }
 
 /** Removes from the ledger the facts that only the lost entries recorded. */
 function forgetSince(ledger: Ledger, fromMs: number): void {
-  const keep = <Each extends Interval>(all: Each[]) =>
-    all.splice(
-      0,
-      Infinity,
-      ...all.filter(({ untilMs }) => ledger.judges(KEPT, untilMs < fromMs ? null : 'decisionLost')),
-    );
-  // The survivors do not know of these readers yet, nor of a purge that has emptied their lag.
-  keep(ledger.polls);
-  keep(ledger.lagReports);
-  keep(ledger.fixings);
-  for (const each of ledger.subscriptions) if (each.fromMs >= fromMs) each.untilMs = each.fromMs;
-  for (const decision of ledger.decisions) {
-    if (decision.kind !== 'reset' || decision.to.length === 0) continue;
-    if (!ledger.judges(KEPT, decision.untilMs >= fromMs ? 'decisionLost' : null))
-      decision.to.length = 0;
-  }
+  const { fixings, subscriptions } = ledger;
+  const outlives = (atMs: number) => ledger.judges(OUTLIVES, atMs < fromMs ? null : 'decisionLost');
+  fixings.splice(0, Infinity, ...fixings.filter(({ untilMs }) => outlives(untilMs)));
+  for (const each of subscriptions) if (!outlives(each.fromMs)) each.untilMs = each.fromMs;
 }
 
 function holds({ state }: MemoryReplica, send: Send, { queueId, queueOffset }: Place): boolean {
@@ -144,18 +113,27 @@ function holds({ state }: MemoryReplica, send: Send, { queueId, queueOffset }: P
 }
 
 /** An acknowledgement also gets an OK, and writes nothing, if its delivery has expired or a decision has ended it. */
-function isWrittenAfter(ledger: Ledger, reader: Reader, send: Send, fromMs: number): boolean {
-  const ack = ledger.accountOf(reader, send).acknowledged;
-  if (ack === null || !reader.acknowledgesEach || ack.receivedMs <= fromMs + SKEW_MS_MAX)
-    return false;
+function isAcknowledgementLost(
+  ledger: Ledger,
+  done: Delivery,
+  lost: readonly string[],
+  fromMs: number,
+): boolean {
+  const { acknowledgedMs, place, reader, receivedMs, send } = done;
+  // A retry is in any broker group that has a copy.
+  const areLost = (place === null ? send.copies : [place]).map(({ brokerGroup }) =>
+    lost.includes(brokerGroup),
+  );
+  if (!reader.acknowledgesEach || !areLost.includes(true)) return false;
   const mayEnd = ({ atMs, group, kind }: CopyEvent) =>
     kind !== 'siteLoss' &&
     (group ?? reader.group) === reader.group &&
-    atMs >= fromMs &&
-    atMs <= ack.atMs;
+    atMs >= Math.min(fromMs, chosenFromMs(done)) &&
+    atMs <= acknowledgedMs!;
   const isEnded = send.copies.some(({ events }) => events.some(mayEnd));
-  const expired = ack.atMs - ack.receivedMs < PROMPT_MS ? null : 'deliveryExpired';
-  const excuse = isEnded ? 'takenUnfinished' : expired;
+  const unsure = receivedMs <= fromMs || areLost.includes(false) ? 'endUndone' : null;
+  const expired = acknowledgedMs! - receivedMs < PROMPT_MS ? null : 'deliveryExpired';
+  const excuse = isEnded ? 'takenUnfinished' : (expired ?? unsure);
   return ledger.judges('a lost acknowledgement is listed', excuse);
 }
 

@@ -1,7 +1,3 @@
-/**
- * All nodes of a broker group die for good, and an operator declares it lost while clients and other faults go on. Mostly
- * a disk is left, and `site reconcile` sends again what somebody still lacked.
- */
 import { LastState } from '../../../src/store/offline/reconcile/last-state.ts';
 import { listLoss } from '../../../src/store/offline/reconcile/list-loss.ts';
 import { lostBranchesOf } from '../../../src/store/offline/reconcile/lost-branches.ts';
@@ -130,12 +126,17 @@ function allowForLoss(
   // In a spread topic, the broker group that takes the keys over counts its offsets separately.
   for (const send of ledger.sends) {
     const isThere = send.copies.some(({ brokerGroup }) => brokerGroup === name);
-    if (isThere && !ledger.fixingOf(send.topic, send.firstTryMs, lostMs)) send.receipt = null;
+    if (!isThere || send.receipt === null) continue;
+    const isFixed = ledger.fixingOf(send.topic, send.firstTryMs, lostMs) !== undefined;
+    if (!ledger.judges('a receipt stays true', isFixed ? null : 'orderHomeLost'))
+      send.receipt = null;
   }
   const offsets = new Set(owed.map(({ found }) => found.message.physicalOffset));
   for (const { copy, send } of witness.lose(name, offsets, lostMs)) {
-    if (!hasDisk) send.lostBy ??= 'lostWithGroup';
+    for (const reader of ledger.readers.filter(({ group }) => !hasDisk && group === copy.group))
+      ledger.accountOf(reader, send).lostBy = 'lostWithGroup';
     if (copy.role !== 'original') continue;
+    if (!hasDisk) send.lostBy ??= 'lostWithGroup';
     send.isLate = true;
     const places = send.places.filter(({ brokerGroup }) => brokerGroup !== name);
     send.places.splice(0, Infinity, ...places);
