@@ -372,6 +372,56 @@ test('the overrides of the others outlive the loss of the catalogue', async (t) 
   deepEqual([settings().slice(1), differences()], [['2 6 0', '2 4 0'], [`topic ${TOPIC}`]]);
 });
 
+const putAttempts = { kind: 'groupPut', group: GROUP, maxAttempts: 2 } as const;
+
+for (const order of ['ba', 'ab']) {
+  test(`a consumer group that is created in the order ${order} with two values follows the catalogue`, async (t) => {
+    const { a, ask, each, run, tool } = await openTools(t);
+    for (const letter of order) await tool(letter, putGroup(letter === 'a' ? 1 : 4));
+    await ask({ kind: 'groupChange', group: GROUP, mayCreate: false, isPaused: true }, a);
+    await run(500);
+    deepEqual(
+      each((state) => `${state.group(GROUP)?.maxAttempts} ${state.group(GROUP)?.isPaused}`),
+      ['2 true', '5 true', '2 true'],
+    );
+  });
+}
+
+test('a consumer group stays deleted in one broker until it is created there, without its old override', async (t) => {
+  const { a, ask, differences, each, run, tool } = await openTools(t);
+  const attempts = () => each((state) => state.group(GROUP)?.maxAttempts);
+  await ask(putAttempts);
+  await tool('b', putGroup(4));
+  await tool('bb', DELETE_GROUP);
+  deepEqual(differences(), [`group ${GROUP}`]);
+  await tool('c', putGroup(2));
+  deepEqual(attempts(), [2, undefined, 3]);
+  await ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, a);
+  await run(500);
+  deepEqual(attempts(), [2, 2, 3]);
+  await tool('b', DELETE_GROUP);
+  await tool('b', putGroup(5));
+  deepEqual(attempts(), [2, 6, 3]);
+  await ask(putAttempts, a);
+  await tool('b', DELETE_GROUP);
+  await ask({ kind: 'catalogueSettle', key: `group ${GROUP}` });
+  deepEqual([attempts(), differences()], [[2, 2, 2], []]);
+});
+
+test("a restored catalogue does not take one broker's deletion of a consumer group for its own", async (t) => {
+  const { a, ask, b, groups, rejoin, restore, run } = await aRestorableCluster(t);
+  await ask(putAttempts);
+  const backup = backUp(a);
+  const deletion = { group: GROUP, withOffsets: false, withTopics: false, isForThisGroup: true };
+  await ask({ kind: 'groupDelete', ...deletion }, b);
+  await ask({ ...putAttempts, group: 'later' });
+  await run(500);
+  await rejoin(await restore(a, backup));
+  await run();
+  for (const name of ['broker-a', 'broker-c'])
+    equal(groups.named(name).replica.state.group(GROUP)?.maxAttempts, 2);
+});
+
 const aChange = fc.record({
   at: fc.constantFrom(0, 1, 2),
   isForThisGroup: fc.boolean(),

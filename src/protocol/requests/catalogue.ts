@@ -292,6 +292,8 @@ export const catalogueOverride = defineRequest('catalogueOverride', 2085, {
     brokerGroup: field(3, text),
     form: field(4, message({ topic: item.topic, group: item.group })),
     names: field(5, listOf(text)),
+    /** The broker group has deleted the consumer group. It has lost its row with that, so `id` is not compared. */
+    isDeleted: field(6, optional(flag)),
   },
   answer: answer('catalogueOverridden', 2085, {
     /** false: the catalogue no longer has the item with this id. */

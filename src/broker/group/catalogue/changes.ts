@@ -137,7 +137,7 @@ export class Changes {
       return this.#here(request, call);
     };
     const named = namedBy(request, {});
-    const isOfSettings = Object.keys(named).length > 0;
+    const isOfSettings = Object.keys(named).length > 0 || request.kind === 'groupChange';
     const answer = await (isOfSettings ? overrides.everywhere(key, named, change) : change());
     if (request.kind === 'topicDelete') await this.#deletions.requireCopied(request.topic, call);
     if (

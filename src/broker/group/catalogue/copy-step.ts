@@ -74,7 +74,10 @@ export function isTheCatalogues(row: ItemRow | null): boolean {
 export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
   const { here, state } = copier;
   const row = state.rows(catalogueItems).get(item);
-  let wanted = withOverride(item, overridesOf(item).get(here));
+  const override = overridesOf(item).get(here);
+  const storing = overrideCommands(state, item.key, item.overrides);
+  if (override?.isDeleted) return step(STANDING.missing, storing);
+  let wanted = withOverride(item, override);
   // Queues never disappear, also when the override that made them ends.
   const { queueCount = 0 } = (row?.id === item.id && itemOf(state, item.key).topic) || {};
   if (row?.standing === STANDING.same && queueCount > (wanted.topic?.queueCount ?? 0))
@@ -82,7 +85,7 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   const { commands, standing, note } = plainStep(copier, wanted, occasion);
   const isOverridden = standing === STANDING.same && wanted !== item;
   return {
-    commands: [...commands, ...overrideCommands(state, item.key, item.overrides)],
+    commands: [...commands, ...storing],
     standing,
     note: isOverridden ? differenceOf(wanted, item, null) : note,
   };

@@ -29,6 +29,7 @@ import { isTheCatalogues } from './copy-step.ts';
 import { differs } from './differences.ts';
 import { beginCommand, type Head, type Surroundings } from './head.ts';
 import { CATALOGUE } from './limits.ts';
+import { overrideCommands } from './overrides.ts';
 
 type Standing = Pick<AnswerTo<CatalogueStandingRequest>, 'home' | 'phase' | 'seniority'> & {
   readonly brokerGroup: string;
@@ -200,7 +201,11 @@ export class Forming {
       }));
       const version = head.version + CATALOGUE_JOURNAL_MAX;
       const here = { ...head, home, phase: 'home', version, joining: '', next: '' } as const;
-      await proposer.proposeCommand(term, { kind: 'catalogueAdvance', ...here, rows });
+      const dropping = rows.flatMap(({ key, standing }) =>
+        standing === '' ? overrideCommands(state, key) : [],
+      );
+      const advance = { kind: 'catalogueAdvance', ...here, rows } as const;
+      await proposer.propose(term, [...dropping, advance].map(commandRecord));
     });
   }
 

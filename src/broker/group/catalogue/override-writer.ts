@@ -21,7 +21,7 @@ import {
 import { activeMembers } from './topic-shares.ts';
 
 /** Whether this broker group and those are known to have the feature level. */
-export function storeOverrides({ groupId, state }: Surroundings, names: readonly string[]) {
+export function canStoreOverrides({ groupId, state }: Surroundings, names: readonly string[]) {
   const levelOf = (name: string) =>
     name === groupId ? state.featureLevel : (readingOf(state.tables, name)?.featureLevel ?? 0);
   return [groupId, ...names].every((name) => levelOf(name) >= LEVEL_OF.overrides);
@@ -35,26 +35,29 @@ export class OverrideWriter {
   }
 
   /** @returns false: the item has left the catalogue since the broker group copied it */
-  put({ brokerGroup, form, id, key, names }: CatalogueOverrideRequest): Promise<boolean> {
+  put(request: CatalogueOverrideRequest): Promise<boolean> {
+    const { brokerGroup, form, id, isDeleted, key, names } = request;
     const wanted = picked(picked(settingsIn(form), names), OVERRIDABLE);
     checkOverride(wanted);
     return this.#exclusively(key, async () => {
       const item = itemOf(this.#context.state, key);
-      if (item.id !== id || (item.topic ?? item.group) === undefined) return false;
+      const isMeant = isDeleted ? item.group !== undefined : item.id === id;
+      if (!isMeant || item.id === 0 || (item.topic ?? item.group) === undefined) return false;
       const given = picked(wanted, Object.keys(settingsIn(item)));
       await this.#write(key, (had, name) => {
         if (name !== brokerGroup) return had;
-        return names.length === 0 ? {} : { ...had, ...given };
+        if (isDeleted) return { isDeleted };
+        return names.length === 0 ? {} : { ...without(had, ['isDeleted']), ...given };
       });
       return true;
     });
   }
 
-  /** A change of the named settings for all broker groups ends their overrides. */
+  /** A change of the named settings for all broker groups ends their overrides, and gives the item to those that lack it. */
   everywhere<T>(key: string, named: Override, change: () => Promise<T>): Promise<T> {
     return this.#exclusively(key, async () => {
       const answer = await change();
-      await this.#write(key, (had) => without(had, Object.keys(named)));
+      await this.#write(key, (had) => without(had, [...Object.keys(named), 'isDeleted']));
       return answer;
     });
   }

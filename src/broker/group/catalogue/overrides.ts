@@ -16,7 +16,10 @@ import { deadLetterTopicOf } from '../../common/names.ts';
 import { chosenTypes } from '../produce/message-type.ts';
 
 type Forms = Pick<CatalogueItem, 'topic' | 'group'>;
-export type Override = Partial<NonNullable<Forms['topic']> & NonNullable<Forms['group']>>;
+export type Override = Partial<NonNullable<Forms['topic']> & NonNullable<Forms['group']>> & {
+  /** The broker group has deleted the consumer group, and does not copy it. */
+  readonly isDeleted?: true;
+};
 /** By broker group. */
 export type Overrides = Map<string, Override>;
 

@@ -3,8 +3,8 @@
  * cluster asks every group in turn, and the groups are equal again at the end.
  *
  * A change of an item that the group follows becomes an override in the catalogue (overrides.ts). Below that feature
- * level, and when a consumer group is created or deleted, the group detaches the item from the catalogue instead. The
- * catalogue's own group cannot do that, so it has the others detach theirs.
+ * level, and when a consumer group is created or deleted, the group detaches the item from the catalogue first, and
+ * records the result as an override if it can. The catalogue's own group has the others detach theirs.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -32,7 +32,7 @@ import type { Catalogue } from './catalogue.ts';
 import type { Surroundings } from './head.ts';
 import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { storeOverrides } from './override-writer.ts';
+import { canStoreOverrides } from './override-writer.ts';
 import { differing, namedBy, withOverride } from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
@@ -70,11 +70,18 @@ export class ScopedChanges {
     if (request.kind === 'topicDelete') return this.#deleteTopic(request, call);
     const key = itemKey('group', request.group);
     const overridden = request.kind === 'groupChange' && (await this.#override(key, request, call));
-    if (overridden) return overridden;
-    if (catalogue.isHere) return this.#whileDetached(key, () => this.#here(request, call));
-    const answer = await this.#here(request, call);
+    return overridden || this.#changeDetached(key, request, call);
+  }
+
+  async #changeDetached(key: string, request: ScopedRequest, call: ServeContext) {
+    const catalogue = this.#catalogue;
+    const change = () => this.#here(request, call);
+    if (request.kind === 'topicChange' && !(await this.#wouldChange(request, call)))
+      return change();
+    if (catalogue.isHere) return this.#whileDetached(key, change);
+    const answer = await change();
     await catalogue.detach(key);
-    if (request.kind === 'groupChange') await catalogue.copy.revisit([key], 'compare');
+    await (request.kind === 'groupDelete' ? catalogue.noteDeleted(key) : catalogue.attach(key));
     return answer;
   }
 
@@ -99,7 +106,8 @@ export class ScopedChanges {
       return answer;
     }
     const answer =
-      (await this.#override(key, request, call)) ?? (await this.#detachTopic(key, request, call));
+      (await this.#override(key, request, call)) ??
+      (await this.#changeDetached(key, request, call));
     // A group that still has messages from before a move stays closed, or a repeated script would undo the move.
     const isClosed = state.layout(topic)?.placement.closed.includes(brokerGroup) === true;
     const isWritable = ((state.topic(topic)?.permission ?? 0) & PERMISSION.write) !== 0;
@@ -118,7 +126,7 @@ export class ScopedChanges {
     const { groupId: brokerGroup, state } = this.#context;
     const { head, isHere, overrides } = this.#catalogue;
     const isFollowed = state.rows(catalogueItems).get({ key })?.standing === STANDING.same;
-    if (!isFollowed || !storeOverrides(this.#context, isHere ? this.#others() : [head.row.home]))
+    if (!isFollowed || !canStoreOverrides(this.#context, isHere ? this.#others() : [head.row.home]))
       return null;
     const dry = request.kind === 'topicChange' ? { isDryRun: true } : { dryRun: true };
     const checked = await this.#here({ ...request, ...dry }, call);
@@ -130,17 +138,6 @@ export class ScopedChanges {
     const put = { key, id, brokerGroup, form: { topic, group }, names: Object.keys(named) };
     const { isStored } = await this.#askCatalogue({ kind: 'catalogueOverride', ...put }, call);
     return isStored ? checked : null;
-  }
-
-  async #detachTopic(key: string, request: TopicChangeRequest, call: ServeContext) {
-    const catalogue = this.#catalogue;
-    const change = () => this.#here(request, call);
-    if (!(await this.#wouldChange(request, call))) return change();
-    if (catalogue.isHere) return this.#whileDetached(key, change);
-    const answer = await change();
-    await catalogue.detach(key);
-    await catalogue.copy.revisit([key], 'compare');
-    return answer;
   }
 
   async #wouldChange(request: TopicChangeRequest, call: ServeContext): Promise<boolean> {
