@@ -56,6 +56,8 @@ export const LEVEL_OF = {
   markedDeliveries: 5,
   /** A broker group passes a lost message on to the one that has to store it. */
   passedResends: 5,
+  /** A held message that was passed on names its stream, because each restore begins another. */
+  passedStreams: 5,
   /** Old messages are stored again by a request of their own, in whichever broker group has to store them. */
   putBack: 5,
   /** A purge records which messages each consumer group lost, and a copy can be for one consumer group. */

@@ -75,3 +75,34 @@ test('a delayed message that was passed on between two backups is restored once'
   await run(10_000);
   deepEqual(await wholeQueue(groups), ['before', 'between']);
 });
+
+for (const isTaken of [false, true]) {
+  test(`after a second restore, a delayed message that its receiver ${isTaken ? 'has is not' : 'lacks is'} passed on again`, async (t) => {
+    const { a, b, carryOut, create, groups, rejoin, restore, run, send } =
+      await aRestorableCluster(t);
+    await create(1);
+    await carryOut(moveTo('broker-a'));
+    await send(a, { messageId: 'late', delayMs: 30_000 });
+    const backup = backUp(a);
+    // Its hold id is below or above those that the restored log will give out.
+    const body = new Uint8Array(isTaken ? 1 : 50_000);
+    await send(a, { messageId: 'early', delayMs: 5_000, body });
+    await carryOut(moveTo('broker-b'));
+    await run(5_000);
+    const second = await restore(a, isTaken ? backUp(a) : backup);
+    await run();
+    await rejoin(second);
+    const before = backUp(b);
+    await run(30_000);
+    deepEqual(await wholeQueue(groups), ['early', 'late']);
+
+    const restored = [
+      await restore(second, backUp(second)),
+      await restore(b, isTaken ? backUp(b) : before),
+    ];
+    await run();
+    for (const group of restored) await rejoin(group);
+    await run(10_000);
+    deepEqual(await wholeQueue(groups), ['early', 'late']);
+  });
+}

@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import { EntriesGone } from '../../../store/log/commit-log.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { addresseeOf, PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
+import { addresseeOf, passedOnBy } from '../../../store/state/features/holds/outbound.ts';
 import { PASSED_KNOWN_MS } from '../../../store/state/limits.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -114,7 +114,7 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
     kind: 'holdEnd',
     topic,
     holds: batch.map(({ holdId }) => ({ holdId })),
-    outcome: PASSED_ON,
+    outcome: passedOnBy(clusterId, state.featureLevel),
     knownUntilMs: time.nowMs() + PASSED_KNOWN_MS,
     ...accountTime(context),
   });

@@ -6,7 +6,7 @@
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { isHeld } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
+import { isPassedOn } from '../../../store/state/features/holds/outbound.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
@@ -35,7 +35,7 @@ export function firstOutcomesOf(
   const { state } = context;
   const { topic, messageId, isTraced: isClassic = false } = message;
   const queued = copies.filter((copy) => !isHeld(copy) && isInQueue(state, topic, copy));
-  const passed = copies.filter((copy) => isHeld(copy) && isPassedOn(state, topic, copy));
+  const passed = copies.filter((copy) => isHeld(copy) && isOutbound(state, topic, copy));
   const outcomes: MessagePlace[] = [];
   for (const copy of copies) {
     if (passed.includes(copy)) continue;
@@ -82,10 +82,10 @@ function isInQueue(state: DerivedState, topic: string, place: MessagePlace): boo
 }
 
 /** Whether the place is that of a held message on its way to the owner of its queue, or of one that has arrived there. */
-function isPassedOn(state: DerivedState, topic: string, place: MessagePlace): boolean {
+function isOutbound(state: DerivedState, topic: string, place: MessagePlace): boolean {
   const holdId = state.holds.nameOf(topic, place.physicalOffset);
   const hold = holdId === null ? null : state.holds.get(topic, holdId);
-  return hold?.holdKind === HOLD_KIND.outbound || hold?.outcome === PASSED_ON;
+  return hold?.holdKind === HOLD_KIND.outbound || isPassedOn(hold?.outcome);
 }
 
 function placesOfId(state: DerivedState, { topic, messageId }: OutgoingMessage) {
@@ -127,7 +127,7 @@ function holdStands(
   if (holdKind === HOLD_KIND.ended) {
     const isCommittedCopy = (place: MessagePlace) =>
       place.physicalOffset > holdId &&
-      (isInQueue(state, message.topic, place) || isPassedOn(state, message.topic, place));
+      (isInQueue(state, message.topic, place) || isOutbound(state, message.topic, place));
     return outcome === OUTCOMES.commit && placesOfId(state, message).some(isCommittedCopy);
   }
   if (holdKind === HOLD_KIND.delivery || isSameRequest) return true;

@@ -11,6 +11,7 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import {
   CHECK_TIMES_PROPERTY,
+  MESSAGE_PROPERTY,
   TRANSACTION_ID_PROPERTY,
 } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
@@ -20,6 +21,7 @@ import { type LostResendRequest, RECONCILE_LIMITS } from '../../../protocol/requ
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { recordsOf } from '../../../store/state/features/records.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -172,6 +174,8 @@ function mayRepeat(copy: StoredMessage, lost: LostRecord): boolean {
 
 function standsFor({ state }: GroupContext, copy: StoredMessage, lost: LostRecord): boolean {
   const { form, message } = lost;
+  // After a replay or a purge, the message may have died again in just the same way.
+  if (isLetter(message) && (!isSameTry(copy, message) || isSettled(state, copy))) return false;
   // The copy may be an equal message from before the fork that was carried forward or released since.
   if (form !== 'plain' && copy.bornTimestampMs < message.bornTimestampMs) return false;
   // A producer that committed had its answer, so a later send began another transaction.
@@ -181,6 +185,18 @@ function standsFor({ state }: GroupContext, copy: StoredMessage, lost: LostRecor
   const holdId = state.holds.nameOf(copy.topic, copy.physicalOffset);
   const hold = holdId === null ? null : state.holds.get(copy.topic, holdId);
   return hold !== null && hold.holdKind !== HOLD_KIND.ended;
+}
+
+function isLetter({ properties }: StoredMessage): boolean {
+  return properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic);
+}
+
+function isSettled(state: GroupContext['state'], letter: StoredMessage): boolean {
+  const { physicalOffset, queueId, queueOffset, topic } = letter;
+  if (isHeld(letter)) return false;
+  if (state.queueUnit(topic, queueId, queueOffset)?.physicalOffset !== physicalOffset) return true;
+  const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
+  return state.rows(replays).get(place) !== null;
 }
 
 /** A classic application may send one message object again on purpose, after an OK. Other clients give it a new id. */
@@ -199,11 +215,12 @@ function isSameTry(a: StoredMessage, b: StoredMessage): boolean {
   );
 }
 
-/** The identity of the message without the properties that a commit adds. */
+/** The identity of the message without the properties that a commit adds. That of a dead letter includes its cause. */
 function identityAsSent(message: StoredMessage) {
   const properties = new Map(message.properties);
   properties.delete(TRANSACTION_ID_PROPERTY);
   properties.delete(CHECK_TIMES_PROPERTY);
+  properties.delete(MESSAGE_PROPERTY.deadLetterOriginTopic);
   return identityOfStored({ ...message, properties });
 }
 

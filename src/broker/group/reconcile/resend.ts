@@ -15,7 +15,7 @@ import {
   type ResendOutcome,
 } from '../../../protocol/requests/reconcile.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';
-import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
+import { isPassedOn } from '../../../store/state/features/holds/outbound.ts';
 import { isResent, resentRanges } from '../../../store/state/features/reconcile/resent-ranges.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
@@ -193,7 +193,7 @@ class Resend {
     if (copy === undefined) return heir ? this.#passOn(heir, lost) : 'withdrawn';
     const holdId = isHeld(copy) ? holds.nameOf(topic, copy.physicalOffset) : null;
     const hold = holdId === null ? null : holds.get(topic, holdId);
-    if (!isHeld(copy) || hold?.holdKind === HOLD_KIND.outbound || hold?.outcome === PASSED_ON)
+    if (!isHeld(copy) || hold?.holdKind === HOLD_KIND.outbound || isPassedOn(hold?.outcome))
       return 'resentBefore';
     if (hold?.holdKind !== HOLD_KIND.delivery) return 'withdrawn';
     if (isDryRun) return 'resentBefore';

@@ -9,7 +9,7 @@ import {
   verifyBody,
 } from '../../../protocol/message/message-record.ts';
 import type { TopicSpans } from '../../../protocol/requests/rejoin.ts';
-import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
+import { isPassedOn, passerOf } from '../../../store/state/features/holds/outbound.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
@@ -34,8 +34,7 @@ export async function passAgain(
   let count = 0;
   for (let page = after(null); page.length > 0; page = after(page.at(-1) ?? null)) {
     for (const hold of page) {
-      if (hold.outcome === PASSED_ON && (await passIfMissing(context, topic, hold, others)))
-        count++;
+      if (isPassedOn(hold.outcome) && (await passIfMissing(context, topic, hold, others))) count++;
     }
   }
   return count;
@@ -44,10 +43,14 @@ export async function passAgain(
 async function passIfMissing(
   context: GroupContext,
   topic: string,
-  { holdId, physicalOffset, rounds: epoch, sizeBytes }: Hold,
+  hold: Hold,
   others: ReadonlyMap<string, TopicSpans>,
 ): Promise<boolean> {
   const { appender, proposer, replica, state, time } = context;
+  const { holdId, physicalOffset, rounds: epoch, sizeBytes } = hold;
+  const passer = passerOf(hold);
+  // It has arrived since the restore, perhaps after `others` was read.
+  if (passer === replica.status().clusterId) return false;
   if (physicalOffset < state.logStart.offset) return false;
   const term = proposer.requireTerm();
   const record = await replica.log.readRecord(physicalOffset, sizeBytes);
@@ -59,7 +62,7 @@ async function passIfMissing(
     queue?.spans.find((span) => span.epoch === epoch)?.brokerGroup;
   const theirs = others.get(brokerGroup ?? '');
   if (brokerGroup === undefined || theirs === undefined) return false;
-  if (shownPhysicalOf(state, holdId) <= lastTakenOf(context, theirs, queueId)) return false;
+  if (shownPhysicalOf(state, holdId) <= lastTakenOf(context, theirs, queueId, passer)) return false;
   const holds = [{ holdId }];
   const forget = commandRecord({ kind: 'holdEnd', topic, holds, outcome: '', knownUntilMs: 0 });
   const job = { messages: [record], commands: [forget], sizeBytes };
@@ -69,19 +72,20 @@ async function passIfMissing(
 }
 
 /**
- * Each restore of this group begins a stream that reuses hold ids. The lowest id of earlier streams errs towards a second copy.
+ * Each restore of this group begins a stream that reuses hold ids.
+ * @param passer the cluster id of the hold's stream. Without it, the lowest id of all earlier streams counts.
  */
 function lastTakenOf(
   { groupId, replica }: GroupContext,
   { inbound = [] }: TopicSpans,
   queueId: number,
+  passer: string | null,
 ): number {
   const { clusterId } = replica.status();
   const ids = inbound.flatMap((row) => {
     const [from, history] = row.stream.split(' ');
-    return row.queueId === queueId && from === groupId && history !== clusterId
-      ? row.lastHoldId
-      : [];
+    const isIts = passer === null ? history !== clusterId : history === passer;
+    return row.queueId === queueId && from === groupId && isIts ? row.lastHoldId : [];
   });
   return ids.length === 0 ? -1 : Math.min(...ids);
 }

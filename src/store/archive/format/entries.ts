@@ -11,7 +11,7 @@ import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts'
 import type { Tip } from '../../log/commit-log.ts';
 import { tipOf } from '../../log/startup/region.ts';
 import { COMMANDS, type Command } from '../../state/features/commands.ts';
-import { PASSED_ON } from '../../state/features/holds/outbound.ts';
+import { isPassedOn } from '../../state/features/holds/outbound.ts';
 
 export interface Entry {
   readonly desc: EntryDesc;
@@ -70,6 +70,6 @@ export function timeOfCommand(command: Command): number {
 
 /** Whether another broker group's log depends on the command, or the command on that log. */
 export function isLink(command: Command): boolean {
-  if (command.kind === 'holdEnd') return command.outcome === PASSED_ON;
+  if (command.kind === 'holdEnd') return isPassedOn(command.outcome);
   return ['holdOutbound', 'inboundAdvance', 'queueSeal', 'queueAdopt'].includes(command.kind);
 }

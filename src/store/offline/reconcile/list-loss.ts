@@ -7,12 +7,11 @@ import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
 import { type DeathInGroup, parseDeath } from '../../../protocol/death.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import type { EntryDesc } from '../../../raft/entry.ts';
 import type { Command } from '../../state/features/commands.ts';
-import { PASSED_ON } from '../../state/features/holds/outbound.ts';
+import { isPassedOn } from '../../state/features/holds/outbound.ts';
 import type { KvStore } from '../../state/kv/kv-store.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
@@ -161,12 +160,12 @@ class Lister {
     if (
       item === null ||
       isRedelivered ||
-      (role === 'sentBack' && this.#comesAgain(message, item.forkOffset))
+      (role === 'sentBack' && this.#comesAgain(found, item.forkOffset))
     ) {
       const [subject, about] = [{ topic: message.topic }, factsOf(message)];
       return [{ kind: 'change', ...entry, change: role, subject, atMs: about.storedAtMs, about }];
     }
-    return item.outcome === PASSED_ON ? [] : [item];
+    return isPassedOn(item.outcome) ? [] : [item];
   }
 
   /** Call this for the messages in their order. */
@@ -207,7 +206,8 @@ class Lister {
       const { isConsumed, ...form } = standing;
       const role = roleOf(found.message);
       // An equal message elsewhere may be an earlier attempt, or the original of a replayed dead letter.
-      const isCopy = role === 'sentBack' || (hasReplay && found.role === 'copy');
+      const isOutbound = found.holdId !== null && form.form === 'plain';
+      const isCopy = role === 'sentBack' ? !isOutbound : hasReplay && found.role === 'copy';
       const equals = isCopy && { hasEquals: true, isOnlyOfTry: false };
       return { ...item, ...equals, found: { ...found, ...form, role }, outcome: null, isConsumed };
     });
@@ -217,9 +217,9 @@ class Lister {
    * Whether the consumer again gets the message that it sent back: either that message is lost too, or the failover
    * rewinds the consumer to an earlier saved offset. A copy that the member made may be of another broker group's message.
    */
-  #comesAgain(copy: StoredMessage, forkOffset: PhysicalOffset): boolean {
+  #comesAgain({ isResent, message: copy }: FoundMessage, forkOffset: PhysicalOffset): boolean {
     const descent = copy.properties.get(MESSAGE_PROPERTY.descent);
-    if (descent === undefined) return false;
+    if (descent === undefined || isResent === true) return false;
     const group = groupOfSentBack(copy);
     return Number.parseInt(descent, 10) >= forkOffset || !this.#notes.hasUnkeptPlace(group);
   }

@@ -5,9 +5,11 @@
  */
 import type { Listed } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
+import { parseDeath } from '../../../protocol/death.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Command } from '../../state/features/commands.ts';
+import type { DeadLetterCopiedCommand } from '../../state/features/dead-letters/commands.ts';
 import { type LogRecord, recordsOf } from '../../state/features/records.ts';
 import { HOLD_KIND } from '../../state/tables/holds/hold-table.ts';
 
@@ -23,6 +25,8 @@ export type MessageRole = 'sent' | 'imported' | 'sentBack' | 'deadLetter' | 'cop
 
 export interface FoundMessage extends Extract<LogRecord, { readonly kind: 'message' }> {
   role: MessageRole;
+  /** `site reconcile` has stored it, so its origin is in another log. */
+  isResent?: true;
   readonly form: 'plain' | 'delayed' | 'half';
   /** null if the message is in a queue. */
   readonly holdId: PhysicalOffset | null;
@@ -118,21 +122,32 @@ function isLetterOf(record: LogRecord | undefined, command: Command | null): boo
 
 /** Gives the messages before the command the role that the command implies. */
 function claim(command: Command, open: readonly FoundMessage[]): void {
+  const last = open.at(-1);
   const give = (role: MessageRole, count: number): void => {
     for (const message of open.slice(Math.max(0, open.length - count))) message.role = role;
   };
   if (command.kind === 'holdEnd' && RELEASING.includes(command.outcome)) {
     give('copy', command.holds.length);
-  } else if (command.kind === 'deadLetterCopied') give('copy', command.isElsewhere ? 0 : 1);
-  else if (isLetterOf(open.at(-1), command)) give('deadLetter', 1);
+  } else if (command.kind === 'deadLetterCopied') give('copy', hasCopy(command, last) ? 1 : 0);
+  else if (command.kind === 'resendAdvance' && last !== undefined) last.isResent = true;
+  else if (isLetterOf(last, command)) give('deadLetter', 1);
   else if (command.kind === 'importAdvance') give('imported', command.count);
   else if (command.kind === 'inboundAdvance') {
     // The broker group that passed the messages on has forgotten them, even if they are dead letters.
-    give(
-      'sent',
-      open.length - 1 - open.findLastIndex(({ message }) => message.topic !== command.topic),
-    );
+    const isOther = ({ holdId, message }: FoundMessage) =>
+      holdId !== null || message.topic !== command.topic;
+    give('sent', open.length - 1 - open.findLastIndex(isOther));
   }
+}
+
+/** The mark of a retry stands alone, unless the retry has become a dead letter. */
+function hasCopy(mark: DeadLetterCopiedCommand, before: FoundMessage | undefined): boolean {
+  const { deadLetterTopic: topic, isElsewhere, letterOffset, letterQueueId } = mark;
+  if (!topic.startsWith(RETRY_PREFIX)) return isElsewhere !== true;
+  const death = parseDeath(before?.message.properties.get(MESSAGE_PROPERTY.death));
+  return (
+    death?.topic === topic && death.queueId === letterQueueId && death.queueOffset === letterOffset
+  );
 }
 
 /** Commands that do not hold the message that follows them. */

@@ -15,6 +15,8 @@ import type { HeldResult } from './commands.ts';
 
 /** The outcome of an outbound hold. Stored in the log, so it must never change. */
 export const PASSED_ON = 'passed on';
+/** From level 5 the outcome goes on to name the cluster id of the stream. */
+const PASSED_BY = `${PASSED_ON} by `;
 /** This prefix distinguishes the name of a broker group from every outcome. */
 const TO = 'to ';
 
@@ -55,6 +57,19 @@ export interface Addressee extends Owner {
 
 export function addresseeOf({ dueMs, rounds, outcome }: Hold): Addressee {
   return { queueId: dueMs, epoch: rounds, brokerGroup: outcome.slice(TO.length) };
+}
+
+export function passedOnBy(clusterId: string, featureLevel: number): string {
+  return featureLevel < LEVEL_OF.passedStreams ? PASSED_ON : PASSED_BY + clusterId;
+}
+
+export function isPassedOn(outcome: string | null | undefined): boolean {
+  return outcome?.startsWith(PASSED_ON) === true;
+}
+
+/** @returns the cluster id under which the hold was passed on; null if its outcome does not say */
+export function passerOf({ outcome }: Hold): string | null {
+  return outcome.startsWith(PASSED_BY) ? outcome.slice(PASSED_BY.length) : null;
 }
 
 export const inboundProgress = defineTable({

@@ -1,0 +1,75 @@
+/** `site reconcile --resend` restores each retry and dead letter once, wherever its other records are. */
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { GROUP, TOPIC } from './broker-fixture.ts';
+import { diskOf, failOver, keptCountOf, openMainSite, reconcile } from './lost-site.ts';
+import { aCluster } from './move-scene.ts';
+import { storedAt } from './moved-scene.ts';
+import { PullingMember } from './pulling-member.ts';
+import { backUp, finishAll, restore } from './restore-scene.ts';
+
+for (const lost of ['sender', 'receiver']) {
+  test(`a dead letter that was passed on without an answer is stored once after a failover of its ${lost}`, async (t) => {
+    const scene = await aCluster(t);
+    const { a, ask, b, create, groups, run, send } = scene;
+    await create(1, false);
+    await ask({ kind: 'groupChange', group: GROUP, mayCreate: true, deadLetterTopic: 'graves' });
+    await groups.createFixed([b], 'graves');
+    await send(a, { messageId: 'dead' });
+    const doomed = lost === 'sender' ? a : b;
+    const kept = backUp(doomed);
+    const { intercept } = groups;
+    groups.intercept = async ({ request }, pass) => {
+      const answer = await pass();
+      if (request.kind === 'outboundPass') throw new BrokerError('timeout', 'The answer is lost.');
+      return answer;
+    };
+    const { handle, messageId } = (await a.receive())[0]!;
+    await a.call({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId });
+    await run();
+    await new PullingMember(a).take(TOPIC);
+    const disk = diskOf(doomed);
+    const survivor = await restore(t, groups, doomed.groupId, kept, 1);
+    groups.intercept = intercept;
+    await finishAll(scene, [survivor]);
+    deepEqual((await reconcile(survivor, [disk], '--resend')).states, ['dead present']);
+    await run();
+    deepEqual((await storedAt(groups.named('broker-b'), 0, 'graves')).length, 1);
+  });
+}
+
+/** A retry and a dead letter are lost, restored, and lost again. */
+async function loseTwice() {
+  const first = await openMainSite();
+  await first.send({ messageId: 'retried' }, { messageId: 'dead' });
+  await first.serve({ kind: 'groupChange', group: GROUP, mayCreate: true }, 'groupChanged');
+  const firstCount = keptCountOf(first);
+  const member = new PullingMember(first);
+  const [retried, dead] = [...(await member.take(TOPIC, 0)), ...(await member.take(TOPIC, 1))];
+  await member.fail(retried!);
+  await member.fail(dead!, { isGivenUp: true });
+  const second = await failOver(first, firstCount);
+  const secondCount = keptCountOf(second);
+  await reconcile(second, [diskOf(first)], '--resend');
+  const third = await failOver(second, secondCount);
+  const { states } = await reconcile(third, [diskOf(second)], '--resend');
+  deepEqual(states, ['retried resent', 'dead resent']);
+  const resendFirst = async () => (await reconcile(third, [diskOf(first)], '--resend')).states;
+  return { third, resendFirst };
+}
+
+test('what was restored and lost again comes back from the second site alone, and once', async () => {
+  const { resendFirst } = await loseTwice();
+  deepEqual(await resendFirst(), ['retried present', 'dead present']);
+});
+
+test('a dead letter that was replayed stands for no other: its message may have died alike again', async () => {
+  const { resendFirst, third } = await loseTwice();
+  const member = new PullingMember(third);
+  await member.take(TOPIC);
+  deepEqual(await member.replay(...(await member.letters()).map((each) => each.letterOffset)), [
+    'replayed',
+  ]);
+  deepEqual(await resendFirst(), ['retried present', 'dead resent']);
+});
