@@ -2,6 +2,8 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
+import { encodePlacedRecord } from '../../src/protocol/message/message-record.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { diskOf, failOver, keptCountOf, openMainSite, reconcile } from './lost-site.ts';
 import { aCluster } from './move-scene.ts';
@@ -72,4 +74,31 @@ test('a dead letter that was replayed stands for no other: its message may have 
     'replayed',
   ]);
   deepEqual(await resendFirst(), ['retried present', 'dead resent']);
+});
+
+test('a retry that another broker group had handed over to POP consumers is restored, once', async () => {
+  const main = await openMainSite();
+  await main.send({ messageId: 'retried' });
+  const handles = (await main.receive()).map(({ handle }) => handle);
+  await main.serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles }, 'acked');
+  const original = await new PullingMember(main, 'audit').takeOne(TOPIC);
+  const keptCount = keptCountOf(main);
+  const properties = new Map(original.properties).set(MESSAGE_PROPERTY.retryTopic, TOPIC);
+  const copy = { ...original, topic: `%RETRY%${GROUP}`, properties, reconsumeTimes: 2 };
+  const record = encodePlacedRecord(copy);
+  await main.serve({ kind: 'retryRedeliver', group: GROUP, record }, 'retryRedelivered');
+  await main.send({ topic: 'other', messageId: 'later' });
+  const survivor = await failOver(main, keptCount);
+  await survivor.serve({ kind: 'topicPut', topic: 'other', queueCount: 1 }, 'topicPut');
+  deepEqual(await survivor.receive(), []);
+  for (const state of ['resent', 'resentBefore']) {
+    const { states } = await reconcile(survivor, [diskOf(main)], '--resend', '--into-new-topics');
+    deepEqual(states, [`retried ${state}`, `later ${state}`]);
+  }
+  await survivor.clock.advanceSettling(1_000);
+  const again = await survivor.receive();
+  deepEqual(
+    again.map(({ messageId }) => messageId),
+    ['retried'],
+  );
 });

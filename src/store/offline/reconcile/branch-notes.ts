@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {
+  encodePlacedRecord,
   keysOf,
   messageIdOf,
   type StoredMessage,
@@ -76,6 +77,18 @@ export class BranchNotes {
     this.wantedCount++;
   }
 
+  /** Keeps the whole record too. */
+  wantRecord(place: MessageName & { readonly physicalOffset: number }): void {
+    this.want(place);
+    this.#put(`r ${place.physicalOffset}`, '');
+  }
+
+  /** null: no directory has the message any more. */
+  recordAt(physicalOffset: number): Uint8Array | null {
+    const text = this.#get<string>(`r ${physicalOffset}`);
+    return text ? Buffer.from(text, 'base64') : null;
+  }
+
   /** Rounds go backwards through the log, and each reads forward. So the last match of the first round with a match counts. */
   offer(found: FoundMessage, round: number): void {
     const key = this.#keyOf(nameOf(found));
@@ -83,6 +96,9 @@ export class BranchNotes {
     if (known === null || (known.facts !== undefined && known.round !== round)) return;
     if (known.facts === undefined) this.wantedCount--;
     this.#put(key, { facts: factsOf(found.message), round });
+    const ofRecord = `r ${found.message.physicalOffset}`;
+    if (this.#get(ofRecord) === '')
+      this.#put(ofRecord, Buffer.from(encodePlacedRecord(found.message)).toString('base64'));
   }
 
   /** null: no directory has the message any more. */

@@ -9,13 +9,14 @@ import { type DeathInGroup, parseDeath } from '../../../protocol/death.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
-import type { EntryDesc } from '../../../raft/entry.ts';
+import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts';
 import type { Command } from '../../state/features/commands.ts';
 import { isPassedOn } from '../../state/features/holds/outbound.ts';
 import type { KvStore } from '../../state/kv/kv-store.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
 import { BranchNotes, factsOf } from './branch-notes.ts';
+import { handOverOf, retryOf } from './handed-retry.ts';
 import type { LastState } from './last-state.ts';
 import type { LostBranch } from './lost-branches.ts';
 import { changeOf, type LostEntry, type LostItem, type LostMessage } from './lost-items.ts';
@@ -100,6 +101,8 @@ class Lister {
       if (command.kind === 'topicDelete') notes.topicDeleted(command.topic);
       if (command.kind === 'pullSwitch' && command.isPulled)
         notes.pullsBegan(command.group, command.topic);
+      const handOver = handOverOf(command, this.#forkOffset);
+      if (handOver !== null) notes.wantRecord(handOver);
       if (command.kind === 'acknowledge') {
         for (const each of command.deliveries) notes.want({ topic: command.topic, ...each });
       }
@@ -130,7 +133,8 @@ class Lister {
     }
   }
 
-  #itemsOf({ desc: { index, term, type }, payload, records }: ReadEntry): readonly LostItem[] {
+  #itemsOf({ desc, payload, records }: ReadEntry): readonly LostItem[] {
+    const { index, term, type } = desc;
     const entry = { index, term, isCommitted: index <= this.#branch.provenCommitIndex };
     if (records === null) {
       this.#lastSent = null;
@@ -141,11 +145,28 @@ class Lister {
     if (type === 'config') {
       return [{ kind: 'change', ...entry, change: 'membership', subject: {}, ...NOTHING_MORE }];
     }
-    return records.flatMap((record) =>
-      record.kind === 'message'
-        ? this.#ofMessage(entry, record, payload)
-        : this.#ofCommand(entry, record.command),
-    );
+    return records.flatMap((record) => {
+      if (record.kind === 'message') return this.#ofMessage(entry, record, payload);
+      const offset = advance(desc.physicalOffset, ENTRY_HEADER_SIZE_BYTES + record.at);
+      return [
+        ...this.#ofCommand(entry, record.command),
+        ...this.#ofHandOver(entry, record.command, offset),
+      ];
+    });
+  }
+
+  #ofHandOver(entry: LostEntry, command: Command, offset: PhysicalOffset): readonly LostItem[] {
+    const handOver = handOverOf(command, this.#forkOffset ?? 0);
+    if (handOver === null) return [];
+    const original = this.#notes.recordAt(handOver.physicalOffset);
+    if (original === null) {
+      // Another directory may have the original, so no later message may cover this offset.
+      this.#lastSent = null;
+      return [];
+    }
+    const { found, record } = retryOf(handOver, original, offset);
+    // An equal retry may be that of an equal message.
+    return [{ ...this.#itemOf(entry, found, record), hasEquals: true, isOnlyOfTry: false }];
   }
 
   #ofMessage(entry: LostEntry, found: FoundMessage, payload: Uint8Array): readonly LostItem[] {
