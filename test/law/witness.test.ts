@@ -5,6 +5,7 @@ import { MemoryReplica } from '../broker/memory-replica.ts';
 import { TestLog } from '../store/command-log.ts';
 import { bodyOf } from './clients/bodies.ts';
 import { removalOf } from './model/copies.ts';
+import { isPassingLost } from './model/duplicates.ts';
 import { Ledger } from './model/ledger.ts';
 import { Witness } from './witness.ts';
 
@@ -53,4 +54,27 @@ test('of several cuts in one entry, each is blamed only for what it has removed'
     ),
     [['expiry'], ['sizeLimit'], ['purge']],
   );
+});
+
+test('a message may be passed on again only if the restored log lacks the end of its outbound hold', async (t) => {
+  for (const isEnded of [false, true]) {
+    const { ledger, log, replica, witness } = await openScene(t);
+    const hold = { topic, queueId: 0, brokerGroup: 'broker-b', epoch: 1, sizeBytes: 1 };
+    const message = {
+      topic,
+      queueId: 0,
+      queueOffset: 0,
+      messageId: 'm0',
+      body: bodyOf('m0', 'none'),
+    };
+    replica.follow(log.append({ kind: 'holdOutbound', ...hold }, { ...message, isHeld: true }));
+    const holds = replica.state.holds.before(log.nextPayloadOffset, 1);
+    const end = { kind: 'holdEnd', topic, holds, outcome: 'passed on', knownUntilMs: 1 } as const;
+    if (isEnded) replica.follow(log.append(end));
+    witness.noteRestored('broker-a', replica);
+    deepEqual(
+      ledger.sends.map(({ copies }) => isPassingLost(ledger, copies[0]!)),
+      [!isEnded, false, false],
+    );
+  }
 });

@@ -7,9 +7,10 @@ import { type StoredMessage, SYS_FLAG } from '../../src/protocol/message/message
 import type { CommittedEntry, RecordResult } from '../../src/store/state/derived-state.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
+import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import type { MemoryReplica } from '../broker/memory-replica.ts';
 import { codecOfFlags, tokenOf } from './clients/bodies.ts';
-import { hasEvent } from './model/copies.ts';
+import { hasEvent, queuedCopiesOf } from './model/copies.ts';
 import type { Copy, CopyEvent, Send } from './model/facts.ts';
 import type { Ledger } from './model/ledger.ts';
 import { groupOfStoreHost } from './world/names.ts';
@@ -72,6 +73,17 @@ export class Witness {
       if (entry.type === 'data' && entry.index > keptCount)
         this.#read(brokerGroup, log, entry, results);
     });
+  }
+
+  /** Call this when the restored log is applied. */
+  noteRestored(brokerGroup: string, { state }: MemoryReplica): void {
+    for (const { copy, holdId, send, topic } of this.#watched.get(brokerGroup)!) {
+      if (holdId === null || state.holds.get(topic, holdId)?.holdKind !== HOLD_KIND.outbound)
+        continue;
+      for (const each of queuedCopiesOf(send))
+        if (each.bornMs === copy.bornMs && each.storedMs >= copy.storedMs)
+          each.isOutboundAgain = true;
+    }
   }
 
   /** The broker group was lost as a whole at that time, with the copies at these offsets. @returns them */

@@ -236,7 +236,9 @@ function excuseOf(
 }
 
 /** The broker group that held the message has lost the entries in which it passed it on, so it holds it again. */
-export function isPassingLost({ siteLosses }: Ledger, { passedBy = '', storedMs }: Copy): boolean {
+export function isPassingLost({ siteLosses }: Ledger, copy: Copy): boolean {
+  const { isOutboundAgain = false, passedBy = '', storedMs } = copy;
+  if (isOutboundAgain) return true;
   return siteLosses.some(
     ({ brokerGroups, fromMs, untilMs }) =>
       brokerGroups.includes(passedBy) &&

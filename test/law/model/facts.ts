@@ -68,6 +68,8 @@ export interface Copy extends Place {
   readonly isHeld: boolean;
   /** The broker group that held it and passed it on. Consumers see that one as its store host. */
   readonly passedBy?: string;
+  /** A restored broker group still has it as an outbound hold, and passes it on in a new stream. */
+  isOutboundAgain?: true;
   /** Tells the tries of a send apart. */
   readonly bornMs: number;
   readonly storedMs: number;

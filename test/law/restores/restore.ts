@@ -208,6 +208,7 @@ class Drill {
       const whole = [...old.applied.slice(0, entries[0]!.index - 1), ...planted];
       if (group instanceof IdealGroup) group.moveToStandby(logs, whole);
       if (group instanceof RealGroup) group.moveToRestored(logs.log, whole, plan.membership, disks);
+      witness.noteRestored(name, logs.log);
       const lost = { name, keptCount, old, disk: [], survivor: logs.log };
       return { fromMs: committedMs(old.applied[keptCount]), groups: [lost] };
     });
