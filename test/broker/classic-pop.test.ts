@@ -13,7 +13,8 @@ import {
 } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
-import { type ClassicClient, numberIn, openClassic } from './classic-client.ts';
+import { type ClassicClient, numberIn, openClassic, openClassicAt } from './classic-client.ts';
+import { aCluster, moveTo } from './move-scene.ts';
 import { PullingMember } from './pulling-member.ts';
 
 const INVISIBLE_MS = 30_000;
@@ -79,6 +80,20 @@ test('the messages of a client whose connection has closed use no attempt', asyn
   await client.hangUp();
   await clock.advanceSettling(short.invisibleTime);
   deepEqual(timesIn(await pop(await connect(), short)), [0, 0]);
+});
+
+test('a closed connection also spares the messages of another broker group', async (t) => {
+  const { a, carryOut, create, run, send } = await aCluster(t);
+  await create(1);
+  equal(await carryOut(moveTo('broker-b')), null);
+  for (const messageId of ['a', 'b']) await send(a, { messageId });
+  const connect = await openClassicAt(t, a);
+  const short = { invisibleTime: 5_000 };
+  for (const client of [await connect(), await connect()]) {
+    deepEqual(timesIn(await pop(client, short)), [0, 0]);
+    await client.hangUp();
+    await run(short.invisibleTime);
+  }
 });
 
 test('the handle of a deleted topic does nothing to the next topic of that name', async (t) => {

@@ -1,4 +1,4 @@
-/** A pull member that has missed a reset cannot skip messages, however late it comes and whoever leads. */
+/** A pull member that has missed a reset cannot skip messages, even after a long pause or an election. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';

@@ -1,4 +1,4 @@
-/** What was accepted once can be put back: every command, with every kind of message, into every form of its topic. */
+/** Tries each command that stores old messages again, with every kind of message and every form of topic. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';

@@ -31,6 +31,9 @@ async function deaths({ serve }: Fixture) {
 const gone = ({ serve }: Fixture, clientId: string) =>
   serve({ kind: 'clientGone', clientId }, 'noted');
 
+const disconnected = ({ serve }: Fixture, clientId: string) =>
+  serve({ kind: 'connectionLost', clientId, handle: '', isGone: false }, 'noted');
+
 const attemptsOf = (messages: readonly DeliveredMessage[]) => messages.map((each) => each.attempt);
 
 /** A process fetches all that it can get, and dies before it has finished any of it if the poison is among it. */
@@ -83,6 +86,10 @@ async function sendAll({ send }: Fixture, more: (at: number) => object = () => (
 const SHOPS: Readonly<Record<string, Shop>> = {
   'a push consumer': { polls: [PUSH] },
   'a simple consumer': { polls: [SIMPLE] },
+  'a simple consumer with an invisible time of 1 s': {
+    polls: [{ invisibleMs: 1_000 }],
+    onDeath: disconnected,
+  },
   'a POP consumer that keeps its id': { polls: [{ ...SIMPLE, isClassic: true }], keepsId: true },
   'a push consumer whose end nobody reports': { polls: [PUSH], onDeath: async () => {} },
   'a push consumer that takes the leader with it': {
@@ -250,6 +257,16 @@ test('a consumer that lets a batch time out on purpose uses its attempts, in who
     ['a', 3],
     ['b', 3],
   ]);
+});
+
+test('a consumer that has only reconnected uses its attempts', async () => {
+  const fixture = await open(4);
+  await fixture.send({}, {});
+  await fixture.receive(SIMPLE);
+  await disconnected(fixture, 'c1');
+  deepEqual(await fixture.receive(SIMPLE), []);
+  await fixture.clock.advanceSettling(INVISIBLE_MS);
+  deepEqual(attemptsOf(await fixture.receive({ ...SIMPLE, clientId: 'c2' })), [2, 2]);
 });
 
 test('a failure that was reported counts, whatever becomes of the consumer', async () => {

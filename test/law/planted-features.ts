@@ -73,7 +73,8 @@ export function ignoresIds(): Plant {
 export function hearsTheDead(): Plant {
   return (options) =>
     inRequests((serve) => (request, context) => {
-      if (request.kind !== 'clientGone') return serve(request, context);
+      if (request.kind !== 'clientGone' && request.kind !== 'connectionLost')
+        return serve(request, context);
       const hear = () => {
         options.clock.setTimer(EARLY_MS, hear);
         const seen = serve({ ...request, kind: 'clientSeen' }, context);

@@ -68,6 +68,7 @@ export function goesByQueue(own: Pick<Gateway, 'layout'>, request: BrokerRequest
     case 'ack':
       return request.handles.some(isNumberedHandle);
     case 'changeInvisible':
+    case 'connectionLost':
       return isNumberedHandle(request.handle);
     case 'transactionEnd':
       return isNumberedHandle(request.transactionId);
@@ -95,6 +96,7 @@ export async function routeByQueue(
         handles: request.handles.map((each) => withIssuerName(options, each)),
       });
     case 'changeInvisible':
+    case 'connectionLost':
       return usual({ ...request, handle: withIssuerName(options, request.handle) });
     case 'transactionEnd':
       return usual({ ...request, transactionId: withIssuerName(options, request.transactionId) });

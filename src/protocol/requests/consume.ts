@@ -177,6 +177,22 @@ export const clientGone = defineRequest('clientGone', 22, {
   routeBy: 'askedGroup',
 });
 
+/** A connection through which a simple or POP consumer has polled is closed. */
+export const connectionLost = defineRequest('connectionLost', 2041, {
+  needs: 'operator',
+  since: 5,
+  fields: {
+    clientId: field(1, text),
+    /** One that the client got. It only selects the broker group; empty: the one that is asked. */
+    handle: field(2, text),
+    /** A classic client is gone with its connection, since the next process may have the same id. */
+    isGone: field(3, flag),
+  },
+  answer: noted,
+  routeBy: 'issuer',
+  handleField: 'handle',
+});
+
 /** `time`: the first message that was stored then or later. */
 export type ResetTarget =
   | { readonly kind: 'earliest' }
@@ -269,6 +285,7 @@ export const resetOffset = defineRequest('resetOffset', 24, {
 export type DeliveredMessage = ValueOf<typeof delivered>;
 export type ReceiveRequest = RequestOf<typeof receive>;
 export type AckRequest = RequestOf<typeof ack>;
+export type ConnectionLostRequest = RequestOf<typeof connectionLost>;
 export type RenewRequest = RequestOf<typeof renew>;
 export type AckOutcome = (typeof ACK_OUTCOMES)[number];
 export type ChangeInvisibleRequest = RequestOf<typeof changeInvisible>;

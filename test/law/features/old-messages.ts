@@ -1,4 +1,4 @@
-/** What was accepted once can be put back, and the id that its producer was given finds it. */
+/** Stores old messages again, and looks messages up by the offset ids that their producers were given. */
 
 import { senderOf } from '../../../src/broker/common/message-identity.ts';
 import { placeOfId } from '../../../src/broker/front/classic/place-id.ts';

@@ -99,7 +99,7 @@ type WithoutHiddenNeeds = Listed<`
   accessExplain accessPut accessReport accessTake accountDay accountExport ack activity archiveReport
   auditSearch catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead
   catalogueRejoin catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake
-  changeInvisible clientGone clientList clientSeen deadLetter deadLetterList deadLetterReplay diagnostics
+  changeInvisible clientGone clientList clientSeen connectionLost deadLetter deadLetterList deadLetterReplay diagnostics
   exportSave exportSurvey failOverFence failOverFinish failOverForce failOverSurvey findByKey findByPlace
   firstReceipts formerQueues frontRelays groupDelete groupDescribe groupDetails groupLags groupList
   groupProducers groupPrune groupPut groupTransactionCheck groupUsages groupsOfTopic historyPut identify idsKnown

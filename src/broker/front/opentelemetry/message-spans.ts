@@ -239,7 +239,7 @@ type Untraced = Listed<`
   accessExplain accessPut accessReport accessTake accountDay accountExport activity archiveReport auditSearch
   catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin
   catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake clientGone clientList
-  clientSeen deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence failOverFinish
+  clientSeen connectionLost deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence failOverFinish
   failOverForce failOverSurvey findByKey findByPlace firstReceipts formerQueues frontRelays groupChange
   groupDelete groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut
   groupTransactionCheck groupUsages groupsOfTopic historyPut identify idsKnown importMessages importOffsets

@@ -281,7 +281,7 @@ type OutsideCatalogue = Listed<`
   accessExplain accessReport accountDay accountExport ack activity archiveReport auditSearch catalogueCatchUp
   catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin catalogueSettle
   catalogueShare catalogueStanding catalogueState catalogueTake changeInvisible clientGone clientList
-  clientSeen deadLetter deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence
+  clientSeen connectionLost deadLetter deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence
   failOverFinish failOverForce failOverSurvey findByKey findByPlace firstReceipts formerQueues frontRelays
   groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupTransactionCheck groupUsages
   groupsOfTopic historyPut identify idsKnown importMessages importOffsets importProgress lagHistory leaderStanding

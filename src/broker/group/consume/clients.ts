@@ -11,6 +11,8 @@ interface Sign {
   /** Monotonic time of the client's last sign of life; null: none in this leadership. */
   readonly heardAtMs: number | null;
   readonly isGone: boolean;
+  /** A connection of the client has closed since then. */
+  readonly isDisconnected?: true;
 }
 
 export class ClientTable {
@@ -51,6 +53,15 @@ export class ClientTable {
   /** Marks the client as dead, unlike one that a new leader has not heard from yet. */
   gone(clientId: string): void {
     this.#signs.set(clientId, { heardAtMs: this.heardAtMsOf(clientId), isGone: true });
+  }
+
+  disconnected(clientId: string): void {
+    const sign = this.#signs.get(clientId) ?? { heardAtMs: null, isGone: false };
+    this.#signs.set(clientId, { ...sign, isDisconnected: true });
+  }
+
+  isDisconnected(clientId: string): boolean {
+    return this.#signs.get(clientId)?.isDisconnected === true;
   }
 
   isAlive(clientId: string): boolean {

@@ -102,7 +102,7 @@ export class CountsKeeper {
     const others = (catalogue.isHere ? membersOf(this.#context) : [catalogue.home]).filter(
       (each) => each !== groupId && !isLost(state.tables, each),
     );
-    // A broker group that does not answer keeps its last counts, and its timeout is no work.
+    // A broker group that does not answer keeps its last counts. Its timeout does not lengthen the pause.
     const { heard } = await askEach(others, async (brokerGroup) => {
       const startMs = clock.monotonicMs();
       await this.#keep(brokerGroup);

@@ -2,7 +2,7 @@
 export const LOST_GROUPS = {
   /** A broker group that answers within this time is not lost. Long enough for an election. */
   silenceMs: 4_000,
-  /** So long afterwards, a repeated request does not wait for it again. */
+  /** For this long after a broker group was found silent, a repeated request does not ask it again. */
   silenceValidMs: 5_000,
   /** Broker groups in one declaration. */
   declaredMax: 64,

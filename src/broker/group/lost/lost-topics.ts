@@ -1,6 +1,6 @@
 /**
  * The heir takes over the topics of lost broker groups. Every broker group that is left has fenced them by now, so no
- * queue passes between the two sides any more, and the spans of those that are left say who had each queue last.
+ * queue passes between the two sides any more, and their spans show the last owner of each queue.
  *
  * Invariant: a new span begins above every offset that a lost broker group can have given out (protocol/fork-offsets.ts).
  */

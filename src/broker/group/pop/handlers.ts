@@ -23,7 +23,7 @@ export interface ConsumeServices {
   readonly renewer: InvisibilityRenewer;
 }
 
-type ClientKind = 'clientSeen' | 'clientGone';
+type ClientKind = 'clientSeen' | 'clientGone' | 'connectionLost';
 type LetterKind = 'deadLetterList' | 'deadLetterReplay';
 type MessageKind = 'receive' | 'ack' | 'renew' | 'changeInvisible' | 'deadLetter';
 
@@ -36,6 +36,11 @@ export function consumeHandlers(
     receiving.onAcknowledged(group, topic),
   );
   const hiding = new ChangeInvisible(context, deadLetterMover);
+  const noteGone = (clientId: string): void => {
+    clients.gone(clientId);
+    receiving.trials.forget(clientId);
+    renewer.release(clientId);
+  };
   return {
     receive: decided(async (request, call) => ({
       kind: 'received',
@@ -64,9 +69,12 @@ export function consumeHandlers(
       return { kind: 'noted' };
     }),
     clientGone: decided(({ clientId }) => {
-      clients.gone(checkedClientId(clientId));
-      receiving.trials.forget(clientId);
-      renewer.release(clientId);
+      noteGone(checkedClientId(clientId));
+      return { kind: 'noted' };
+    }),
+    connectionLost: decided(({ clientId, isGone }) => {
+      clients.disconnected(checkedClientId(clientId));
+      if (isGone) noteGone(clientId);
       return { kind: 'noted' };
     }),
   };

@@ -1,5 +1,5 @@
 /**
- * Decides whether an expired delivery has used an attempt (ADR-3). One that its consumer has answered has. Otherwise:
+ * Decides whether an expired delivery has used an attempt (ADR-3). It has if its consumer changed the invisible time. Otherwise:
  *
  * | Its consumer | Attempt used | The message |
  * |---|---|---|
@@ -10,7 +10,7 @@
  *
  * A suspect whose consumer vanishes again is delivered alone (trials.ts), which ends the doubt.
  *
- * The leader's memory is only evidence against a message. A leader that lacks it never makes a dead letter.
+ * Only the leader's memory proves that a message was held alone. Without that proof, a death makes no dead letter.
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -75,13 +75,13 @@ export class Suspects {
     if (isAnswered || state.featureLevel < LEVEL_OF.suspects) return cleared;
 
     const isOrphan = this.#isOrphan(expired);
-    const mayLive = !isOrphan && clients.isAlive(clientId);
+    const mayLive = !isOrphan && clients.isAlive(clientId) && !clients.isDisconnected(clientId);
     if ((!isOrphan && this.#isOutlived(expired, nowMs)) || (autoRenew && mayLive)) {
       const isOverdue = nowMs - expired.firstDeliveredAtMs >= AUTO_RENEW.totalMsMax;
       if (!autoRenew || isOverdue) return cleared;
       return { expired, attempt, isSuspect, isTrial: isSuspect };
     }
-    // Waiting for the client would delay every retry, so it is done only where a wrong guess is more than one attempt.
+    // A connected client is taken to be alive, since waiting for proof would delay every retry. Suspects and last attempts wait.
     if (mayLive && !isSuspect && attempt < maxAttempts) {
       this.#remainsWith(expired);
       return cleared;

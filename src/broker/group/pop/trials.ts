@@ -25,7 +25,7 @@ interface Hearing {
   askedAtMs: number;
   /** From then on the client gets suspects even though it has other work. */
   readonly finishByMs: number;
-  /** Part of that work. */
+  /** A delivery that the client must finish first. */
   work: DeliveryName | null;
   /** The client has nothing but the suspect. */
   isClear: boolean;

@@ -22,7 +22,7 @@ import { firstReadableFrom, hasOffset, type LocalPull, resetOf } from './pull-sc
 
 export type MemberQueue = GroupQueue & Pick<PullRequest, 'member' | 'connection' | 'broadcaster'>;
 
-/** Who has taken up a reset that was made below the feature level of the fence. */
+/** The members that have pulled at the group's offset since a reset that raised no epoch (below feature level 5). */
 interface Arrival {
   readonly atMs: number;
   readonly members: Set<string | undefined>;

@@ -16,8 +16,6 @@ export interface Peer {
   principal?: Principal;
   /** Ends the watch on that user's rights. */
   unwatch?: () => void;
-  /** The client id of its last POP. Absent if there was none. */
-  poppedAs?: string;
   /** Language and version in the last heartbeat. */
   program: Pick<Frame, 'language' | 'version'>;
   /** The connection, for tracking which receipts the client has received. */

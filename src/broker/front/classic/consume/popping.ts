@@ -29,6 +29,7 @@ import {
 import { CONSUME_LIMITS } from '../../../common/limits.ts';
 import { attemptOf, decodeReceiptHandle, handleOfAttempt } from '../../../common/receipt-handle.ts';
 import { checkNameSizes } from '../../../common/request-bounds.ts';
+import { reportOnClose } from '../../poller-connections.ts';
 import { type Answer, OK, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
 import { asDelivered } from '../delivered-properties.ts';
@@ -76,23 +77,30 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
     clientId: peer.heartbeat?.clientId ?? peer.address,
     ...(header.isInOrder && { isInQueueOrder: true }),
   };
-  if (peer.poppedAs === undefined)
-    peer.signal.addEventListener('abort', () => reportGone(peer, environment));
-  peer.poppedAs = request.clientId;
+  watchConnection(peer, environment, request.clientId, '');
   const context = within(environment, peer, waitMs + LIMITS.pullSlackMs);
   const polling = { ...context, signal: peer.polling };
   const { messages } = await ask(environment.gateway, request, polling);
-  if (messages.length === 0) return { code: CODE.popNotFound };
+  const [first] = messages;
+  if (first === undefined) return { code: CODE.popNotFound };
+  watchConnection(peer, environment, request.clientId, first.handle);
   return answerOf(messages, invisibleMs, environment);
 };
 
-/** Tells the leader why the client's deliveries will expire. If the report is lost, the client's silence tells it later. */
-function reportGone({ poppedAs = '' }: Peer, { clock, nodeGateway }: Environment): void {
-  const deadlineAtMonotonicMs = clock.monotonicMs() + LIMITS.callMs;
-  const context = { deadlineAtMonotonicMs, signal: new AbortController().signal };
-  // Any other error is a bug, and ends the process.
-  void ask(nodeGateway, { kind: 'clientGone', clientId: poppedAs }, context).catch((error) => {
-    if (!(error instanceof BrokerError)) throw error;
+/** If the report is lost, the leader learns of the death from the client's silence. */
+function watchConnection(
+  { signal }: Peer,
+  { clock, nodeGateway }: Environment,
+  clientId: string,
+  handle: string,
+): void {
+  reportOnClose(signal, { kind: 'connectionLost', clientId, handle, isGone: true }, (request) => {
+    const deadlineAtMonotonicMs = clock.monotonicMs() + LIMITS.callMs;
+    const context = { deadlineAtMonotonicMs, signal: new AbortController().signal };
+    // Any other error is a bug, and ends the process.
+    void ask(nodeGateway, request, context).catch((error) => {
+      if (!(error instanceof BrokerError)) throw error;
+    });
   });
 }
 

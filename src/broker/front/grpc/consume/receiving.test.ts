@@ -32,6 +32,21 @@ describe('a receive', () => {
     equal(elements[0]?.status?.code, CODE.ok);
   });
 
+  test('makes the node report once that its connection has closed', async (t) => {
+    const { connect, gateway, until } = await setUp(t);
+    const client = connect('c');
+    for (const messageId of ['m1', 'm2']) {
+      await send(client, aMessage({ messageId }));
+      equal((await receiveMessages(client)).length, 1);
+    }
+    const reports = () =>
+      gateway.requests('connectionLost').map(({ clientId, isGone }) => [clientId, isGone]);
+    deepEqual(reports(), []);
+    client.close();
+    await until(() => reports().length > 0, 'the closed connection was reported');
+    deepEqual(reports(), [['c', false]]);
+  });
+
   test('delivers what was sent, and nothing that was not (P-02)', async (t) => {
     const { connect } = await setUp(t);
     const client = connect('c');

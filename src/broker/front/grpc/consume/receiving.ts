@@ -25,6 +25,7 @@ import {
 } from '../../../common/broker-api.ts';
 import { AUTO_RENEW, CONSUME_LIMITS } from '../../../common/limits.ts';
 import { WithheldAnswer } from '../../access/while-authorized.ts';
+import { reportOnClose } from '../../poller-connections.ts';
 import { type PollBudget, pollBudget, remainingMs } from '../budgets.ts';
 import { type Caller, callerOf } from '../caller.ts';
 import { callKeyOf } from '../clients/held-deliveries.ts';
@@ -69,7 +70,11 @@ async function answerPoll(
     return;
   }
   // Before the end of the call, which drops its request.
-  if (call.request.autoRenew && messages.length > 0) hold(environment, call, messages);
+  const [first] = messages;
+  if (first !== undefined) {
+    if (call.request.autoRenew) hold(environment, call, messages);
+    else watchConnection(environment, callerOf(call), first.handle);
+  }
   for (const message of messages) call.write({ message: toWireMessage(message, topic, namespace) });
   call.write({ deliveryTimestamp: msToWireTime(environment.clock.wallMs()) });
   call.end();
@@ -214,6 +219,17 @@ function hold(
   const topic = storageName(call.request.messageQueue?.topic ?? null, namespace);
   const callKey = callKeyOf(call.getPeer(), call.id);
   held.hold({ group, topic, clientId, callKey, connection: connections.signalOf(peer) }, messages);
+}
+
+function watchConnection(
+  { background, connections }: Environment,
+  { clientId, peer }: Caller,
+  handle: string,
+): void {
+  const lost = { kind: 'connectionLost', clientId, handle, isGone: false } as const;
+  reportOnClose(connections.signalOf(peer), lost, (request) =>
+    background.submit(`connection ${request.handle}`, request),
+  );
 }
 
 /** Releases messages that the client will never get. That uses up none of their attempts. */

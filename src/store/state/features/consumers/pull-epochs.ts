@@ -45,7 +45,7 @@ export interface PullEpoch {
   readonly epoch: number;
   /** The part of the epoch that was raised for this consumer group and queue, and not for the whole topic. */
   readonly raisedCount: number;
-  /** Those who have entered it, by client id or by connection. */
+  /** The members that have entered the epoch, by client id or by connection. */
   readonly members: ReadonlySet<string>;
 }
 
