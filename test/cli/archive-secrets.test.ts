@@ -1,5 +1,5 @@
-/** What root does on the archiver's machine destroys no secret, and leaves no file that the archiver cannot read. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+/** What root does on a machine destroys no secret, and leaves no file that the archiver cannot read. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {
   chownSync,
@@ -15,11 +15,24 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { archiverInstallScript } from '../../src/cli/production/archiver-machine.ts';
-import { ARCHIVE_CONFIG_DIRECTORY } from '../../src/cli/production/units.ts';
+import { machineFiles } from '../../src/cli/production/machines.ts';
 import { NodeDisk } from '../../src/io/node/disk/node-disk.ts';
 import { directoryStore } from '../../src/io/object-store.ts';
 
-const SECRETS = ['access.key', 'archive.key', 'archive-signing.key', 's3.env'];
+const SERVER = {
+  name: 'ns',
+  host: 'h',
+  broker: null,
+  nameServer: { name: 'ns', address: 'h:9876' },
+};
+const INSTALLATIONS = [
+  [
+    'an archiver',
+    archiverInstallScript('h', 's3://records'),
+    ['access.key', 'archive.key', 'archive-signing.key', 's3.env'],
+  ],
+  ['a server', machineFiles(SERVER)['install.sh'] ?? '', ['access.key', 'n1.pem', 'ns.pem']],
+] as const;
 const USER_ID = 4321;
 
 function aFolder(t: TestContext): string {
@@ -28,24 +41,27 @@ function aFolder(t: TestContext): string {
   return folder;
 }
 
-test('the install script refuses before it would replace a different secret', async (t) => {
-  const folder = aFolder(t);
-  const etc = join(folder, 'etc');
-  mkdirSync(etc);
-  const script = archiverInstallScript('h', 's3://records').replace(ARCHIVE_CONFIG_DIRECTORY, etc);
-  // What follows the guards would change this machine.
-  const guards = script.slice(0, script.indexOf('\nid mq-raft')).replace('-v mq-raft', '-v sh');
-  writeFileSync(join(folder, 'install.sh'), guards);
-  const runWith = (changed: string) => {
-    for (const name of SECRETS) {
-      writeFileSync(join(folder, name), 'old');
-      writeFileSync(join(etc, name), name === changed ? 'new' : 'old');
-    }
-    return spawnSync('sh', [join(folder, 'install.sh')], { encoding: 'utf8' });
-  };
-  for (const name of SECRETS) match(runWith(name).stderr, /^install\.sh: /, name);
-  equal(runWith('').status, 0);
-});
+for (const [whose, script, secrets] of INSTALLATIONS) {
+  test(`the install script of ${whose} refuses before it would replace a different secret`, (t) => {
+    const folder = aFolder(t);
+    const etc = join(folder, 'etc');
+    mkdirSync(etc);
+    // What follows the guards would change this machine.
+    const [guards = '', rest] = script.split('\nid mq-raft');
+    ok(rest !== undefined);
+    const local = guards.replace(/^etc=.*/m, `etc=${etc}`).replace(/-v mq-raft\S*/, '-v sh');
+    writeFileSync(join(folder, 'install.sh'), local);
+    const run = () => spawnSync('sh', [join(folder, 'install.sh')], { encoding: 'utf8' });
+    const runWith = (changed: string) => {
+      for (const name of secrets) writeFileSync(join(etc, name), name === changed ? 'new' : 'old');
+      return run();
+    };
+    for (const name of secrets) writeFileSync(join(folder, name), 'old');
+    equal(run().status, 0);
+    for (const name of secrets) match(runWith(name).stderr, /^install\.sh: /, name);
+    equal(runWith('').status, 0);
+  });
+}
 
 test('what root writes into an archive goes to its owner', {
   skip: process.geteuid?.() !== 0 && 'needs root',

@@ -116,6 +116,10 @@ command -v ${units[0]} >/dev/null || refuse 'mq-raft is not installed for all us
 ${guards.join('\n')}
 [ ! -e $etc/access.key ] || cmp -s access.key $etc/access.key ||
   refuse "$etc/access.key is the key of another cluster. If that is no longer needed, move it away."
+for pem in *.pem; do
+  [ ! -e "$etc/$pem" ] || cmp -s "$pem" "$etc/$pem" ||
+    refuse "$etc/$pem differs, and may have been renewed. Copy the current certificate to both places."
+done
 
 id mq-raft >/dev/null 2>&1 || useradd --system --user-group mq-raft
 ${broker === null ? '' : dataLines(broker)}install -d $etc
