@@ -10,6 +10,8 @@ export interface GroupState {
   readonly isSet: boolean;
   /** Messages that the group has finished here and gets again at RocketMQ, because they lie after an unfinished one. */
   readonly repeatedCount: number;
+  /** Topics with copies for this group alone, which it has not finished and would not get at RocketMQ. */
+  readonly unfinishedTopics: readonly string[];
 }
 
 export const WAITING_KINDS = ['delayed', 'transaction', 'retry', 'notExported'] as const;
@@ -40,13 +42,19 @@ export interface ExportState {
 
 /**
  * here, there, both: where the group has consumers. unknown: a node that may have some is silent. following: the group
- * has stopped, and its offsets are being set. ready: it may start at RocketMQ.
+ * has stopped, and its offsets are being set. partial: it would miss messages at RocketMQ. ready: it may start there.
  */
-export type GroupPhase = 'here' | 'there' | 'both' | 'unknown' | 'following' | 'ready';
+export type GroupPhase = 'here' | 'there' | 'both' | 'unknown' | 'following' | 'partial' | 'ready';
 
-export function phaseOf({ hereCount, thereCount, isSet }: GroupState): GroupPhase {
+export function phaseOf({
+  hereCount,
+  thereCount,
+  isSet,
+  unfinishedTopics,
+}: GroupState): GroupPhase {
   if (hereCount === null) return 'unknown';
   if (hereCount > 0) return thereCount > 0 ? 'both' : 'here';
+  if (unfinishedTopics.length > 0) return 'partial';
   if (thereCount > 0) return 'there';
   return isSet ? 'ready' : 'following';
 }
@@ -61,6 +69,7 @@ export function phaseText(state: GroupState): string {
     both: `${here}, and some at RocketMQ: it gets messages twice`,
     unknown: 'unknown: a node that may have consumers of it does not answer',
     following: 'has stopped here; wait until its offsets are set',
+    partial: `must first consume ${state.unfinishedTopics.join(', ')} here: messages for this group alone are not exported`,
     ready: `may start at RocketMQ${repeatedCount > 0 ? again : ''}`,
   };
   return texts[phaseOf(state)];
@@ -87,6 +96,8 @@ export function nextStep({ groups, waiting, ...counts }: ExportState): string {
   if (unset !== '') return `wait for ${unset}`;
   const ready = inPhase('ready');
   const starts = ready === '' ? '' : `start the consumers of ${ready} at RocketMQ; `;
+  const partial = inPhase('partial');
+  if (partial !== '') return `${starts}run the consumers of ${partial} here until they have no lag`;
   if (counts.behindCount > 0 || counts.arrivedCount > 0)
     return `${starts}move the producers to RocketMQ, one by one`;
   if (waiting.some(({ kind }) => kind !== 'notExported'))

@@ -36,6 +36,7 @@ const DROPPED = [
   MESSAGE_PROPERTY.liteTopic,
   MESSAGE_PROPERTY.liteOrderKey,
   MESSAGE_PROPERTY.sender,
+  MESSAGE_PROPERTY.addressee,
   MESSAGE_PROPERTY.death,
   MESSAGE_PROPERTY.descent,
 ];

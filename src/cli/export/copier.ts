@@ -20,6 +20,7 @@ import { delay } from '../../io/pause.ts';
 import { decodeMessageRecords, type StoredMessage } from '../../protocol/message/message-record.ts';
 import { RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import { plural } from '../output/text.ts';
+import { keptFor } from './addressed.ts';
 import { type Batch, batchesOf } from './batches.ts';
 import { keyOf, offsetIn, originNoteOf, originOf } from './origin.ts';
 import { destinationOf, type QueueProgress, queueRow, type Unconfirmed } from './progress.ts';
@@ -126,11 +127,14 @@ export class Copier {
     );
     if (imported !== undefined) return { ...progress, next: evenEndOf(imported) };
     const page = await here.read(part, progress.next, end);
-    let { thereNext, repeatedCount } = progress;
+    let { addressed, thereNext, repeatedCount } = progress;
     const owed: StoredMessage[] = [];
     for (const message of page.messages) {
       const thereOffset = arrived.get(message.queueOffset);
-      if (thereOffset === undefined) {
+      if (keptFor(message) !== null) {
+        const { from = message.queueOffset, to = 0 } = addressed ?? {};
+        addressed = { from, to: Math.max(to, message.queueOffset + 1) };
+      } else if (thereOffset === undefined) {
         if (importedFrom(part, message) === null) owed.push(message);
       } else if (owed.length === 0 && thereOffset >= thereNext) thereNext = thereOffset + 1;
       else {
@@ -159,7 +163,7 @@ export class Copier {
       note(`${place}: ${lostCount} messages were removed here before they were exported`);
     }
     const counts = { repeatedCount, lostCount: progress.lostCount + lostCount };
-    return { ...progress, ...counts, next: page.next, thereNext };
+    return { ...progress, ...counts, ...(addressed && { addressed }), next: page.next, thereNext };
   }
 
   /** @returns the offset of the first message at RocketMQ @throws SourceError while it is neither confirmed nor shown */

@@ -20,6 +20,7 @@ import { Progress } from '../invocation/progress.ts';
 import { openStoredQueues } from '../invocation/stored-queues.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
+import { AddressedCopies } from './addressed.ts';
 import { type ExportState, phaseOf } from './advice.ts';
 import { outlineOf, showState } from './export-output.ts';
 import { showPlan } from './export-plan.ts';
@@ -190,6 +191,12 @@ async function endExport(invocation: Invocation, { force, dryRun }: Flags): Prom
   if (behindCount > 0 && !force) {
     const what = `export: ${plural(behindCount, 'message')} here may not be at RocketMQ`;
     const todo = 'export them with --once, or give them up with --end --force';
+    throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
+  }
+  const owed = force ? [] : [...(await new AddressedCopies(here).unfinished(surveys)).keys()];
+  if (owed.length > 0) {
+    const what = `export: messages that are only for ${owed.join(', ')} are not at RocketMQ`;
+    const todo = 'consume them here, or give them up with --end --force';
     throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
   }
   if (dryRun) return printDryRun(invocation, isRunning ? 'end the export' : null);

@@ -5,6 +5,7 @@ import { ConsumerCensus } from '../../client/rocketmq/consumers.ts';
 import { type GroupSurvey, partsByTopic, type QueuePart } from '../../client/stored-queues.ts';
 import type { ExportRow } from '../../protocol/requests/exports.ts';
 import { isSystemGroup, type PlannedQueue } from '../import/plan.ts';
+import { AddressedCopies } from './addressed.ts';
 import type { GroupState } from './advice.ts';
 import { createGroups, groupsHere, surveyThere, type ThereSurvey } from './destinations.ts';
 import { isRewound, Offsets, type Reader } from './offsets.ts';
@@ -27,11 +28,13 @@ type Standings = ReadonlyMap<string, Standing>;
 export class GroupMover {
   readonly #world: World;
   readonly #offsets: Offsets;
+  readonly #addressed: AddressedCopies;
   readonly #census: ConsumerCensus;
 
   constructor(world: World) {
     this.#world = world;
     this.#offsets = new Offsets(world);
+    this.#addressed = new AddressedCopies(world.here);
     this.#census = new ConsumerCensus(world.there, world.clock);
   }
 
@@ -57,7 +60,11 @@ export class GroupMover {
     const untilMs = clock.monotonicMs() + workMs;
     await mapBounded(queues, QUEUES_AT_ONCE_MAX, (each) => this.#advance(each, standings, untilMs));
     for (const part of parts) settle(part, standings);
-    return { groups: [...standings.values()].map(stateOf), surveys, there };
+    const unfinished = await this.#addressed.unfinished(surveys);
+    const groups = [...standings].map(([group, each]) =>
+      stateOf(each, [...(unfinished.get(group) ?? [])]),
+    );
+    return { groups, surveys, there };
   }
 
   async #standings(): Promise<Standings> {
@@ -184,7 +191,10 @@ function settle(part: QueuePart, standings: Standings): void {
 }
 
 /** An unfinished message that comes again is not a repeat. Any passed message may be unfinished, and does not come again. */
-function stateOf({ givenCount, openCount, passedCount, ...state }: Standing): GroupState {
+function stateOf(
+  { givenCount, openCount, passedCount, ...state }: Standing,
+  unfinishedTopics: readonly string[],
+): GroupState {
   const dueCount = Math.max(0, openCount - Math.max(0, passedCount));
-  return { ...state, repeatedCount: Math.max(0, givenCount - dueCount) };
+  return { ...state, unfinishedTopics, repeatedCount: Math.max(0, givenCount - dueCount) };
 }
