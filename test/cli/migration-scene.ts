@@ -17,6 +17,7 @@ import { type Fate, type WritableBroker, WritableRocketMq } from './writable-roc
 
 export const THERE = 'namesrv:9876';
 const STEP_MS = 250;
+const IDLE_ROUNDS_MAX = 8;
 const RUN_MS_MAX = 120_000;
 
 export interface Faults {
@@ -65,10 +66,10 @@ export class MigrationScene {
   /** RocketMQ has the topic with two queues on each broker, and the group at their beginning. */
   static async open(
     t: TestContext,
-    { brokers = ['old-a'], brokerGroups = ['broker-a'] } = {},
+    { brokers = ['old-a'], brokerGroups = ['broker-a'], settings = {} } = {},
   ): Promise<MigrationScene> {
     const scene = new MigrationScene(brokers);
-    for (const name of brokerGroups) await scene.groups.add(t, name);
+    for (const name of brokerGroups) await scene.groups.add(t, name, settings);
     for (const broker of scene.there.brokers.values()) {
       broker.addTopic(TOPIC, 2);
       broker.groups.set(GROUP, { retryMaxTimes: 500 });
@@ -111,6 +112,22 @@ export class MigrationScene {
       const offset = broker.offsets.get(`${topic}@${group}`)?.get(queueId) ?? messages.length;
       return messages.slice(offset).map(idOf);
     });
+  }
+
+  /** Receives and acknowledges in every broker group until nothing comes. @returns the ids */
+  async consumeAll(group = GROUP): Promise<readonly string[]> {
+    const ids: string[] = [];
+    for (let idleCount = 0; idleCount < IDLE_ROUNDS_MAX; idleCount++) {
+      for (const at of this.groups.all) {
+        for (const { handle, messageId } of await at.receive({ group })) {
+          await at.call({ kind: 'ack', group, topic: TOPIC, handles: [handle] });
+          ids.push(messageId);
+          idleCount = 0;
+        }
+      }
+      await this.clock.advanceSettling(STEP_MS);
+    }
+    return ids;
   }
 
   /** Until the brokers have forgotten the consumers that polled. */

@@ -18,6 +18,8 @@ import {
   type ItemId,
   type WithIds,
 } from '../../protocol/requests/item-ids.ts';
+import { CliError } from '../invocation/cli-error.ts';
+import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import {
   keepsKeys,
   MAY_READ,
@@ -75,8 +77,11 @@ export class Destination {
     this.#options = options;
   }
 
-  ask<R extends BrokerRequest>(request: R): Promise<AnswerTo<R>> {
-    const { brokerGroup, client, signal } = this.#options;
+  ask<R extends BrokerRequest>(
+    request: R,
+    brokerGroup = this.#options.brokerGroup,
+  ): Promise<AnswerTo<R>> {
+    const { client, signal } = this.#options;
     return client.askGroup(brokerGroup, request, { timeoutMs: TIMEOUT_MS, signal });
   }
 
@@ -164,11 +169,14 @@ export class Destination {
     const { topics: own } = await this.ask({ kind: 'topicList' });
     const here = new Map(own.map((each) => [each.topic, each]));
     const listed = await this.#idsOf(topics.flatMap(({ topic }) => (here.has(topic) ? topic : [])));
+    const elsewhere = await this.#topicsElsewhere();
     const shaped = await mapBounded(topics, REQUESTS_AT_ONCE_MAX, async (planned) => {
       const { topic } = planned;
       const { queueCount = 0, permission = 0 } = here.get(topic) ?? {};
       const known = queueCount === 0 ? null : await this.ask({ kind: 'importProgress', topic });
       const progress = known?.progress ?? [];
+      for (const [brokerGroup, others] of elsewhere)
+        if (others.has(topic)) await this.#requireNotImportedIn(brokerGroup, planned, progress);
       const placed = placeQueues(planned, progress);
       await this.#shape(placed, queueCount, permission, progress.length === 0);
       const keyedCount = known?.orderedCount ?? Math.max(queueCount, placed.queueCount);
@@ -202,14 +210,40 @@ export class Destination {
     return found;
   }
 
+  /** The topics of each other broker group, by name. */
+  #topicsElsewhere() {
+    return mapBounded(this.#options.otherGroups, REQUESTS_AT_ONCE_MAX, async (brokerGroup) => {
+      const { topics } = await this.ask({ kind: 'topicList' }, brokerGroup);
+      return [brokerGroup, new Map(topics.map((each) => [each.topic, each]))] as const;
+    });
+  }
+
+  /** Progress does not move with a topic, so a second broker group would begin again. @throws CliError */
+  async #requireNotImportedIn(
+    brokerGroup: string,
+    { topic, queues }: PlannedTopic,
+    own: readonly ImportProgress[],
+  ): Promise<void> {
+    const hasCopies = (rows: readonly ImportProgress[]) =>
+      queues
+        .flatMap((queue) => progressOf(rows, queue) ?? [])
+        .some(({ first, next }) => next > first);
+    // Retries and dead letters come with each topic of their consumer group, in whichever broker group.
+    if (topic.startsWith('%') || hasCopies(own)) return;
+    const { progress } = await this.ask({ kind: 'importProgress', topic }, brokerGroup);
+    if (!hasCopies(progress)) return;
+    throw new CliError({
+      exit: CLI_EXIT.refused,
+      what: `import: ${topic} was imported into ${brokerGroup}`,
+      why: 'another broker group would store its messages again',
+      todo: `use --group ${brokerGroup}, or add --without-topic ${topic}`,
+    });
+  }
+
   /** The topics for which producers also see queues in other broker groups. */
   async #openElsewhere(): Promise<ReadonlySet<string>> {
-    const { client, otherGroups, signal } = this.#options;
-    const lists = await mapBounded(otherGroups, REQUESTS_AT_ONCE_MAX, (brokerGroup) =>
-      client.askGroup(brokerGroup, { kind: 'topicList' }, { timeoutMs: TIMEOUT_MS, signal }),
-    );
-    const open = lists
-      .flatMap(({ topics }) => topics)
+    const open = (await this.#topicsElsewhere())
+      .flatMap(([, topics]) => [...topics.values()])
       .filter((each) => !each.isClosed && !each.isFixed);
     return new Set(open.map(({ topic }) => topic));
   }
