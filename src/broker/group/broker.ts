@@ -39,6 +39,7 @@ import { Holding } from './holds/holding.ts';
 import { inboundHandlers } from './holds/inbound.ts';
 import { holdHandlers } from './holds/recall-message.ts';
 import { importHandlers } from './imports/handlers.ts';
+import { storeAsOriginal } from './imports/imported-retry.ts';
 import { freshAnswer } from './leader/fresh-answer.ts';
 import { frontHandlers } from './leader/front-handlers.ts';
 import { type AnyHandler, decided, type Handlers, type ServeContext } from './leader/handlers.ts';
@@ -148,7 +149,10 @@ export class Broker {
     this.bodies = context.bodies;
     this.#holding = new Holding(context);
     const lite = new LiteTopics(context);
-    const pulling = new Pulling(context, this.meters);
+    const putBack = new PutBack(context, lite);
+    const pulling = new Pulling(context, this.meters, (retry, note) =>
+      storeAsOriginal(context, putBack, retry, note),
+    );
     this.#pulling = pulling;
     this.freshness = freshnessOf(context, catalogue, options);
     this.#followerReads = new FollowerReads(context, pulling, this.freshness);
@@ -166,7 +170,6 @@ export class Broker {
     this.#tasks = [...own, retries, this.archive, ...ofCatalogue];
 
     const sending = { ...context, lite, meters: this.meters };
-    const putBack = new PutBack(context, lite);
     const deadLetters = new DeadLetters(context, putBack, turns);
     const handlers = withQuotas(sending, {
       ...produceHandlers(context, new SendMessage(sending)),

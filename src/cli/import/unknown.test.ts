@@ -140,14 +140,6 @@ test('the proof finds retries that an earlier version gave to another group', as
   match((await scene.ends(8, ...VERIFY)).flat, /pay_order %RETRY%pay_order gets 3 messages of/);
 });
 
-test('the proof finds retries that cannot be delivered, because their originals are too old for the import', async (t) => {
-  const scene = await twoGroups(t);
-  const originals = scene.old.queues.get('order_events/0') ?? [];
-  for (const at of [0, 1]) originals[at] = { ...originals[at]!, storeTimestampMs: 1 }; // there are three
-  await scene.imported();
-  match((await scene.ends(8, ...VERIFY)).flat, /pay order_events skips 2 messages/);
-});
-
 test('the proof names what a group has yet to consume in a topic that the import passes over', async (t) => {
   const scene = await MigrationScene.open(t);
   for (const topic of ['BenchmarkTest', '%RETRY%other']) scene.old.addTopic(topic, 1);

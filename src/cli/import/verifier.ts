@@ -12,6 +12,7 @@ import {
 } from '../../client/stored-queues.ts';
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { waitingTexts } from './advice.ts';
 import {
   type ImportPlan,
@@ -256,6 +257,7 @@ export class Verifier {
 
   async #read(comparisons: ReadonlyMap<string, QueueComparison>, part: QueuePart): Promise<void> {
     const { min, next } = part.queue;
+    const needsOriginals = (part.at.featureLevel ?? 0) < LEVEL_OF.purgeUndo;
     for (let at = min; at < next; ) {
       const page = await this.#options.here.read(part, at, next);
       for (const message of page.messages) {
@@ -265,7 +267,8 @@ export class Verifier {
         const key = keyOf(part.topic.topic, { source: from.source, queueId: from.sourceQueueId });
         const comparison = comparisons.get(key);
         await comparison?.take(part, message, from.sourceOffset);
-        if (comparison?.isOwedToPop(from.sourceOffset)) this.#originals.seek(message);
+        if (needsOriginals && comparison?.isOwedToPop(from.sourceOffset))
+          this.#originals.seek(message);
       }
       this.readCount += page.messages.length;
       at = page.next;

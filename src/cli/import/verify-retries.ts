@@ -14,7 +14,7 @@ export interface RetryCount {
   readonly count: number;
 }
 
-/** A POP consumer gets the original of a retry again. If that was not imported, the retry becomes a dead letter. */
+/** A POP consumer gets the original of a retry again. Below feature level 5, a retry without one becomes a dead letter. */
 export class Originals {
   unsoughtCount = 0;
   #count = 0;

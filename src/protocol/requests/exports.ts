@@ -2,7 +2,7 @@
 import { LEVEL_OF } from '../level-of.ts';
 import { isLiteHome } from '../reserved-topics.ts';
 import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
-import { body, listOf, orNull } from './call-fields.ts';
+import { body, listOf, optional, orNull } from './call-fields.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 import { importedQueue } from './imports.ts';
 
@@ -106,6 +106,8 @@ export const exportSurvey = defineRequest('exportSurvey', 2011, {
     run: field(5, orNull(message(run))),
     topics: field(6, list(topic)),
     hasMore: field(7, flag),
+    /** Absent before version 0.5.0. */
+    featureLevel: field(8, optional(u32)),
   }),
   routeBy: 'namedGroup',
 });

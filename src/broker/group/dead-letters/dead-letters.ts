@@ -13,16 +13,10 @@ import { assert } from '../../../base/assert.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import { type DeathInGroup, parseDeath } from '../../../protocol/death.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import {
-  encodeMessageRecord,
-  messageIdOf,
-  type StoredMessage,
-} from '../../../protocol/message/message-record.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import { contentsOf, isOrderedType, storedMessageOf } from '../../../protocol/message-contents.ts';
 import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
-import { loneMarkOf } from '../../../store/state/features/dead-letters/commands.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import type {
@@ -61,9 +55,8 @@ import {
   type OriginalPlace,
   originalOf,
 } from '../pull/retry-copy.ts';
-import { passOn, requireTopic } from '../put-back/handlers.ts';
 import { checkOldMessage, type PutBack } from '../put-back/put-back.ts';
-import { StoringGroups } from '../put-back/storing-group.ts';
+import { storeCopy } from '../put-back/store-copy.ts';
 
 /** Dead letters are stored in the first queue of their topic. */
 const QUEUE_ID = 0;
@@ -175,7 +168,7 @@ export class DeadLetters {
     note: ReplayNote,
   ): Promise<void> {
     const context = this.#context;
-    const { counters, gate, groupId, proposer, state } = context;
+    const { gate, groupId } = context;
     checkPlainTopic(topic);
     const origin = originTopicOf(letter.message);
     const into = { topic, isOwnTopic: (topicOfLiteHome(origin) ?? origin) === topic };
@@ -185,19 +178,7 @@ export class DeadLetters {
     const message = copyOf(letter, into, sender);
     checkOldMessage(message);
     gate.requireRoom();
-    const mayPass = state.featureLevel >= LEVEL_OF.putBack;
-    const storing = await new StoringGroups(context).of(message, false);
-    if (storing !== groupId && (mayPass || state.listedGroup(groupId)?.heir)) {
-      const how = { mayBeStored: false, passedBy: [], isDryRun: false };
-      const records = [encodeMessageRecord(message)];
-      await passOn(context, storing, { kind: 'putBack', ...into, ...how, records });
-      await proposer.proposeCommand(term, loneMarkOf(state, note));
-      return;
-    }
-    await requireTopic(context, into);
-    const notes = [commandRecord({ kind: 'deadLetterCopied', ...note })];
-    await (await this.#putBack.begin({ term, message, notes, keepsOrder: false })).stored;
-    counters.sent++;
+    await storeCopy(context, this.#putBack, { term, message, into, note });
   }
 
   async #redeliver(

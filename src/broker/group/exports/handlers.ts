@@ -33,6 +33,7 @@ export function exportHandlers(
       history: replica.status().clusterId,
       incarnation: state.forks.incarnation,
       beganAtMs: state.rows(exportProgress).get(BEGINNING)?.next ?? null,
+      featureLevel: state.featureLevel,
       run: latestRunOf(state),
       ...(withoutTopics
         ? { topics: [], hasMore: false }

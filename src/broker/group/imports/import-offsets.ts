@@ -6,6 +6,7 @@
  */
 
 import { QueueOffset } from '../../../base/units.ts';
+import { addresseeOf } from '../../../protocol/message/addressee.ts';
 import { type SourcePlace, sourcePlaceOf } from '../../../protocol/message/migration-marks.ts';
 import type { WithIds } from '../../../protocol/requests/item-ids.ts';
 import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../common/broker-api.ts';
@@ -99,7 +100,7 @@ async function move(
 /** Reads the marks of the messages from `from` on, until one was not consumed at RocketMQ. */
 async function walk(
   { state, replica }: GroupContext,
-  { topic, queueId }: GroupQueue,
+  { group, topic, queueId }: GroupQueue,
   sources: readonly Source[],
   from: number,
   budget: { sizeBytes: number },
@@ -124,8 +125,10 @@ async function walk(
     for (const message of await readMessages(replica.log, units)) {
       const place = message && sourcePlaceOf(message);
       const source = (place && byKey.get(keyOf(place))) ?? null;
-      if (place === null || source === null || place.sourceOffset >= source.sourceOffset)
-        return { at, source, isCutShort: false };
+      const isConsumed =
+        place !== null && source !== null && place.sourceOffset < source.sourceOffset;
+      const isForAnother = message !== null && (addresseeOf(message) ?? group) !== group;
+      if (!isConsumed && !isForAnother) return { at, source, isCutShort: false };
       at++;
     }
   }

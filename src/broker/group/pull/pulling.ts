@@ -29,7 +29,7 @@ import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
-import { RetryHandOver } from './retry-hand-over.ts';
+import { RetryHandOver, type StoreAsOriginal } from './retry-hand-over.ts';
 import { rewindPassedSpans, rewindPassingBroadcaster } from './reused-offsets.ts';
 import { SendBack } from './send-back.ts';
 import { expectMembers, putAtSpans } from './span-offsets.ts';
@@ -62,13 +62,13 @@ export class Pulling {
   readonly #starts: ClusterStarts;
   readonly #handOver: RetryHandOver;
 
-  constructor(context: GroupContext, meters: Meters) {
+  constructor(context: GroupContext, meters: Meters, storeAsOriginal: StoreAsOriginal) {
     this.#context = context;
     this.turns = new PullTurns(context, (group, topic) => {
       context.wake(group, topic);
       this.#handOver.begin(group);
     });
-    this.#handOver = new RetryHandOver(context, this.turns);
+    this.#handOver = new RetryHandOver(context, this.turns, storeAsOriginal);
     this.retries = new UnreadRetries(context, this.turns, this.#handOver);
     this.sendingBack = new SendBack(context);
     this.offsets = new GroupOffsets(context);

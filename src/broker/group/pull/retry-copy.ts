@@ -4,12 +4,14 @@
  */
 
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import { addresseeOf } from '../../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {
   isHeld,
   messageIdOf,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
+import { sourcePlaceOf } from '../../../protocol/message/migration-marks.ts';
 import { RESERVED_PROPERTIES } from '../../../protocol/message-contents.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { Replica } from '../../../replica/replica.ts';
@@ -127,7 +129,11 @@ export async function originalOf(
   copy: StoredMessage,
 ): Promise<StoredMessage | null> {
   const all = await originalsOf(sources, topic, copy);
-  const found = all.filter((each) => !isLeftBehind(sources, each));
+  // Copies for different groups share their id. An imported retry comes from none of them.
+  const addressees = sourcePlaceOf(copy) === null ? [null, group] : [null];
+  const found = all.filter(
+    (each) => addressees.includes(addresseeOf(each)) && !isLeftBehind(sources, each),
+  );
   return found.find((each) => isFinished(sources, group, each)) ?? found[0] ?? null;
 }
 

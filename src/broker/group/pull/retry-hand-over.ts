@@ -60,6 +60,9 @@ interface Note {
   readonly runId: string;
 }
 
+/** Settles a copy that has no original (imports/imported-retry.ts). @returns false if it must become a dead letter */
+export type StoreAsOriginal = (copy: Copy, note: Note) => Promise<boolean>;
+
 const REDELIVERIES = { ok: 'redelivered', held: 'merged', gone: 'absent' } as const;
 
 /** The run id in the marks of handed-over copies. */
@@ -70,13 +73,15 @@ const NAME_SIZE_BYTES_MAX = 255;
 export class RetryHandOver {
   readonly #context: GroupContext;
   readonly #turns: PullTurns;
+  readonly #storeAsOriginal: StoreAsOriginal;
   readonly #running = new Set<string>();
   /** For each consumer group, the topics whose retries no member will read (unread-retries.ts). */
   readonly #givenUp = new Map<string, ReadonlySet<string>>();
 
-  constructor(context: GroupContext, turns: PullTurns) {
+  constructor(context: GroupContext, turns: PullTurns, storeAsOriginal: StoreAsOriginal) {
     this.#context = context;
     this.#turns = turns;
+    this.#storeAsOriginal = storeAsOriginal;
   }
 
   /** Called when a member polls, or the retry topic has a new message. */
@@ -226,6 +231,7 @@ export class RetryHandOver {
       if (outcome === 'redelivered')
         await proposer.proposeCommand(proposer.requireTerm(), loneMarkOf(state, note));
       if (outcome !== 'absent') return outcome === 'redelivered';
+      if (await this.#storeAsOriginal(copy, note)) return true;
     }
     await this.#moveToDeadLetters(copy, commandRecord(mark), isGivenUp ? 'unwanted' : 'failed');
     return true;

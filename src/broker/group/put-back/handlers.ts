@@ -29,11 +29,11 @@ import { readMessageAt } from '../messages/message-reader.ts';
 import { isPurged } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
-import { checkWritable } from '../produce/send-message.ts';
 import { otherBrokerGroups } from '../pull/retry-hand-over.ts';
 import { keptAmong } from './kept.ts';
 import { mendLosses } from './mend-losses.ts';
 import { checkOldMessage, type PutBack, sendingGroupOf, sentContentsOf } from './put-back.ts';
+import { passOn, requireTopic } from './store-copy.ts';
 import { StoringGroups } from './storing-group.ts';
 
 export function putBackHandlers(
@@ -81,26 +81,6 @@ export function putBackHandlers(
       return answer;
     }),
   };
-}
-
-/** @throws BrokerError */
-export async function passOn(
-  { brokerGroups, groupId }: GroupContext,
-  brokerGroup: string,
-  request: PutBackRequest,
-): Promise<void> {
-  const passedBy = [...request.passedBy, groupId];
-  if (passedBy.includes(brokerGroup)) throw new BrokerError('busy', 'The topic is changing.');
-  await brokerGroups().ask(brokerGroup, { ...request, passedBy }, LIMITS.passMs);
-}
-
-/** Creates the topic as a send would. A read-only topic takes back only its own messages. @throws BrokerError */
-export async function requireTopic(
-  { metadata }: GroupContext,
-  { isOwnTopic, topic }: Pick<PutBackRequest, 'isOwnTopic' | 'topic'>,
-): Promise<void> {
-  const config = await metadata.topicForSend(topic);
-  if (!isOwnTopic) checkWritable(config);
 }
 
 async function storeAll(
