@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { parse } from 'yaml';
 import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
 import { tlsProblems } from '../src/config/common-settings.ts';
 import { NAMESRV_SETTINGS } from '../src/config/namesrv-settings.ts';
@@ -167,4 +168,16 @@ test('values that are misspelt or would open the cluster unnoticed are refused',
     notEqual(status, 0);
     match(stderr, told);
   }
+});
+
+test('the archiver can have a service account, and a volume for its directory', { skip }, () => {
+  const volume = { persistentVolumeClaim: { claimName: 'records' } };
+  const archive = { url: '/archive/mq', serviceAccountName: 'archiver' };
+  match(template({ archive }).stderr, /needs archive\.volume/);
+  const { stdout } = template({ archive: { ...archive, volume } }, '-s', 'templates/archive.yaml');
+  const { containers, serviceAccountName, volumes } = parse(stdout).spec.template.spec;
+  deepEqual(
+    [serviceAccountName, volumes.at(-1), containers[0].volumeMounts.at(-1)],
+    ['archiver', { name: 'volume', ...volume }, { name: 'volume', mountPath: '/archive' }],
+  );
 });

@@ -121,6 +121,12 @@ test(
       deepEqual(tunnels, []);
       match(await verify(proxied), /intact/);
       deepEqual(new Set(tunnels), new Set([`127.0.0.1:${port}`]));
+      // MinIO's certificate lacks this name, but the proxy sees it.
+      await verify(
+        `${proxied} AWS_ENDPOINT_URL=https://localhost:${port} AWS_S3_ADDRESSING_STYLE=virtual`,
+        1,
+      );
+      equal(tunnels.at(-1), `records.localhost:${port}`);
 
       // MinIO issues no credentials without an identity provider, so this stands in for the token service.
       const asked: string[] = [];
