@@ -150,9 +150,7 @@ export class Broker {
     this.#holding = new Holding(context);
     const lite = new LiteTopics(context);
     const putBack = new PutBack(context, lite);
-    const pulling = new Pulling(context, this.meters, (retry, note) =>
-      storeAsOriginal(context, putBack, retry, note),
-    );
+    const pulling = new Pulling(context, this.meters, storeAsOriginal.bind(null, context, putBack));
     this.#pulling = pulling;
     this.freshness = freshnessOf(context, catalogue, options);
     this.#followerReads = new FollowerReads(context, pulling, this.freshness);
