@@ -73,10 +73,13 @@ function doubtAbout(send: Send): Excuse | null {
 }
 
 function boundsOfTopic({ all, sure }: Sends, counts: OfTopic): readonly Bounds[] {
+  // One try may rightly be stored twice, which duplicates.ts judges.
   const tries = (sends: readonly Send[]) =>
-    total(
-      sends,
-      (send) => send.asked.length + originalsOf(send).filter((copy) => copy.isLostWithGroup).length,
+    total(sends, (send) =>
+      Math.max(
+        countedCopiesOf(send).length,
+        send.asked.length + originalsOf(send).filter((copy) => copy.isLostWithGroup).length,
+      ),
     );
   const isKept = (send: Send) => originalsOf(send).some((copy) => !hasEvent(copy, 'siteLoss'));
   const isRolledBack = (send: Send) =>

@@ -322,6 +322,29 @@ test('a reset owes a consumed message only if its log still had it when it appli
   equal(verdictOf(['removal'], after), 'unaccounted');
 });
 
+test('of two consumed copies, a reset owes only those that it has brought back', () => {
+  const verdictOf = (rewoundCount: number) => {
+    const story = new Story([EXPIRY], true);
+    const send = story.begin();
+    const copies = [story.store(send, 0), story.store(send, 0, 'broker-b')];
+    for (const copy of copies) story.consume(send, copy);
+    const to = copies.slice(0, rewoundCount);
+    for (const copy of to) story.happen(copy, 'rewind', READER.group);
+    const when = { fromMs: 4_500, untilMs: story.ledger.nowMs() };
+    story.ledger.decisions.push({
+      kind: 'reset',
+      group: READER.group,
+      topic: TOPIC,
+      beforeMs: 0,
+      to,
+      ...when,
+    });
+    story.happen(copies[0]!, 'expiry');
+    return story.verdictOf((ledger) => judgeMessages(ledger, 0));
+  };
+  deepEqual([verdictOf(1), verdictOf(2)], [[], ['unaccounted']]);
+});
+
 test('the size limit may take a message that nobody has polled only if a reset has skipped it', () => {
   const verdictOf = (moves: readonly CopyEvent['kind'][], isLost = false) => {
     const story = new Story([SIZE_LIMIT]);

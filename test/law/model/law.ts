@@ -3,7 +3,15 @@
  * letter, or a named decision took it. Where the order of a send and a decision is not known, the broker may choose.
  */
 
-import { hasEvent, isAt, keptCopiesOf, lettersOf, movesOf, removalOf } from './copies.ts';
+import {
+  chosenFromMs,
+  hasEvent,
+  isAt,
+  keptCopiesOf,
+  lettersOf,
+  movesOf,
+  removalOf,
+} from './copies.ts';
 import type { LOSSES, NOT_OWED } from './excuses.ts';
 import type { Copy, Interval, Reader, Send } from './facts.ts';
 import { knownFromMs } from './known.ts';
@@ -66,7 +74,11 @@ function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Interval): Fat
   if (ledger.accountOf(reader, send).consumedMs.some((atMs) => atMs >= owed.fromMs))
     return 'consumed';
   if (isDeadSince(ledger, { reader, send }, owed.fromMs)) return 'dead';
-  const copies = withoutDead(withoutRemoved(owedCopiesOf(send), owed.fromMs), reader, send);
+  const copies = withoutFinished(
+    ledger,
+    { reader, send },
+    withoutRemoved(owedCopiesOf(send), owed.fromMs),
+  );
   const isRecalled = send.recall !== null && send.copies.some((copy) => hasEvent(copy, 'recall'));
   if (isRecalled && keptCopiesOf(send).length === 0) return 'recall';
   const missedMs = missedFromMs(ledger, reader, send, owed);
@@ -105,19 +117,27 @@ function withoutRemoved(copies: readonly Copy[], untilMs: number): readonly Copy
   return left.length > 0 ? left : copies;
 }
 
-/** A replay brings back only one of several copies. The others stay dead letters, unless a reset brings them back. */
-function withoutDead(copies: readonly Copy[], reader: Reader, send: Send): readonly Copy[] {
-  const isDead = (copy: Copy): boolean => {
-    const diedMs = lettersOf(send, reader).findLast(
-      (each) => isAt(each.source, copy) && !hasEvent(each, 'siteLoss'),
-    )?.storedMs;
-    const isLater = ({ atMs }: { readonly atMs: number }) => atMs > (diedMs ?? 0);
-    const isBack =
-      copy.handOuts.some((each) => each.group === reader.group && isLater(each)) ||
-      movesOf(copy, reader).some((each) => each.kind === 'rewind' && isLater(each));
-    return diedMs !== undefined && !isBack;
+/** A replay or a reset may bring back only one of several copies. The others stay consumed or dead. */
+function withoutFinished(
+  ledger: Ledger,
+  { reader, send }: Debt,
+  copies: readonly Copy[],
+): readonly Copy[] {
+  const { consumedMs, deliveries } = ledger.accountOf(reader, send);
+  const consumed = deliveries.filter(({ receivedMs }) => consumedMs.includes(receivedMs));
+  const letters = lettersOf(send, reader).filter((each) => !hasEvent(each, 'siteLoss'));
+  const isFinished = (copy: Copy): boolean => {
+    const endsMs = [
+      ...consumed.filter(({ place }) => isAt(place, copy)).map(chosenFromMs),
+      ...letters.filter(({ source }) => isAt(source, copy)).map(({ storedMs }) => storedMs),
+    ];
+    const returns = [
+      ...copy.handOuts.filter(({ group }) => group === reader.group),
+      ...movesOf(copy, reader).filter(({ kind }) => kind === 'rewind'),
+    ];
+    return endsMs.some((endMs) => returns.every(({ atMs }) => atMs <= endMs));
   };
-  return copies.every(isDead) ? copies : copies.filter((copy) => !isDead(copy));
+  return copies.every(isFinished) ? copies : copies.filter((copy) => !isFinished(copy));
 }
 
 /**
