@@ -1,5 +1,5 @@
 /** A few runs with every feature keep the law. The long tests beside this one reach every situation and find planted bugs. */
-import { deepEqual, notEqual } from 'node:assert/strict';
+import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { runScript } from './run.ts';
 import { Sample, SHORT } from './sample.ts';
@@ -19,6 +19,7 @@ test('a run is a function of its script, also after it was saved', async () => {
   const first = await runScript(script);
   const second = await runScript(JSON.parse(JSON.stringify(script)));
   deepEqual([second.digest, second.eventCount], [first.digest, first.eventCount]);
+  equal(second.logDigest, first.logDigest);
 });
 
 test('a feature acts at the same times, whichever others a run has', () => {

@@ -50,6 +50,8 @@ export interface RunResult {
   readonly marks: ReadonlyMap<string, number>;
   /** Equal for equal runs. */
   readonly digest: string;
+  /** Of the bytes in the logs. One that depends on chance seldom changes the story, but always this. */
+  readonly logDigest: string;
   readonly eventCount: number;
 }
 
@@ -85,7 +87,11 @@ export async function runScript(script: Script, options: PlayOptions = {}): Prom
   }
   for (const { fate } of entriesOf(ledger)) saw(`fate ${fate}`);
   const told = JSON.stringify([ledger.events, ledger.sends.map(({ story }) => story)]);
+  const logs = createHash('sha256');
+  for (const { payload } of cluster.everStarted.flatMap(({ options }) => options.log.applied))
+    logs.update(payload);
   return {
+    logDigest: logs.digest('hex'),
     script,
     ledger,
     marks,

@@ -130,6 +130,7 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   const traffic = new TrafficMeter(clock, options.counters);
   const access = options.access ?? openGate();
   const bodies = options.bodies ?? new ReadableBodies();
+  let repeatCount = 0;
   const environment = {
     ...options,
     nodeGateway: gateway,
@@ -138,6 +139,7 @@ export function openRemotingService(options: RemotingEndpointOptions) {
     members,
     traffic,
     nodeMark: nodeMarkOf(bootId),
+    nextRepeatNumber: () => repeatCount++,
   };
   const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
   options.replyTakers.add((reply) => {

@@ -41,6 +41,8 @@ export interface Environment {
   readonly bootId: string;
   /** The suffix of client ids, made from `bootId`. */
   readonly nodeMark: string;
+  /** With `bootId`, it names the producer from which a repeat appears to come. */
+  readonly nextRepeatNumber: () => number;
 }
 
 export type Handler = (request: Frame, peer: Peer, environment: Environment) => Promise<Answer>;

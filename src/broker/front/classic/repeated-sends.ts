@@ -77,15 +77,13 @@ export interface ClassicSend extends SendTimes {
   readonly isOvertaken: () => boolean;
 }
 
-let anewCount = 0;
-
 function knowsRepeats({ gateway }: Environment): boolean {
   return (gateway.local.featureLevel?.() ?? 0) >= LEVEL_OF.classicRepeats;
 }
 
 /** The suffix of a send's client id. A twin appears to come from another node, and a repeat from a producer of its own. */
 export function suffixOf(sight: Sight, environment: Environment): string {
-  const own = sight === 'repeat' ? ` ${environment.bootId} ${anewCount++}` : '';
+  const own = sight === 'repeat' ? ` ${environment.bootId} ${environment.nextRepeatNumber()}` : '';
   if (!knowsRepeats(environment)) return own;
   return sight === 'other' ? environment.nodeMark : `${own}${environment.nodeMark}2`;
 }
