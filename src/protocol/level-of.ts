@@ -66,6 +66,8 @@ export const LEVEL_OF = {
   releasedHolds: 5,
   /** A restore records which subscriptions the restored log has. */
   restoredReaders: 5,
+  /** A restore records which spans had ended before it. */
+  restoredSeals: 5,
   /** The log says which pull members have left their positions from before a reset. */
   pullFence: 5,
   /** A delivery that no application saw uses no attempt (broker/group/pop/suspects.ts). */

@@ -15,6 +15,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { rejoinWaitOf } from '../leader/rejoin-wait.ts';
+import { rewindBeforeAdoption } from '../pull/reused-offsets.ts';
 import { asAdopted } from '../rejoin/adopted.ts';
 import { shareSubscriptions } from '../spans/subscriptions.ts';
 
@@ -93,7 +94,11 @@ async function adopt(context: Context, request: QueueAdoptRequest): Promise<void
     const odd = handOvers.find((each) => !holds(queues[each.queueId]!, each)); // checked
     if (odd !== undefined) throw cannot('take over', topic, odd.queueId, odd.epoch);
   };
-  requireEach((queue, each) => isAdopted(queue, each) || mayAdopt(queue, each, groupId));
+  const isPossible = (queue: QueueLayout, each: HandOver) =>
+    isAdopted(queue, each) || mayAdopt(queue, each, groupId);
+  requireEach(isPossible);
+  await rewindBeforeAdoption(context, request);
+  requireEach(isPossible);
   await proposer.proposeCommand(proposer.requireTerm(), {
     kind: 'queueAdopt',
     topic,

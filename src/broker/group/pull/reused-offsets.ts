@@ -5,20 +5,27 @@
  * A consumer that the log does not know may be new, or may have begun in the lost part. Nothing in its pull tells which,
  * so all of them go back until the operator has confirmed that no old consumer is still to come.
  */
+import { hasSuffix } from '../../../base/cluster-name.ts';
+import { mapBounded } from '../../../base/map-bounded.ts';
 import { type LocalOffset, QueueOffset, type ShownOffset } from '../../../base/units.ts';
+import type { QueueAdoptRequest } from '../../../protocol/requests/placement.ts';
 import type { FormerQueuesRequest } from '../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   KEY_OF_LOG,
   KEY_OF_READERS,
   keyOfQueue,
+  keyOfSeal,
   restorePoints,
 } from '../../../store/state/features/consumers/restore-points.ts';
+import { histories, partsOf } from '../../../store/state/features/placement/histories.ts';
 import type { PullRequest } from '../../common/broker-api.ts';
+import { ORDER_GATE } from '../../common/limits.ts';
 import { TOOLS_GROUP } from '../../common/names.ts';
 import { checkClientId, owedFromMs, sinceMsOf } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import { firstStoredFrom, type GroupQueue } from '../messages/queues.ts';
+import { groupsConsuming } from '../metadata/group-topics.ts';
 import { hasOffset, type LocalPull } from './pull-scan.ts';
 
 /** Checks a clustering member. If its offset may be from the lost part, a reset is pending afterwards. */
@@ -40,7 +47,7 @@ export async function rewindUnknownGroup(
 
 /**
  * The queue may have moved on since the restore, so that an offset from the lost part is now in another broker group.
- * @returns whether a reset is pending in a span that the member would pass
+ * @returns whether the member has to go back, at least to the start of the span that has its offset
  */
 export async function rewindPassedSpans(
   context: GroupContext,
@@ -54,7 +61,43 @@ export async function rewindPassedSpans(
   const queue = { group, topic, queueId };
   const end = QueueOffset(Math.min(passed.localEnd, state.queueRange(topic, queueId).next));
   await rewindUnknownGroup(context, queue, end);
-  return !state.pulling.isPulled(queue) && (state.pulling.reset(queue) ?? end) < end;
+  return !state.pulling.isPulled(queue);
+}
+
+/**
+ * The next owner of a restored group's queue may give out the rest of the lost offsets. So before it adopts the queue, it
+ * sets a reset for each consumer group that it knows. A member that comes from the earlier span passes that unharmed.
+ */
+export async function rewindBeforeAdoption(
+  { proposer, state }: Pick<GroupContext, 'proposer' | 'state'>,
+  { handOvers, history = '', topic }: QueueAdoptRequest,
+): Promise<void> {
+  const isOfRestore = (each: string) => hasSuffix(partsOf(each).id);
+  const restored = [...state.rows(histories).rows()].flatMap(({ brokerGroup, clusterId }) =>
+    isOfRestore(clusterId) ? brokerGroup : [],
+  );
+  const reusing = handOvers.filter(({ epoch, queueId }) => {
+    const { own = [], spans = [] } = state.layout(topic)?.queues[queueId] ?? {};
+    if (own.some((span) => span.epoch >= epoch)) return false;
+    return isOfRestore(history) || spans.some(({ brokerGroup }) => restored.includes(brokerGroup));
+  });
+  if (reusing.length === 0) return;
+  await mapBounded(groupsConsuming(state, topic), ORDER_GATE.subscriptionsAtOnce, async (group) => {
+    const queues = reusing.flatMap(({ queueId }) => {
+      const queue = { group, topic, queueId };
+      if (!state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return [];
+      return { queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset };
+    });
+    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
+    if (queues.length > 0) await proposer.proposeCommand(proposer.requireTerm(), command);
+  });
+}
+
+/** The local offset from which a number that another broker group remembers may name a lost message; infinite without a restore. */
+export function firstAmbiguous({ replica, state }: GroupContext, queue: GroupQueue): number {
+  const isRestored =
+    hasSuffix(replica.status().clusterId) || state.rows(restorePoints).get(KEY_OF_LOG) !== null;
+  return isRestored ? firstReused(state, queue) : Number.POSITIVE_INFINITY;
 }
 
 /** @returns the offset to which a broadcasting member must go back; null if it may read at its own offset */
@@ -98,7 +141,11 @@ export async function rewindPassingBroadcaster(
   const { broadcaster, epoch, group, queueId, topic } = request;
   if (broadcaster === undefined || state.rows(restorePoints).get(KEY_OF_LOG) === null) return null;
   const span = state.layout(topic)?.queues[queueId]?.own.find((each) => each.epoch === epoch);
-  if (span === undefined || firstReused(state, request) >= span.localEnd) return null;
+  if (span === undefined || request.queueOffset < span.first) return null;
+  const seal = state.rows(restorePoints).get(keyOfSeal(state.topicNumber(topic), queueId));
+  // Reuse may have begun only in the next span, unless this one had ended before the restore.
+  const lastReusable = span.localEnd - (span.epoch > (seal?.offset ?? -1) ? 0 : 1);
+  if (firstReused(state, request) > lastReusable) return null;
   if (group !== TOOLS_GROUP) await metadata.groupForReceive(group);
   const queueOffset = QueueOffset(span.localFirst + request.queueOffset - span.first);
   const back = await rewindBroadcaster(context, { ...request, queueOffset }, broadcaster);

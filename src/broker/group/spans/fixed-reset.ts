@@ -23,6 +23,7 @@ import { requireCaller } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { requireSameItems } from '../metadata/item-ids.ts';
 import { applyReset, isNow, queuesToReset, type ResetServices } from '../pull/reset-offset.ts';
+import { firstAmbiguous } from '../pull/reused-offsets.ts';
 import { linksBefore, requireLayout, spanResetKey } from './span-states.ts';
 
 type Lane = Readonly<Record<'group' | 'topic' | 'topicId', string>>;
@@ -203,11 +204,15 @@ export async function resetSpans(
     const also = [{ kind: 'spanReset', group, topic, queues }] as const;
     await applyReset(context, services, request, () => {
       requireCaller(signal);
-      const resets = queues.map(({ queueId, resetTo }) => {
+      const resets = queues.map(({ isSkipping, queueId, resetTo }) => {
         const { min, next } = state.queueRange(topic, queueId);
         const local = state.shownQueue(topic, queueId).local(resetTo);
         const from = state.inFlightOf(group, topic, queueId).nextOffset;
-        return { queueId, from, to: QueueOffset(Math.max(min, Math.min(local, next))) };
+        // Only a repeated reset goes forward without saying so. It may be older than a restore, and than the messages here.
+        const toMax = isSkipping
+          ? next
+          : Math.max(from, firstAmbiguous(context, { group, topic, queueId }));
+        return { queueId, from, to: QueueOffset(Math.max(min, Math.min(local, next, toMax))) };
       });
       const skipping = resets.filter(({ from, to }, at) => queues[at]?.isSkipping || to > from);
       const ends = new Map(skipping.map(({ queueId, to }) => [queueId, to]));

@@ -15,6 +15,7 @@ import {
 } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
+import { OPEN, ownSpans } from '../placement/own-spans.ts';
 import { rewindPulls } from './pull-rewinds.ts';
 import { readers } from './readers.ts';
 
@@ -49,6 +50,11 @@ export function keyOfQueue(topicNumber: number, queueId: number) {
   return { topicNumber, group: '', clientId: '', queueId };
 }
 
+/** `offset` is the epoch of the last span that had ended before the restore. */
+export function keyOfSeal(topicNumber: number, queueId: number) {
+  return { ...keyOfQueue(topicNumber, queueId), clientId: 'seal' };
+}
+
 /** No topic has this number. */
 export const KEY_OF_LOG = keyOfQueue(0, 0);
 
@@ -75,8 +81,17 @@ export function noteRestore(tables: Tables, action: string): void {
     });
     rows.clear({ topicNumber });
     for (const point of points) rows.put(point);
+    noteSeals(tables, topicNumber);
     rewindPulls(tables, topicNumber);
   }
+}
+
+function noteSeals(tables: Tables, topicNumber: number): void {
+  if (tables.admin.featureLevel < LEVEL_OF.restoredSeals) return;
+  const rows = tables.of(restorePoints);
+  for (const { epoch, localEnd, queueId } of [...tables.of(ownSpans).rows({ topicNumber })])
+    if (localEnd !== OPEN)
+      rows.put({ ...keyOfSeal(topicNumber, queueId), offset: epoch, isBack: false });
 }
 
 function noteReaders(tables: Tables): void {

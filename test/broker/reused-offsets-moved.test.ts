@@ -1,0 +1,107 @@
+/** A fixed queue moves on after a restore, so another broker group gives out the lost offsets. No new message is skipped. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { recoveryNote } from '../../src/store/offline/disaster-recovery/membership-entries.ts';
+import { GROUP, ids, TOPIC } from './broker-fixture.ts';
+import { openClassicAt } from './classic-client.ts';
+import { ClassicMember, type MemberOptions } from './classic-member.ts';
+import { moveTo } from './move-scene.ts';
+import { aRestorableCluster, backUp } from './restore-scene.ts';
+
+const NEW = ['one', 'two', 'three'];
+
+/** The queue begins in `broker-a`. `broker-b` is backed up before it has heard of any consumer. */
+async function open(t: TestContext) {
+  const scene = await aRestorableCluster(t);
+  const { a, b, carryOut, create, rejoin, restore, run, send } = scene;
+  await create(1);
+  const backup = backUp(b);
+  const connect = await openClassicAt(t, a);
+  const join = async (member: ClassicMember) => {
+    member.client = await connect();
+    await member.heartbeat();
+    return member;
+  };
+  return {
+    ...scene,
+    join,
+    newMember: async (options?: MemberOptions) => join(new ClassicMember(await connect(), options)),
+    move: async (to: string) => equal(await carryOut(moveTo(to)), null),
+    store: async (...names: readonly string[]) => {
+      for (const messageId of names) await send(a, { messageId, messageGroup: 'key' });
+    },
+    restoreB: async (from = backup) => {
+      const restored = await restore(b, from);
+      await restored.replica.propose({ records: recoveryNote(0).payload, messageRecordAt: [] });
+      await run(6_000);
+      await rejoin(restored);
+      return restored;
+    },
+  };
+}
+
+for (const messageModel of ['CLUSTERING', 'BROADCASTING'] as const) {
+  for (const to of ['broker-a', 'broker-c']) {
+    test(`${messageModel}: the queue moves to ${to} before the restored group has stored anything`, async (t) => {
+      const { join, move, newMember, restoreB, store } = await open(t);
+      const member = await newMember({ messageModel });
+      await store('kept');
+      await member.consume();
+      await move('broker-b');
+      await store('lost', 'lost too');
+      await member.consume();
+      await restoreB();
+      await move(to);
+      await store(...NEW);
+      deepEqual(await (await join(member)).consume(), NEW);
+      deepEqual(await (await join(member)).consume(), []);
+    });
+  }
+}
+
+test('a broadcasting member does not go back to a span that had ended before the backup', async (t) => {
+  const { b, join, move, newMember, restoreB, store } = await open(t);
+  const member = await newMember({ messageModel: 'BROADCASTING' });
+  await move('broker-b');
+  await move('broker-c');
+  await store(...NEW);
+  deepEqual(await member.consume(), NEW);
+  await restoreB(backUp(b));
+  deepEqual(await (await join(member)).consume(), []);
+});
+
+test('a member that paused is fenced, although another one has gone back before the move', async (t) => {
+  const { b, move, newMember, restoreB, store } = await open(t);
+  const paused = await newMember();
+  await move('broker-b');
+  await paused.consume();
+  const backup = backUp(b);
+  await store('lost', 'lost too');
+  await paused.consume();
+  await restoreB(backup);
+  await (await newMember({ clientId: 'other' })).consume();
+  await move('broker-c');
+  await store(...NEW);
+  deepEqual(await paused.consume(), NEW);
+});
+
+test('a lost reset that another broker group repeats does not skip the new messages at its offsets', async (t) => {
+  const { a, ask, consume, move, restoreB, run, store } = await open(t);
+  await store('kept');
+  await consume(a);
+  await move('broker-b');
+  await store('lost', 'lost too');
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  await ask({ kind: 'resetOffset', ...queue, to: { kind: 'latest' }, dryRun: false });
+  const restored = await restoreB();
+  await store(...NEW);
+  await move('broker-a');
+  // Each poll makes its broker group ask the earlier owners.
+  await consume(a);
+  await run();
+  await consume(a);
+  await run();
+  const first = restored.receive({ waitMs: 1_000 });
+  await run();
+  deepEqual(ids(await first), ['one']);
+});
