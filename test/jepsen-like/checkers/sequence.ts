@@ -2,21 +2,22 @@
 import type { Evidence } from '../history/evidence.ts';
 import type { OperationOf } from '../history/operation.ts';
 import { RECEIVE_BATCH } from '../limits.ts';
-import { type Given, mayBeRepeat, type Poll } from './repeats.ts';
+import { type Given, type Poll, Repeats } from './repeats.ts';
 import { Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 export function checkSequence(evidence: Evidence): Verdict {
   const sightings = Sightings.of(evidence);
+  const repeats = new Repeats(evidence);
   const anomalies = [
     ...sendOrder(sightings),
     ...producerOrder(sightings),
-    ...pollOrder(evidence, sightings),
+    ...pollOrder(evidence, sightings, repeats),
     ...afterAck(sightings),
   ];
   const { sends, receives, acks } = sightings;
   const counts = { sends: sends.length, receives: receives.length, acks: acks.length };
-  return verdictOf('sequence', anomalies, counts);
+  return verdictOf('sequence', anomalies, { ...counts, ...repeats.counts });
 }
 
 /** Of what one producer sends one after the other, the later is behind the earlier in each queue. */
@@ -77,7 +78,11 @@ function producerOrder({ placesOf, sendings }: Sightings): readonly Anomaly[] {
 }
 
 /** First deliveries of one queue to one group go up without a gap. */
-function pollOrder(evidence: Evidence, { receives }: Sightings): readonly Anomaly[] {
+function pollOrder(
+  evidence: Evidence,
+  { receives }: Sightings,
+  repeats: Repeats,
+): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
   const groups = new Map<string, OperationOf<'receive'>[]>();
   for (const receive of receives) {
@@ -93,17 +98,13 @@ function pollOrder(evidence: Evidence, { receives }: Sightings): readonly Anomal
         outcome !== 'ok' &&
         `${action.group} ${action.topic}` === group,
     ).length;
-    anomalies.push(...orderWithin(evidence, group, polls), ...orderBetween(evidence, group, polls));
+    anomalies.push(...orderWithin(repeats, group, polls), ...orderBetween(repeats, group, polls));
     anomalies.push(...skipped(group, polls, openPolls));
   }
   return anomalies;
 }
 
-function orderWithin(
-  evidence: Evidence,
-  group: string,
-  polls: readonly Poll[],
-): readonly Anomaly[] {
+function orderWithin(repeats: Repeats, group: string, polls: readonly Poll[]): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const poll of polls) {
     const last = new Map<number, Given>();
@@ -113,7 +114,7 @@ function orderWithin(
       const before = last.get(queueId);
       const isGap = before !== undefined && queueOffset !== before.queueOffset + 1;
       // Repeats come before new messages.
-      if (isGap && !mayBeRepeat(evidence, poll, before)) {
+      if (isGap && !repeats.explains(poll, before)) {
         const kind = queueOffset > before.queueOffset ? 'int-poll-skip' : 'int-nonmonotonic-poll';
         const what = `${poll.client} of ${group}: ${queueId}@${queueOffset} right after @${before.queueOffset}`;
         anomalies.push({ kind, what });
@@ -125,11 +126,7 @@ function orderWithin(
 }
 
 /** Only polls that did not overlap say anything about each other. */
-function orderBetween(
-  evidence: Evidence,
-  group: string,
-  polls: readonly Poll[],
-): readonly Anomaly[] {
+function orderBetween(repeats: Repeats, group: string, polls: readonly Poll[]): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
   const starts = byStart(polls);
   const ends = [...polls].sort((a, b) => a.endMs - b.endMs);
@@ -148,7 +145,7 @@ function orderBetween(
       const { queueId, queueOffset, attempt } = given;
       const before = highest.get(queueId);
       if (attempt !== 1 || before === undefined || queueOffset > before.offset) continue;
-      if (mayBeRepeat(evidence, later, given)) continue;
+      if (repeats.explains(later, given)) continue;
       const what =
         `${group}: ${client} was given ${queueId}@${queueOffset} for the first time ` +
         `after ${before.client} had been given @${before.offset}`;

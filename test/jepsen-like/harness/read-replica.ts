@@ -18,7 +18,7 @@ import type { WalkedEntry } from '../../../src/store/offline/inspect/walk-option
 import type { Command } from '../../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { openDerivedState } from '../../../src/store/state/open-derived-state.ts';
-import type { ReplicaLog, StoredPlace } from '../history/evidence.ts';
+import type { FirstAttempts, ReplicaLog, StoredPlace } from '../history/evidence.ts';
 import { readBody } from '../workloads/body.ts';
 
 /** An entry in so many has its digest written down. */
@@ -28,6 +28,7 @@ const [node = '', directory = ''] = process.argv.slice(2);
 const damages: string[] = [];
 const digests: { index: number; digest: number }[] = [];
 const places = new Map<string, StoredPlace>();
+const firstAttempts = new Map<string, FirstAttempts>();
 let firstIndex = 0;
 let lastIndex = 0;
 let digest = 0;
@@ -62,7 +63,10 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
   }
   try {
     for (const record of recordsOf(body.payload)) {
-      if (record.kind === 'command') noteDecision(record.command);
+      if (record.kind === 'command') {
+        noteDecision(record.command);
+        noteDeliveries(record.command);
+      }
       if (record.kind !== 'message') continue;
       const { message, at } = record;
       // It waits, and is in no queue.
@@ -98,6 +102,18 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
 function noteDecision(command: Command): void {
   if (command.kind !== 'advanceLogStart' || command.firstIndex <= decided.index) return;
   decided = { index: command.firstIndex, physicalOffset: command.physicalOffset };
+}
+
+function noteDeliveries(command: Command): void {
+  if (command.kind !== 'deliver') return;
+  const { group, topic } = command;
+  for (const { queueId, deliveries } of command.queues) {
+    for (const { queueOffset } of deliveries.filter(({ attempt }) => attempt === 1)) {
+      const name = `${group} ${topic}/${queueId}/${queueOffset}`;
+      const count = (firstAttempts.get(name)?.count ?? 0) + 1;
+      firstAttempts.set(name, { group, topic, queueId, queueOffset, count });
+    }
+  }
 }
 
 const disk = new NodeDisk({ keepsFilesOpen: true });
@@ -169,5 +185,6 @@ const log: ReplicaLog = {
   damages,
   verdict: damages.length === 0 ? 'intact' : 'damaged',
   digests: digests.filter(({ index }) => index % DIGEST_PERIOD === 0 || index === lastIndex),
+  firstAttempts: [...firstAttempts.values()].filter(({ count }) => count > 1),
 };
 process.stdout.write(`${JSON.stringify({ log })}\n`);

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunPlan } from '../plan.ts';
-import type { Operation } from './operation.ts';
+import type { Operation, Place } from './operation.ts';
 
 /** Names in the folder of a run. */
 export const EVIDENCE_FILES = {
@@ -84,6 +84,15 @@ export interface ReplicaLog {
    * before. Of a hundred whose beginning is gone there is none.
    */
   readonly digests: readonly { readonly index: number; readonly digest: number }[];
+  /** Only those with a count above 1. Absent in older runs. */
+  readonly firstAttempts?: readonly FirstAttempts[];
+}
+
+/** How often a log delivers a message to a consumer group as attempt 1. */
+export interface FirstAttempts extends Place {
+  readonly group: string;
+  readonly topic: string;
+  readonly count: number;
 }
 
 /** A message on one disk. */

@@ -106,6 +106,8 @@ export interface Operation {
   readonly endMs: number;
   readonly outcome: Outcome;
   readonly error: string | null;
+  /** Tries whose outcome is open; a later one may have succeeded. Absent: none, or the client does not tell. */
+  readonly openTryCount?: number;
   readonly action: Action;
 }
 

@@ -73,7 +73,7 @@ export interface BookkeeperOptions {
 export class Bookkeeper {
   readonly #options: BookkeeperOptions;
   readonly #client: MqClient;
-  readonly #watched = { isOpen: false };
+  readonly #watched = { openTryCount: 0 };
   #life = 0;
 
   constructor(options: BookkeeperOptions) {
@@ -337,11 +337,11 @@ export class Bookkeeper {
     const { recorder, workload } = this.#options;
     const startMs = recorder.nowMs();
     const client = this.name;
-    this.#watched.isOpen = false;
+    this.#watched.openTryCount = 0;
     const book = (outcome: Outcome, error: string | null, action: Action): void => {
       const endMs = recorder.nowMs();
       const line: Operation = { workload, client, startMs, endMs, outcome, error, action };
-      recorder.operation(line);
+      recorder.operation(this.#watched.openTryCount > 0 ? { ...line, ...this.#watched } : line);
     };
     try {
       const answer = await call();
@@ -349,7 +349,7 @@ export class Bookkeeper {
       return answer;
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof NoNodesKnown)) throw error;
-      const isOpen = this.#watched.isOpen;
+      const isOpen = this.#watched.openTryCount > 0;
       book(isOpen ? 'info' : 'fail', error.message.slice(0, 200), asked);
       if (isOpen) this.#life++;
       return null;
@@ -377,7 +377,7 @@ function outgoingOf(topic: string, producer: string, message: Message): Outgoing
 function clientOf(
   { nodes, nameServers, isClassic = false }: Endpoints,
   number: number,
-  watched: { isOpen: boolean },
+  watched: { openTryCount: number },
 ): MqClient {
   const clock = new NodeClock();
   const asksNameServers = number % 2 === 1 && nameServers.length > 0;
@@ -397,17 +397,20 @@ function clientOf(
   });
 }
 
-function watchedCalls(calls: BrokerCallClient, watched: { isOpen: boolean }): BrokerCallClient {
+function watchedCalls(
+  calls: BrokerCallClient,
+  watched: { openTryCount: number },
+): BrokerCallClient {
   return {
     close: () => calls.close(),
     call: async (call, signal) => {
       try {
         const reply = await calls.call(call, signal);
-        if (reply.kind === 'failure' && OPEN_CODES.includes(reply.code)) watched.isOpen = true;
+        if (reply.kind === 'failure' && OPEN_CODES.includes(reply.code)) watched.openTryCount++;
         return reply;
       } catch (error) {
         if (!(error instanceof BrokerCallFailure)) throw error;
-        if (!NEVER_SENT.test(error.message)) watched.isOpen = true;
+        if (!NEVER_SENT.test(error.message)) watched.openTryCount++;
         throw error;
       }
     },
