@@ -1,8 +1,10 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { ConsumeResult, Producer, PushConsumer, SimpleConsumer } from 'rocketmq-client-nodejs';
 import { setUp, type TestBed } from '../../../../test/grpc/set-up.ts';
+import { NodeId } from '../../../base/units.ts';
 import { CODE } from './status-codes.ts';
 
 const quiet = () => undefined;
@@ -205,4 +207,32 @@ test('of a node that leaves, the Node producer learns to do without it, and no s
   }
   equal(bed.gateway.requests('send').length, 9);
   ok(producer.isRunning());
+});
+
+/** Sends through n1 before and after n2 leaves the route. @returns how many senders the broker has seen */
+async function sendersAcrossRouteChange(bed: TestBed, idSuffix: string): Promise<number> {
+  const { endpoint, gateway } = bed;
+  const endpoints = [endpoint, await bed.start({}), await bed.start({})];
+  gateway.nodes = endpoints.map(({ address }, at) => ({
+    nodeId: NodeId(`n${at + 1}`),
+    grpcAddress: address,
+    isLeaving: false,
+  }));
+  await gateway.addTopic('refunds', 1);
+  const producer = new Producer({ endpoints: endpoint.address, namespace: '', logger: LOGGER });
+  Object.assign(producer, { clientId: producer.clientId + idSuffix });
+  bed.onEnd(() => producer.shutdown());
+  await producer.startup();
+  await producer.send(aMessage(0));
+  gateway.nodes = gateway.nodes.toSpliced(1, 1);
+  await producer.send({ ...aMessage(0), topic: 'refunds' });
+  await bed.until(() => endpoint.clients().streamCount === 2, 'the second stream');
+  for (const n of [1, 2, 3]) await producer.send(aMessage(n));
+  return new Set(
+    gateway.calls.flatMap(({ request }) => (request.kind === 'send' ? request.clientId : [])),
+  ).size;
+}
+
+test('a producer whose id ends in a UUID stays one sender when a new route connects it twice', async (t) => {
+  equal(await sendersAcrossRouteChange(await setUp(t), `@${randomUUID()}`), 1);
 });

@@ -24,6 +24,9 @@ import { CODE, StatusError } from '../status-codes.ts';
 import type { BackgroundCalls } from './background-calls.ts';
 import { isLiteClient, isLiteType, languageOf } from './settings.ts';
 
+/** An application adds this to a client id to say that no other thread has it. */
+const UUID_SUFFIX = /@[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
 export interface OrphanedTransaction {
   readonly message: WireMessage;
   readonly transactionId: string;
@@ -123,10 +126,14 @@ export class ClientRegistry {
    * A sender id that is stable across retries. The Node client builds its id from host, process, a per-thread counter and the
    * millisecond, so worker threads that start together share one and only the connection tells them apart. Other clients open
    * several connections to a node.
+   *
+   * One Node client keeps a stream for every list of addresses that it has had (dialing.ts). To this node, that looks exactly
+   * like two threads with one list each, so it counts as shared too.
    */
   senderOf({ clientId, peer }: Caller): string {
     const client = this.#clients.get(clientId);
     if (client?.isShared !== true || client.settings === null) return clientId;
+    if (UUID_SUFFIX.test(clientId)) return clientId;
     return languageOf(client.settings) === LANGUAGE.nodeJs ? `${clientId} ${peer}` : clientId;
   }
 
