@@ -159,6 +159,17 @@ function boundsOfConsumption(
     const forgotten = isForgotten(ledger, reader, copy.storedMs) ? 'groupDeletion' : null;
     return ledger.judges('the account of a filter', isTaken ? 'takenUnfinished' : forgotten);
   });
+  // A broker group that rejoins stores again what a conversion has left unfinished, and moves the offset past it.
+  const rejoinedCount = total(
+    all,
+    (send) =>
+      countedCopiesOf(send).filter(
+        (copy) =>
+          ledger.leavingOf(send, copy) !== undefined &&
+          lossesOf(ledger, [copy]).length > 0 &&
+          movesOf(copy, reader).some(({ kind }) => kind === 'skip'),
+      ).length,
+  );
   const rewindsOf = (copy: Copy) =>
     movesOf(copy, reader).filter(({ kind }) => kind === 'rewind').length;
   return [
@@ -166,9 +177,9 @@ function boundsOfConsumption(
       'acknowledged',
       counts.acknowledged,
       settled.acknowledged,
-      total(accounts, ({ consumedMs }) => consumedMs.length),
+      total(accounts, ({ consumedMs }) => consumedMs.length) + rejoinedCount,
     ],
-    ['byOffset', counts.byOffset, 0, 0],
+    ['byOffset', counts.byOffset, 0, rejoinedCount],
     ['dead', counts.dead, settled.dead, total(all, (send) => lettersOf(send, reader).length)],
     [
       'filteredOut',

@@ -24,6 +24,7 @@ import { unexportedCountOf } from '../metadata/unexported.ts';
 import { pendingRetryCount } from '../pull/pending-retries.ts';
 import { unreconciledOf } from '../reconcile/unreconciled.ts';
 import { spansIn } from '../rejoin/handlers.ts';
+import { beganAfterFixing } from './create-fixed.ts';
 import { MOVES } from './limits.ts';
 import { namelessPullersOf, type Reader, readerOf, withReaders } from './reader-holdings.ts';
 
@@ -225,8 +226,14 @@ async function consumerOf(
   { topic, isClosed }: Holding,
   config: GroupConfig,
 ): Promise<Consumer> {
-  const { group } = config;
-  const lag = sum(describeQueues(context.state, config, topic).map((each) => each.lag));
+  const [{ state }, { group }] = [context, config];
+  const fixed = beganAfterFixing(context, group, topic) ? state.layout(topic)?.queues : undefined;
+  const lags = describeQueues(state, config, topic).map(({ lag, queueId }) => {
+    if (fixed === undefined) return lag;
+    const { next } = state.queueRange(topic, queueId);
+    return Math.min(lag, next - (fixed[queueId]?.own[0]?.localFirst ?? next));
+  });
+  const lag = sum(lags);
   if (!isClosed) return { group, lag };
   return { group, lag, retryCount: await pendingRetryCount(context, group, topic) };
 }

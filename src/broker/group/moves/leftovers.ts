@@ -59,8 +59,10 @@ function backlogIn(
   pulled: readonly Holding[],
 ): readonly Wait[] {
   const lags = new Map<string, number>();
+  // Without a span of a fixed topic, it has only what a conversion has left behind, which no poll reaches.
+  const reachableCount = here.topicId !== '' && here.spans.length === 0 ? 0 : here.storedCount;
   for (const { consumers } of held.values()) {
-    for (const { group } of consumers) lags.set(group, here.storedCount);
+    for (const { group } of consumers) lags.set(group, reachableCount);
   }
   // A broker group does not learn that a consumer group now broadcasts, if that group no longer pulls from it.
   for (const { group, isRunning } of pulled.flatMap(({ broadcasters = [] }) => broadcasters)) {

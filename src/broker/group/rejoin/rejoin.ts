@@ -5,7 +5,7 @@
  * 1. Every other group records the new history. That shuts out the former nodes, and voids what they have sealed.
  * 2. The catalogue, or this group's copy, is brought up to date. So the catalogue's group rejoins first.
  * 3. The spans of every fixed queue are compared with those of all groups, and mended (span-chain.ts). Held messages
- *    that their receiver lacks are passed on again (passed-holds.ts).
+ *    that their receiver lacks are passed on again (passed-holds.ts), as is what a conversion has left (left-behind.ts).
  * 4. The group records its own history.
  */
 
@@ -25,6 +25,7 @@ import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { isRestored, rewindPulledQueues } from '../pull/restored-offsets.ts';
 import { spansIn } from './handlers.ts';
+import { passLeftBehind } from './left-behind.ts';
 import { askOther, standingsOfOthers } from './others.ts';
 import { passAgain } from './passed-holds.ts';
 import {
@@ -62,6 +63,7 @@ export class Rejoin {
   #lossCount = 0;
   #mendedCount = 0;
   #passedCount = 0;
+  #leftCount = 0;
 
   constructor(context: GroupContext) {
     this.#context = context;
@@ -137,6 +139,8 @@ export class Rejoin {
       const count = await passAgain(this.#context, topic, new Map(said));
       this.#passedCount += count;
     }
+    const leftCount = await passLeftBehind(this.#context, topic);
+    this.#leftCount += leftCount;
     const spans = queues.flatMap(placedOf);
     if (!catalogue.isHere || spans.length === placement.spans.length) return;
     assertEpochsRise(placement, { ...placement, spans });
@@ -171,7 +175,11 @@ export class Rejoin {
       this.#passedCount === 0
         ? ''
         : ` Held messages that are passed on again: ${this.#passedCount}.`;
-    return `Fixed queues that had moved: ${this.#mendedCount}.${passed} Lost is whatever ${this.#here} stored after the end of this log${known}`;
+    const left =
+      this.#leftCount === 0
+        ? ''
+        : ` Unfinished messages that a conversion had left behind, and that are stored again: ${this.#leftCount}.`;
+    return `Fixed queues that had moved: ${this.#mendedCount}.${passed}${left} Lost is whatever ${this.#here} stored after the end of this log${known}`;
   }
 }
 

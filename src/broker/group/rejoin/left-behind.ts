@@ -1,0 +1,95 @@
+/**
+ * A conversion leaves this broker group's queues behind once every consumer group has finished them. A failover or a restore can
+ * lose the entries that finished them, with their dead letters. No poll reaches those queues any more, so their unfinished
+ * messages are stored again in the fixed queues.
+ */
+import { QueueOffset } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
+import type { Addressee } from '../../../store/state/features/holds/outbound.ts';
+import { HOLDS } from '../../common/limits.ts';
+import type { GroupContext } from '../context.ts';
+import { outboundJobOf } from '../leader/outbound-job.ts';
+import { accountTime } from '../leader/reasons.ts';
+import { readMessages } from '../messages/message-reader.ts';
+import { groupsConsuming } from '../metadata/group-topics.ts';
+import { beganAfterFixing } from '../moves/create-fixed.ts';
+
+/**
+ * A repetition after a failure may store the messages of one queue twice.
+ * @returns how many messages are stored again
+ */
+export async function passLeftBehind(context: GroupContext, topic: string): Promise<number> {
+  const { groupId, proposer, state } = context;
+  const [term, layout] = [proposer.requireTerm(), state.layout(topic)];
+  if (layout === null || state.featureLevel < LEVEL_OF.account) return 0;
+  const owed = groupsConsuming(state, topic).filter(
+    (group) => !beganAfterFixing(context, group, topic),
+  );
+  let count = 0;
+  for (const [queueId, { epoch, own, owner, spans }] of layout.queues.entries()) {
+    const { min, next } = state.queueRange(topic, queueId);
+    // A log with messages of the fixed queue has also kept all that came before the conversion.
+    if (min === next || (own[0]?.localFirst ?? next) < next) continue;
+    const groups = owed.filter(
+      (group) => state.progress(group, topic, queueId).consumerOffset < next,
+    );
+    // An earlier owner passes them on, also back to this broker group.
+    const span = spans.findLast(({ brokerGroup }) => brokerGroup !== groupId);
+    const to = { queueId, brokerGroup: span?.brokerGroup ?? owner, epoch: span?.epoch ?? epoch };
+    count += await passUnfinished(context, topic, groups, to);
+    const end = { topic, queueId, queueOffset: next, isSkipping: true, ...accountTime(context) };
+    await Promise.all(
+      groups.map((group) => proposer.proposeCommand(term, { kind: 'offsetSave', group, ...end })),
+    );
+  }
+  return count;
+}
+
+async function passUnfinished(
+  { appender, proposer, replica, state, time }: GroupContext,
+  topic: string,
+  groups: readonly string[],
+  to: Addressee,
+): Promise<number> {
+  const [term, { queueId }] = [proposer.requireTerm(), to];
+  const { min, next } = state.queueRange(topic, queueId);
+  const firsts = groups.map((group) => state.progress(group, topic, queueId).consumerOffset);
+  const progress = groups.map((group) => state.inFlightOf(group, topic, queueId));
+  let count = 0;
+  for (let at = Math.max(min, Math.min(next, ...firsts)); at < next; ) {
+    const units = [];
+    for (
+      let sizeBytes = 0;
+      at < next && sizeBytes < HOLDS.batchSizeBytesMax && units.length < HOLDS.batchCountMax;
+      at++
+    ) {
+      const queueOffset = QueueOffset(at);
+      const unit = state.queueUnit(topic, queueId, queueOffset);
+      if (unit === null) continue;
+      const isUnfinished = progress.some(
+        ({ deliveries, nextOffset, order }) =>
+          queueOffset >= (order.waiting(unit.orderKey)?.firstOffset ?? nextOffset) ||
+          deliveries.at(queueOffset) !== null,
+      );
+      if (!isUnfinished) continue;
+      units.push(unit);
+      sizeBytes += unit.sizeBytes;
+    }
+    const messages = (await readMessages(replica.log, units)).filter((each) => each !== null);
+    await Promise.all(
+      messages.map((message) => {
+        const job = { messages: [encodeMessageRecord(message)], commands: [], sizeBytes: 0 };
+        const outbound = outboundJobOf(job, topic, to, time.nowMs());
+        return appender.append(topic, queueId, {
+          term,
+          messages: [],
+          ...outbound,
+          whenMoved: 'ignore',
+        });
+      }),
+    );
+    count += messages.length;
+  }
+  return count;
+}

@@ -1,0 +1,66 @@
+/** The queues that a conversion has left behind, after a failover or a restore, and for a later consumer group. */
+import { deepEqual, equal, match } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { GROUP, ids, receiveRequest, TOPIC } from './broker-fixture.ts';
+import { aCluster, moveTo, retire } from './move-scene.ts';
+import { storedAt } from './moved-scene.ts';
+import { backUp, finishAll, rejoin, restore } from './restore-scene.ts';
+
+/** In the backup of broker-c, C0 is in flight, C1 is acknowledged and C2 waits. broker-a becomes the home. */
+async function convert(t: TestContext) {
+  const scene = await aCluster(t);
+  const { a, c } = scene;
+  await scene.create(1, false);
+  await a.send(...['A0', 'A1', 'A2', 'A3'].map((messageId) => ({ messageId })));
+  await c.send({ messageId: 'C0' }, { messageId: 'C1' });
+  const { messages } = await c.serve(receiveRequest(), 'received');
+  const acknowledge = (at: number) =>
+    c.serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles: [messages[at]!.handle] }, 'acked');
+  await acknowledge(1);
+  await c.send({ messageId: 'C2' });
+  const backup = backUp(c);
+  await acknowledge(0);
+  for (const each of [c, a]) await scene.consume(each);
+  equal(await scene.carryOut(moveTo('broker-a', { makesFixed: true })), null);
+  return { ...scene, backup };
+}
+
+for (const owner of ['broker-a', 'broker-c']) {
+  test(`what a failover makes unfinished again comes from the fixed queue in ${owner}`, async (t) => {
+    const scene = await convert(t);
+    const { backup, groups } = scene;
+    if (owner === 'broker-c') equal(await scene.carryOut(moveTo(owner)), null);
+    await finishAll(scene, [await restore(t, groups, 'broker-c', backup, 1)]);
+    await scene.run();
+    const { messages } = await scene.ask(receiveRequest(), groups.named(owner));
+    deepEqual(ids(messages), ['C0', 'C2']);
+    if (owner === 'broker-a')
+      equal(
+        await scene.carryOut(retire('broker-c')).then((waits) => /to finish/.test(waits ?? '')),
+        false,
+      );
+  });
+}
+
+test('a restore stores them again once, and a later consumer group causes no more', async (t) => {
+  const { a, ask, backup, groups, run } = await convert(t);
+  const restored = await restore(t, groups, 'broker-c', backup);
+  match(String(await rejoin(groups, restored)), /left behind, and that are stored again: 2\./);
+  await run();
+  await ask({ kind: 'subscribe', group: 'late', topics: [TOPIC] }, restored);
+  await rejoin(groups, await restore(t, groups, 'broker-c', backUp(restored)));
+  await run();
+  deepEqual(
+    (await storedAt(a)).slice(4).map(({ id }) => id),
+    ['C0', 'C2'],
+  );
+});
+
+for (const isKnown of [false, true]) {
+  test(`a retirement leaves them behind for a later consumer group that it ${isKnown ? 'knows' : 'does not know'}`, async (t) => {
+    const { a, ask, c, carryOut, consume } = await convert(t);
+    await consume(a, 'late');
+    if (isKnown) await ask({ kind: 'subscribe', group: 'late', topics: [TOPIC] }, c);
+    equal(await carryOut(retire('broker-c')), null);
+  });
+}
