@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { HOLDS } from '../../src/broker/common/limits.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
+import { OUTBOUND_REPEAT_HOLDS_MAX } from '../../src/protocol/requests/rejoin.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { moveTo } from './move-scene.ts';
@@ -106,3 +107,24 @@ for (const isTaken of [false, true]) {
     deepEqual(await wholeQueue(groups), ['early', 'late']);
   });
 }
+
+test('a broker group that is restored alone gets the held messages again that were passed to it since', async (t) => {
+  const { a, b, carryOut, create, groups, rejoin, restore, run, send } =
+    await aRestorableCluster(t);
+  await create(1);
+  await carryOut(moveTo('broker-a'));
+  const since = Array.from({ length: OUTBOUND_REPEAT_HOLDS_MAX + 1 }, (_, at) => `since ${at}`);
+  await send(a, { messageId: 'before', delayMs: 5_000 });
+  for (const messageId of since) await send(a, { messageId, delayMs: 20_000 });
+  await carryOut(moveTo('broker-b'));
+  await run(5_000);
+  const backup = backUp(b);
+  await run(20_000);
+
+  const restored = await restore(b, backup);
+  await run();
+  const report = await rejoin(restored);
+  await run();
+  deepEqual(await wholeQueue(groups), ['before', ...since]);
+  match(report, new RegExp(`passed on again: ${since.length}\\.`));
+});

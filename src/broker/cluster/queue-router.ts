@@ -309,6 +309,6 @@ type NotByQueue = Listed<`
   topicPurgePlan topicPut topicRates topicRoute topicSet topicsInUse trafficHistory transactionCheck
   transactionList transactionProducers userChange userDelete userList userToken
   countsRead lossDeclare lossFence lossPlan
-  lostReconciled catalogueOverride
+  lostReconciled outboundRepeat catalogueOverride
   lossesMend messagesKept
 `>;

@@ -91,7 +91,7 @@ import {
 import { messagesKept, putBack } from './put-back.ts';
 import { quotaList, quotaPut } from './quotas.ts';
 import { lostCopies, lostReconciled, lostResend, termHistory } from './reconcile.ts';
-import { historyPut, spanList } from './rejoin.ts';
+import { historyPut, outboundRepeat, spanList } from './rejoin.ts';
 import { retryReaders, retryRedeliver } from './retries.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
@@ -182,6 +182,7 @@ const REQUESTS = [
   subscriptionsTell,
   historyPut,
   spanList,
+  outboundRepeat,
   idsKnown,
   firstReceipts,
   orderConcede,

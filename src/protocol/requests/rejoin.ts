@@ -1,11 +1,23 @@
 /** What a restored or recovered broker group asks of the others, to take its place among them (ADR-8). */
 import { LEVEL_OF } from '../level-of.ts';
-import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import {
+  field,
+  flag,
+  list,
+  message,
+  physicalOffset,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
 /** Bounds the answer to `spanList`. */
 export const SPAN_LIST_TOPICS_MAX = 32;
+/** The ended holds that one `outboundRepeat` looks at. */
+export const OUTBOUND_REPEAT_HOLDS_MAX = 64;
 
 /** Makes this cluster id the broker group's valid one. Its earlier ids are never valid again. */
 export const historyPut = defineRequest('historyPut', 1050, {
@@ -39,6 +51,8 @@ const topicSpans = {
     4,
     optional(list({ queueId: field(1, u32), stream: field(2, text), lastHoldId: field(3, u64) })),
   ),
+  /** The asked broker group may have passed held messages on, and serves `outboundRepeat`. */
+  mayRepeat: field(5, optional(flag)),
 };
 
 export const spanList = defineRequest('spanList', 1051, {
@@ -54,5 +68,27 @@ export const spanList = defineRequest('spanList', 1051, {
   routeBy: 'namedGroup',
 });
 
+const holdCursor = { dueMs: field(1, u64), holdId: field(2, physicalOffset) };
+
+/** A restored broker group asks for the held messages that were passed to it after its backup. */
+export const outboundRepeat = defineRequest('outboundRepeat', 1052, {
+  needs: 'operator',
+  since: LEVEL_OF.passedStreams,
+  fields: {
+    topic: field(1, text),
+    topicId: field(2, text),
+    receiver: field(3, text),
+    inbound: topicSpans.inbound,
+    after: field(5, optional(message(holdCursor))),
+  },
+  answer: answer('outboundRepeated', 1052, {
+    count: field(1, u32),
+    /** The next request's `after`. Absent: no hold is left. */
+    next: field(2, optional(message(holdCursor))),
+  }),
+  routeBy: 'namedGroup',
+});
+
+export type HoldCursor = ValueOf<typeof holdCursor>;
 export type HeldSpan = ValueOf<typeof heldSpan>;
 export type TopicSpans = ValueOf<typeof topicSpans>;

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
-import { hasEvent, keptCopiesOf, queuedCopiesOf } from '../model/copies.ts';
+import { hasEvent, keptCopiesOf, queuedCopiesOf, removalOf } from '../model/copies.ts';
 import type { Copy, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import type { Saved } from './saved.ts';
@@ -47,12 +47,8 @@ function hasMessage({ payload, type }: CommittedEntry): boolean {
   return type === 'data' && [...recordsOf(payload)].some(({ kind }) => kind === 'message');
 }
 
-/**
- * Runs when no answer of the lost nodes is on its way any more.
- *
- * @param restored the names of the broker groups
- */
-export function noteLost(ledger: Ledger, restored: readonly string[], lostMs: number): void {
+/** Runs when no answer of the lost nodes is on its way any more. */
+export function noteLost(ledger: Ledger, lostMs: number): void {
   for (const send of ledger.sends) {
     forgetReused(ledger, send);
     noteLostRetries(ledger, send, lostMs);
@@ -62,11 +58,11 @@ export function noteLost(ledger: Ledger, restored: readonly string[], lostMs: nu
     const isLostNow = (copy: Copy) => isLostAt(copy, lostMs);
     if (!originals.some(isLostNow)) continue;
     const left = originals.filter((copy) => !hasEvent(copy, 'siteLoss'));
-    // Only a broker group that is restored too passes a held message on again.
-    const isPassedOn = ({ brokerGroup, isHeld }: Copy) =>
-      isHeld &&
-      !restored.includes(brokerGroup) &&
-      originals.some((copy) => isLostNow(copy) && copy.passedBy === brokerGroup);
+    // The sender passes a held message on again, unless it has retired or no longer has the record.
+    const isPassedOn = (held: Copy) =>
+      held.isHeld &&
+      (removalOf(held) !== undefined || ledger.leavingOf(send, held) !== undefined) &&
+      originals.some((copy) => isLostNow(copy) && copy.passedBy === held.brokerGroup);
     if (!left.every(isPassedOn)) continue;
     send.lostBy = left.length === 0 ? 'newerThanBackup' : 'passedAfterBackup';
     ledger.tell(send, 'it is newer than what was restored');

@@ -152,8 +152,7 @@ class Drill {
     }
     await endLostExpiries(this.#stage, fromMs);
     await timeline.sleep(lostMs + ANSWER_MS_MAX - ledger.nowMs());
-    const names = doomed.map(({ options }) => options.name);
-    noteLost(ledger, names, lostMs);
+    noteLost(ledger, lostMs);
     return true;
   }
 

@@ -113,6 +113,6 @@ type WithoutHiddenNeeds = Listed<`
   topicPurgePlan topicPut topicRates topicRoute topicSet topicsInUse trafficHistory transactionCheck
   transactionEnd transactionList transactionProducers userChange userDelete userList userToken
   countsRead lossDeclare lossFence lossPlan
-  lostReconciled catalogueOverride
+  lostReconciled outboundRepeat catalogueOverride
   lossesMend messagesKept
 `>;

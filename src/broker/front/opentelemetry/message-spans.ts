@@ -253,6 +253,6 @@ type Untraced = Listed<`
   topicRoute topicSet topicsInUse trafficHistory transactionCheck transactionEnd transactionList
   transactionProducers userChange userDelete userList userToken
   countsRead lossDeclare lossFence lossPlan
-  lostReconciled catalogueOverride
+  lostReconciled outboundRepeat catalogueOverride
   lossesMend messagesKept
 `>;

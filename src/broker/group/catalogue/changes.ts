@@ -294,6 +294,6 @@ type OutsideCatalogue = Listed<`
   topicPurge topicPurgePlan topicRates topicRoute topicsInUse trafficHistory transactionCheck transactionEnd
   transactionList transactionProducers userList userToken
   countsRead lossDeclare lossFence lossPlan
-  lostReconciled catalogueOverride
+  lostReconciled outboundRepeat catalogueOverride
   lossesMend messagesKept
 `>;

@@ -1,8 +1,8 @@
 /** Answers a restored broker group that takes its place in the cluster (rejoin.ts). */
 import { NODE_ID } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { inboundProgress } from '../../../store/state/features/holds/outbound.ts';
 import {
   historyOf,
   isHistory,
@@ -14,13 +14,11 @@ import { placements } from '../../../store/state/features/placement/placements.t
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { endedHoldsOf, inboundOf, passPageAgain } from './passed-holds.ts';
 
-type Context = Pick<
-  GroupContext,
-  'state' | 'proposer' | 'awaitsRejoin' | 'brokerGroups' | 'replica'
->;
-
-export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanList'> {
+export function rejoinHandlers(
+  context: GroupContext,
+): Handlers<'historyPut' | 'outboundRepeat' | 'spanList'> {
   const { state, proposer, replica } = context;
   return {
     historyPut: decided(async ({ brokerGroup, clusterId }) => {
@@ -40,6 +38,12 @@ export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanL
       const history = context.awaitsRejoin() ? '' : historyOf(replica.status());
       return { kind: 'historyPut', history };
     }),
+    outboundRepeat: read(async ({ after = null, inbound = [], receiver, topic, topicId }) => {
+      const kind = 'outboundRepeated';
+      if (state.layout(topic)?.placement.topicId !== topicId) return { kind, count: 0 };
+      const receivers = new Map([[receiver, { inbound }]]);
+      return { kind, ...(await passPageAgain(context, topic, receivers, { after })) };
+    }),
     spanList: read(({ topics }) => {
       if (topics.length > SPAN_LIST_TOPICS_MAX) {
         throw new BrokerError('badRequest', `Ask for ${SPAN_LIST_TOPICS_MAX} topics at most.`);
@@ -47,9 +51,15 @@ export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanL
       const found = topics.flatMap((topic) => {
         const spans = spansIn(state, topic);
         if (spans === null) return [];
-        const rows = state.rows(inboundProgress).rows({ topicNumber: state.topicNumber(topic) });
-        const inbound = [...rows].map(({ topicNumber: _, ...row }) => row);
-        return { ...spans, ...(inbound.length > 0 && { inbound }) };
+        const inbound = inboundOf(state, topic);
+        const mayRepeat =
+          state.featureLevel >= LEVEL_OF.passedStreams &&
+          endedHoldsOf(state, topic, null).length > 0;
+        return {
+          ...spans,
+          ...(inbound.length > 0 && { inbound }),
+          ...(mayRepeat && { mayRepeat }),
+        };
       });
       return { kind: 'spanList', topics: found, awaitsRejoin: context.awaitsRejoin() };
     }),

@@ -70,6 +70,11 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   lossesMend: { origin: 'broker-a', losses: [{ number: 1, madeGoodCount: 1, doneOffset: 1 }] },
   retryRedeliver: { record: Buffer.from('r') },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
+  outboundRepeat: {
+    receiver: 'broker-b',
+    inbound: [{ queueId: 0, stream: 's', lastHoldId: 1 }],
+    after: { dueMs: 1, holdId: 1 },
+  },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
   spanReset: { queues: [{ queueId: 0, resetId: 1, resetEpoch: 0, resetTo: 0, isSkipping: false }] },
   subscriptionsTell: {
