@@ -24,7 +24,7 @@
  * `ready`, and send each line of their input. What begins with `bad` they fail to consume.
  * `kinds`, of Java and Python, sends messages with priorities and consumes them, then to lite topics, of which it subscribes to
  * one; writes `stopped`, and ends with its input.
- * `mortal`, of Java, consumes until it meets the body `lethal`. Then it writes `dying` and halts.
+ * `mortal`, of Java, consumes until it meets the body `lethal`. Then it writes `dying` and halts. `mortal-simple` uses a simple consumer.
  * `admin` runs commands of mqadmin (java/AdminShell.java), and `steps` those of java/ClassicSituations.java. java/BacklogReader.java
  * also takes `steps`.
  */
@@ -56,6 +56,7 @@ export interface ForeignArguments {
     | 'pop'
     | 'kinds'
     | 'mortal'
+    | 'mortal-simple'
     | 'admin'
     | 'steps';
   readonly endpoints: string;

@@ -68,6 +68,7 @@ public final class InteropClient {
     else if (args[0].equals("order")) client.order();
     else if (args[0].equals("transactions")) client.transactions();
     else if (args[0].equals("mortal")) client.mortal();
+    else if (args[0].equals("mortal-simple")) client.mortalSimple();
     else client.load();
     say("closed");
   }
@@ -92,14 +93,30 @@ public final class InteropClient {
   /** Consumes slowly until its input ends, or until the message "lethal" ends the process. */
   private void mortal() throws Exception {
     PushConsumer consumer = startPushConsumer(view -> {
-      LockSupport.parkNanos(WORK_NANOS);
-      if (!textOf(view).equals("lethal")) return ConsumeResult.SUCCESS;
-      say("dying");
-      Runtime.getRuntime().halt(1);
-      return ConsumeResult.FAILURE;
+      workOrDie(view);
+      return ConsumeResult.SUCCESS;
     });
     new BufferedReader(new InputStreamReader(System.in, UTF_8)).readLine();
     consumer.close();
+  }
+
+  /** The same with a simple consumer, which runs until it is killed. */
+  private void mortalSimple() throws Exception {
+    SimpleConsumer consumer = startSimpleConsumer(FilterExpression.SUB_ALL);
+    for (;;) {
+      for (MessageView view : consumer.receive(16, Duration.ofSeconds(10))) {
+        sayReceived("simple", view);
+        workOrDie(view);
+        consumer.ack(view);
+      }
+    }
+  }
+
+  private void workOrDie(MessageView view) {
+    LockSupport.parkNanos(WORK_NANOS);
+    if (!textOf(view).equals("lethal")) return;
+    say("dying");
+    Runtime.getRuntime().halt(1);
   }
 
   private void receiveAll(int count) throws Exception {
