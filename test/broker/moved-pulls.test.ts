@@ -402,7 +402,7 @@ test('while a former owner is silent, a member can start only at the first messa
   const { a, b, pull, recreate } = await openRecreated(t, 'fixed');
   await recreate([a]);
   b.isSilent = true;
-  await rejects(pull(2), { code: 'busy', message: /broker-b does not answer/ });
+  await rejects(pull(2), { code: 'busy', message: /broker-b does not answer.*declare-lost/ });
   equal(await pull(0, { group: 'new' }), 'found N0@0 N1@1 N2@2 3');
   b.isSilent = false;
   equal(await pull(2), 'moved 0');

@@ -75,7 +75,7 @@ export class ClusterStarts {
         if (!(error instanceof BrokerError)) throw error;
         throw new BrokerError(
           'busy',
-          `Broker group ${brokerGroup} does not answer, and may know since when "${reader.group}" reads topic "${reader.topic}". The consumer starts when it answers.`,
+          `Broker group ${brokerGroup} does not answer, and may know since when "${reader.group}" reads topic "${reader.topic}". The consumer starts when it answers; if it is gone for good, see \`mq-raft cluster declare-lost\`.`,
         );
       }
     };
