@@ -1,5 +1,7 @@
 /** The topics that a consumer group consumes. They determine its lag and what retention by size keeps for it. */
+
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { readers } from '../../../store/state/features/consumers/readers.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
 
@@ -45,4 +47,11 @@ export function ownTopicsOf(state: DerivedState, group: string): readonly string
 export function topicsBroadcastTo(state: DerivedState, group: string): readonly string[] {
   const rows = [...state.rows(subscribedTopics).rows({ group })];
   return rows.filter(({ isBroadcasting }) => isBroadcasting).map(({ topic }) => topic);
+}
+
+/** Whether the consumer group began to read the topic when it was fixed already. It is not owed what a conversion left behind. */
+export function beganAfterFixing(state: DerivedState, group: string, topic: string): boolean {
+  const [, , fixedAtMs] = state.layout(topic)?.placement.topicId.split('.') ?? [];
+  const sinceMs = state.rows(readers).get({ group, topic, clientId: '' })?.sinceMs ?? 0;
+  return fixedAtMs !== undefined && sinceMs > Number(fixedAtMs);
 }

@@ -2,7 +2,6 @@
 
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import { readers } from '../../../store/state/features/consumers/readers.ts';
 import type { BrokerError } from '../../common/broker-api.ts';
 import { isReservedKind } from '../../common/names.ts';
 import { openPlacement } from '../catalogue/items.ts';
@@ -55,7 +54,7 @@ export function fixedPlacement(
   return {
     kind: 'placementPut',
     ...openPlacement(topic),
-    // The time distinguishes this topic from one that a restored log has forgotten.
+    // The time distinguishes this topic from one that a restored log has forgotten. `beganAfterFixing` reads it.
     topicId: `${replica.leadership()?.term}.${state.appliedIndex}.${time.nowMs()}`,
     fixedCount,
     home: ownerOf(0),
@@ -64,13 +63,6 @@ export function fixedPlacement(
     }),
     here: groupId,
   };
-}
-
-/** Whether the consumer group began to read the topic when it was fixed already. It is not owed what a conversion left behind. */
-export function beganAfterFixing({ state }: GroupContext, group: string, topic: string): boolean {
-  const [, , fixedAtMs] = state.layout(topic)?.placement.topicId.split('.') ?? [];
-  const sinceMs = state.rows(readers).get({ group, topic, clientId: '' })?.sinceMs ?? 0;
-  return fixedAtMs !== undefined && sinceMs > Number(fixedAtMs);
 }
 
 function existsSpread(topic: string): BrokerError {

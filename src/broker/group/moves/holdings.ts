@@ -18,13 +18,12 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { rejoinWaitText } from '../leader/rejoin-wait.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
 import { describeQueues } from '../metadata/group-description.ts';
-import { groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
+import { beganAfterFixing, groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { unexportedCountOf } from '../metadata/unexported.ts';
 import { pendingRetryCount } from '../pull/pending-retries.ts';
 import { unreconciledOf } from '../reconcile/unreconciled.ts';
 import { spansIn } from '../rejoin/handlers.ts';
-import { beganAfterFixing } from './create-fixed.ts';
 import { MOVES } from './limits.ts';
 import { namelessPullersOf, type Reader, readerOf, withReaders } from './reader-holdings.ts';
 
@@ -227,7 +226,7 @@ async function consumerOf(
   config: GroupConfig,
 ): Promise<Consumer> {
   const [{ state }, { group }] = [context, config];
-  const fixed = beganAfterFixing(context, group, topic) ? state.layout(topic)?.queues : undefined;
+  const fixed = beganAfterFixing(state, group, topic) ? state.layout(topic)?.queues : undefined;
   const lags = describeQueues(state, config, topic).map(({ lag, queueId }) => {
     if (fixed === undefined) return lag;
     const { next } = state.queueRange(topic, queueId);

@@ -12,8 +12,7 @@ import type { GroupContext } from '../context.ts';
 import { outboundJobOf } from '../leader/outbound-job.ts';
 import { accountTime } from '../leader/reasons.ts';
 import { readMessages } from '../messages/message-reader.ts';
-import { groupsConsuming } from '../metadata/group-topics.ts';
-import { beganAfterFixing } from '../moves/create-fixed.ts';
+import { beganAfterFixing, groupsConsuming } from '../metadata/group-topics.ts';
 
 /**
  * A repetition after a failure may store the messages of one queue twice.
@@ -24,7 +23,7 @@ export async function passLeftBehind(context: GroupContext, topic: string): Prom
   const [term, layout] = [proposer.requireTerm(), state.layout(topic)];
   if (layout === null || state.featureLevel < LEVEL_OF.account) return 0;
   const owed = groupsConsuming(state, topic).filter(
-    (group) => !beganAfterFixing(context, group, topic),
+    (group) => !beganAfterFixing(state, group, topic),
   );
   let count = 0;
   for (const [queueId, { epoch, own, owner, spans }] of layout.queues.entries()) {
