@@ -289,6 +289,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         count(grpc.CLIENT_COUNT_MAX),
         'busy, unless one without a stream can be forgotten',
       ],
+      ['Memory for the settings of those clients', size(grpc.CLIENT_SETTINGS_BYTES_MAX), 'busy'],
       [
         'Classic connections',
         count(CLASSIC.connectionCountMax),

@@ -29,6 +29,8 @@ export const CLIENT_SILENCE_MS_MAX = 120_000;
 export const CLIENT_SWEEP_MS = 10_000;
 /** Clients kept per node; beyond this, those without a stream are evicted. */
 export const CLIENT_COUNT_MAX = 50_000;
+/** Estimated memory of the settings of all clients: about 60 topics for each, at the maximum count. */
+export const CLIENT_SETTINGS_BYTES_MAX = 512 * MIB;
 /** Bounds of the interval between two reports to the leader about a client with an open stream. */
 export const CLIENT_REPORT_INTERVAL_MS_MIN = 1_000;
 export const CLIENT_REPORT_INTERVAL_MS_MAX = 10_000;

@@ -1,4 +1,4 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, settled } from '../../../../../test/memory/manual-clock.ts';
 import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
@@ -8,6 +8,7 @@ import { EndpointCounters } from '../counters.ts';
 import {
   CLIENT_GONE_GRACE_MS,
   CLIENT_REPORT_INTERVAL_MS_MAX,
+  CLIENT_SETTINGS_BYTES_MAX,
   CLIENT_SILENCE_MS_MAX,
   CLIENT_SWEEP_MS,
   CLIENTS_ALIKE_MS_MAX,
@@ -186,4 +187,17 @@ test('closing ends the streams and reports nobody as gone', async () => {
   await settled();
   equal(endCount, 1);
   equal(notices().includes('clientGone c'), false);
+});
+
+test('the settings of all clients share one bound, and a client that leaves frees its part', () => {
+  const { registry } = setUp();
+  const topics = Array(400).fill({ name: 't'.repeat(CLIENT_SETTINGS_BYTES_MAX / 1_024) });
+  const settings = { publishing: { topics } } as unknown as Settings;
+  for (const clientId of ['a', 'b', 'c']) registry.streamOpened(clientId, aStream());
+  for (const clientId of ['a', 'a', 'b', 'b']) registry.settingsChanged(clientId, settings);
+  throws(() => registry.settingsChanged('c', settings), /settings of this broker's clients/);
+  equal(registry.settingsOf('c'), null);
+  registry.terminated('a');
+  registry.settingsChanged('c', settings);
+  equal(registry.settingsOf('c'), settings);
 });

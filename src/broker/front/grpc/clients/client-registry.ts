@@ -15,6 +15,7 @@ import {
   CLIENT_GONE_GRACE_MS,
   CLIENT_REPORT_INTERVAL_MS_MAX,
   CLIENT_REPORT_INTERVAL_MS_MIN,
+  CLIENT_SETTINGS_BYTES_MAX,
   CLIENT_SILENCE_MS_MAX,
   CLIENT_SWEEP_MS,
   CLIENTS_ALIKE_MS_MAX,
@@ -26,6 +27,9 @@ import { isLiteClient, isLiteType, languageOf } from './settings.ts';
 
 /** An application adds this to a client id to say that no other thread has it. */
 const UUID_SUFFIX = /@[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+/** The heap that an empty decoded message takes. */
+const OBJECT_SIZE_BYTES = 110;
 
 export interface OrphanedTransaction {
   readonly message: WireMessage;
@@ -75,6 +79,7 @@ interface Client {
   /** Two connections began to use this client id at the same time. */
   isShared: boolean;
   settings: Settings | null;
+  settingsBytes: number;
   /** The client type from heartbeats; 0: no heartbeat has named one. */
   heartbeatType: number;
   /** Topics to which the client has sent transactional messages. */
@@ -89,6 +94,7 @@ export class ClientRegistry {
   readonly #clock: Clock;
   readonly #background: BackgroundCalls;
   #sweepTimer: Timer;
+  #settingsBytes = 0;
   #closed = false;
 
   constructor(clock: Clock, background: BackgroundCalls) {
@@ -194,9 +200,20 @@ export class ClientRegistry {
     client.streams.set(stream, nowMs);
   }
 
+  /** @throws StatusError when the settings of all clients would take too much memory. */
   settingsChanged(clientId: string, settings: Settings): void {
     const client = this.#clients.get(clientId);
-    if (client !== undefined) client.settings = settings;
+    if (client === undefined) return;
+    const addedBytes = estimatedBytesOf(settings) - client.settingsBytes;
+    if (this.#settingsBytes + addedBytes > CLIENT_SETTINGS_BYTES_MAX) {
+      throw new StatusError(
+        CODE.tooManyRequests,
+        `The settings of this broker's clients would exceed ${CLIENT_SETTINGS_BYTES_MAX} bytes. Use fewer clients, or fewer topics in each.`,
+      );
+    }
+    this.#settingsBytes += addedBytes;
+    client.settingsBytes += addedBytes;
+    client.settings = settings;
   }
 
   streamClosed(clientId: string, stream: ClientStream): void {
@@ -242,6 +259,7 @@ export class ClientRegistry {
       streams: new Map(),
       isShared: false,
       settings: null,
+      settingsBytes: 0,
       heartbeatType: 0,
       transactionTopics: new Set(),
       heardAtMs: 0,
@@ -273,6 +291,7 @@ export class ClientRegistry {
     client.goneTimer?.cancel();
     client.goneTimer = null;
     this.#clients.delete(client.id);
+    this.#settingsBytes -= client.settingsBytes;
   }
 
   #reportSeen(client: Client): void {
@@ -296,4 +315,12 @@ export class ClientRegistry {
     }
     this.#sweepTimer = this.#clock.setTimer(CLIENT_SWEEP_MS, () => this.#sweep());
   }
+}
+
+function estimatedBytesOf(value: unknown): number {
+  if (typeof value === 'string') return value.length;
+  if (typeof value !== 'object' || value === null) return 0;
+  let sizeBytes = OBJECT_SIZE_BYTES;
+  for (const member of Object.values(value)) sizeBytes += estimatedBytesOf(member);
+  return sizeBytes;
 }
