@@ -6,7 +6,7 @@ import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/b
 import { NO_BROKER_GROUPS } from '../../src/broker/common/broker-groups.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../src/broker/common/limits.ts';
 import { LEVEL_OF } from '../../src/protocol/level-of.ts';
-import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
+import { type Fixture, GROUP, ids, openBroker } from './broker-fixture.ts';
 
 type Poll = Partial<ReceiveRequest>;
 
@@ -34,15 +34,27 @@ const gone = ({ serve }: Fixture, clientId: string) =>
 const disconnected = ({ serve }: Fixture, clientId: string) =>
   serve({ kind: 'connectionLost', clientId, handle: '', isGone: false }, 'noted');
 
+async function change({ serve }: Fixture, message: DeliveredMessage, invisibleMs: number) {
+  const names = { group: GROUP, topic: message.topic, handle: message.handle };
+  const changed = await serve(
+    { kind: 'changeInvisible', ...names, invisibleMs },
+    'invisibleChanged',
+  );
+  return { ...message, handle: changed.handle };
+}
+
 const attemptsOf = (messages: readonly DeliveredMessage[]) => messages.map((each) => each.attempt);
 
 /** A process fetches all that it can get, and dies before it has finished any of it if the poison is among it. */
-async function live(fixture: Fixture, polls: readonly Poll[], consumed: DeliveredMessage[]) {
+async function live(fixture: Fixture, { polls, prolongs }: Shop, consumed: DeliveredMessage[]) {
   const fetch = async () => {
     const fetched: DeliveredMessage[] = [];
     for (let count = -1; count < fetched.length; ) {
       count = fetched.length;
-      for (const poll of polls) fetched.push(...(await fixture.receive(poll)));
+      for (const poll of polls) {
+        for (const each of await fixture.receive(poll))
+          fetched.push(prolongs ? await change(fixture, each, 2 * INVISIBLE_MS) : each);
+      }
     }
     return fetched;
   };
@@ -60,16 +72,20 @@ interface Shop {
   /** What the leader learns of a death. */
   readonly onDeath?: (fixture: Fixture, clientId: string) => Promise<unknown>;
   readonly keepsId?: boolean;
+  readonly prolongs?: boolean;
 }
 
 /** Starts the consumer again after each death, for ten minutes. */
-async function run(fixture: Fixture, { keepsId = false, onDeath = gone, polls }: Shop) {
+async function run(
+  fixture: Fixture,
+  { keepsId = false, onDeath = gone, polls, prolongs = false }: Shop,
+) {
   const consumed: DeliveredMessage[] = [];
   let deathCount = 0;
   for (let passedMs = 0; passedMs < 600_000; passedMs += 2_000) {
     const clientId = `shop ${keepsId ? 0 : deathCount}`;
     const own = polls.map((poll) => ({ ...poll, clientId }));
-    if ((await live(fixture, own, consumed)) === 'killed') {
+    if ((await live(fixture, { polls: own, prolongs }, consumed)) === 'killed') {
       deathCount++;
       await onDeath(fixture, clientId);
     }
@@ -89,6 +105,12 @@ const SHOPS: Readonly<Record<string, Shop>> = {
   'a simple consumer with an invisible time of 1 s': {
     polls: [{ invisibleMs: 1_000 }],
     onDeath: disconnected,
+  },
+  'a simple consumer that prolongs': { polls: [SIMPLE], prolongs: true, onDeath: disconnected },
+  'a POP consumer that prolongs': {
+    polls: [{ ...SIMPLE, isClassic: true }],
+    prolongs: true,
+    keepsId: true,
   },
   'a POP consumer that keeps its id': { polls: [{ ...SIMPLE, isClassic: true }], keepsId: true },
   'a push consumer whose end nobody reports': { polls: [PUSH], onDeath: async () => {} },
@@ -273,8 +295,7 @@ test('a failure that was reported counts, whatever becomes of the consumer', asy
   const fixture = await open(4);
   await fixture.send({ messageId: 'a' }, { messageId: 'b' });
   const [failed, other] = await fixture.receive(PUSH);
-  const names = { group: GROUP, topic: TOPIC, handle: failed!.handle };
-  await fixture.serve({ kind: 'changeInvisible', ...names, invisibleMs: 500 }, 'invisibleChanged');
+  await change(fixture, failed!, 500);
   await gone(fixture, 'c1');
   await fixture.clock.advanceSettling(AUTO_RENEW.releaseDelayMs);
   const again = await fixture.receive({ ...PUSH, clientId: 'c2' });
@@ -282,6 +303,30 @@ test('a failure that was reported counts, whatever becomes of the consumer', asy
     again.find((each) => each.messageId === messageId)?.attempt;
   deepEqual([attemptOf(failed!), attemptOf(other!)], [2, 1]);
 });
+
+for (const [name, delayMs, keepsId, deliveryCount] of [
+  ['returns its messages', 0, false, 3],
+  ['delays its messages', 25_000, false, 5],
+  ['keeps its id, delays its messages', 25_000, true, 5],
+] as const) {
+  test(`a job that ${name} and exits gets each ${deliveryCount} times for 3 attempts`, async () => {
+    const fixture = await open(3);
+    await fixture.send({ messageId: 'a' }, { messageId: 'b' });
+    const failed: DeliveredMessage[] = [];
+    for (let round = 0; round < 30; round++) {
+      const clientId = `job ${keepsId ? 0 : round}`;
+      for (const each of await fixture.receive({ ...SIMPLE, clientId }))
+        failed.push(await change(fixture, each, delayMs));
+      await gone(fixture, clientId);
+      await fixture.clock.advanceSettling(INVISIBLE_MS);
+    }
+    deepEqual((await deaths(fixture)).sort(), [
+      ['a', 3],
+      ['b', 3],
+    ]);
+    equal(failed.length, 2 * deliveryCount);
+  });
+}
 
 test('a group at the level before counts every delivery, as its log demands', async () => {
   const fixture = await open(2, { featureLevel: LEVEL_OF.suspects - 1 });

@@ -79,7 +79,7 @@ export function issuerSuffixOf(brokerGroup: string): string {
 
 /** undefined for the handle of an attempt, and for one that version 0.3.0 or earlier has issued. */
 export function issuerOfReceipt(text: string, brokerGroups: readonly string[]): string | undefined {
-  const [base = ''] = decodeReceiptHandle(text)?.deliveryId.split('~') ?? [];
+  const base = firstIdOf(decodeReceiptHandle(text)?.deliveryId ?? '');
   return brokerGroups.find((each) => base.endsWith(issuerSuffixOf(each)));
 }
 
@@ -134,6 +134,24 @@ export function markOf(deliveryId: string): number | 'none' | 'attempt' {
 export function successorOf(deliveryId: string): string {
   const [base = '', changes = '0'] = deliveryId.split('~');
   return `${base}~${Number(changes) + 1}`;
+}
+
+const PROLONGED = '~p';
+
+/** Like {@link successorOf}, for a change after which the consumer may still be working on the message. */
+export function prolongedOf(deliveryId: string): string {
+  return successorOf(deliveryId) + PROLONGED;
+}
+
+/** Whether a change of the invisible time has certainly taken the message from its consumer. */
+export function isGivenBack(deliveryId: string): boolean {
+  return !isFirstOfDelivery(deliveryId) && !deliveryId.endsWith(PROLONGED);
+}
+
+/** The id before any change of the invisible time. */
+export function firstIdOf(deliveryId: string): string {
+  const [base = ''] = deliveryId.split('~');
+  return base;
 }
 
 /** A delivery id begins with the term of its leader. */

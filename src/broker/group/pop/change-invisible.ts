@@ -3,7 +3,7 @@
  *
  * A push consumer uses this to report a failure and to schedule the retry; after the last attempt the message becomes a
  * dead letter at once. Push deliveries are recognised by their automatic renewal, which makes prolonging pointless. A
- * simple consumer that prolongs a delivery keeps the message.
+ * simple or POP consumer may mean either, so its change is a failure only if it outlives the new time (suspects.ts).
  *
  * A lite consumer may postpone a message instead (`suspend`), which does not count as an attempt.
  *
@@ -16,7 +16,12 @@ import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import { type ReceiptHandle, successorOf } from '../../common/receipt-handle.ts';
+import {
+  isGivenBack,
+  prolongedOf,
+  type ReceiptHandle,
+  successorOf,
+} from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import { traceTime } from '../leader/leader-time.ts';
@@ -43,6 +48,7 @@ export class ChangeInvisible {
     }
     const { group, topic, queueId, queueOffset } = handle;
     const successor = { ...handle, deliveryId: successorOf(handle.deliveryId) };
+    const prolonged = { ...handle, deliveryId: prolongedOf(handle.deliveryId) };
     try {
       const isSuspended = request.isSuspended === true && state.featureLevel >= LEVEL_OF.suspension;
       if (!isSuspended && this.#isLastFailure(handle)) {
@@ -50,17 +56,24 @@ export class ChangeInvisible {
         if (outcome !== 'ok') throw noLongerInFlight(outcome);
         return handleOf(state, successor);
       }
-      await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
-        if (isRetry && typeof deliveryOf(state, successor) !== 'string') return;
+      return await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
+        for (const made of isRetry ? [successor, prolonged] : [])
+          if (typeof deliveryOf(state, made) !== 'string') return handleOf(state, made);
         const inFlight = deliveryOf(state, handle);
         if (typeof inFlight === 'string') throw noLongerInFlight(inFlight);
-        const change = { newDeliveryId: successor.deliveryId, isSuspended };
+        const givesBack =
+          inFlight.autoRenew ||
+          isSuspended ||
+          request.invisibleMs === 0 ||
+          isGivenBack(handle.deliveryId);
+        const next = givesBack || state.featureLevel < LEVEL_OF.suspects ? successor : prolonged;
+        const change = { newDeliveryId: next.deliveryId, isSuspended };
         await this.#propose(handle, change, request.invisibleMs);
+        return handleOf(state, next);
       });
     } finally {
       wake(group, topic);
     }
-    return handleOf(state, successor);
   }
 
   #isLastFailure(handle: ReceiptHandle): boolean {

@@ -1,5 +1,6 @@
 /**
- * Decides whether an expired delivery has used an attempt (ADR-3). It has if its consumer changed the invisible time. Otherwise:
+ * Decides whether an expired delivery has used an attempt (ADR-3). It has if its consumer gave the message back. Otherwise,
+ * and after a change that may have prolonged it (change-invisible.ts):
  *
  * | Its consumer | Attempt used | The message |
  * |---|---|---|
@@ -18,7 +19,7 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { GroupConfig, InFlight } from '../../../store/state/derived-state.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../common/limits.ts';
-import { isFirstOfDelivery, termOf } from '../../common/receipt-handle.ts';
+import { firstIdOf, isFirstOfDelivery, isGivenBack, termOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import { deliveriesTo } from '../messages/in-flight.ts';
 
@@ -52,8 +53,8 @@ export class Suspects {
   }
 
   noteAlone(deliveryId: string, isAlone: boolean): void {
-    if (isAlone) this.#alone.set(deliveryId, true);
-    else this.#alone.delete(deliveryId);
+    if (isAlone) this.#alone.set(firstIdOf(deliveryId), true);
+    else this.#alone.delete(firstIdOf(deliveryId));
   }
 
   /** @param left all deliveries of a client that is gone */
@@ -71,7 +72,7 @@ export class Suspects {
     const { clients, state } = this.#context;
     const { attempt, autoRenew, clientId, deliveryId, isSuspect = false } = expired;
     const cleared = { expired, attempt: nextAttemptOf(expired), isSuspect: false, isTrial: false };
-    const isAnswered = clientId === '' || !isFirstOfDelivery(deliveryId);
+    const isAnswered = clientId === '' || isGivenBack(deliveryId);
     if (isAnswered || state.featureLevel < LEVEL_OF.suspects) return cleared;
 
     const isOrphan = this.#isOrphan(expired);
@@ -87,7 +88,7 @@ export class Suspects {
       return cleared;
     }
     const isAlone =
-      this.#alone.get(deliveryId) === true ||
+      this.#alone.get(firstIdOf(deliveryId)) === true ||
       (!isOrphan && this.#isOnlyRemainder(expired, () => deliveriesTo(state, clientId).length));
     if (mayLive && !isAlone) return null;
     return {
@@ -96,6 +97,12 @@ export class Suspects {
       isSuspect: true,
       isTrial: isSuspect,
     };
+  }
+
+  /** Whether the delivery only waits for its retry. A job may delay a failed message, exit, and start again with the same client id. */
+  isLeftForRetry(delivery: InFlight): boolean {
+    const { deliveryId } = delivery;
+    return isGivenBack(deliveryId) || (!isFirstOfDelivery(deliveryId) && this.#isOrphan(delivery));
   }
 
   #isOrphan({ deliveryId }: InFlight): boolean {

@@ -7,14 +7,9 @@
 
 import { LruCache } from '../../../base/lru-cache.ts';
 import { CLIENTS_MAX, SUSPECTS } from '../../common/limits.ts';
-import { isFirstOfDelivery } from '../../common/receipt-handle.ts';
+import { firstIdOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
-import {
-  type DeliveryName,
-  deliveriesTo,
-  deliveryNameOf,
-  deliveryOf,
-} from '../messages/in-flight.ts';
+import { type DeliveryName, deliveriesTo, deliveryNameOf } from '../messages/in-flight.ts';
 import type { Suspects } from './suspects.ts';
 
 export type Admission = 'usual' | 'suspect' | 'nothing';
@@ -108,17 +103,19 @@ export class Trials {
   #isHeld(name: DeliveryName | null): boolean {
     if (name === null) return false;
     const { state, time } = this.#context;
-    const inFlight = deliveryOf(state, name);
-    return typeof inFlight !== 'string' && inFlight.invisibleUntilMs > time.nowMs();
+    const { deliveryId, group, queueId, queueOffset, topic } = name;
+    const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
+    if (inFlight === null || firstIdOf(inFlight.deliveryId) !== firstIdOf(deliveryId)) return false;
+    return !this.#suspects.isLeftForRetry(inFlight) && inFlight.invisibleUntilMs > time.nowMs();
   }
 
-  /** The delivery that the client will probably finish last. One that it has answered waits for its retry. */
+  /** The delivery that the client will probably finish last. */
   #lastWorkOf(clientId: string): DeliveryName | null {
     const { state, time } = this.#context;
     let [last, lastMs]: [DeliveryName | null, number] = [null, time.nowMs()];
     for (const each of deliveriesTo(state, clientId)) {
-      const { deliveryId, invisibleUntilMs } = each.inFlight;
-      if (invisibleUntilMs <= lastMs || !isFirstOfDelivery(deliveryId)) continue;
+      const { invisibleUntilMs } = each.inFlight;
+      if (invisibleUntilMs <= lastMs || this.#suspects.isLeftForRetry(each.inFlight)) continue;
       [last, lastMs] = [deliveryNameOf(each), invisibleUntilMs];
     }
     return last;
