@@ -32,7 +32,7 @@ type Receivers = ReadonlyMap<string, Pick<TopicSpans, 'inbound'>>;
 
 interface Page {
   readonly count: number;
-  readonly next?: HoldCursor;
+  readonly next?: HoldCursor | undefined;
 }
 
 /**
