@@ -198,6 +198,9 @@ test('records of 0.4.0 are judged by their cluster, or reported as unproven', as
   match(await verify(0), /0\.4\.0 did not name the archive in 1 record/);
   const last = names().findLast((name) => name.startsWith('manifests/'))!;
   const manifest = JSON.parse(String(Buffer.from((await store.get(last))!)).split('\n')[0]!);
+  // Two clusters can have the same name.
+  await putUnlabelled(manifestStemOf(manifest), manifest);
+  match(await verify(0), /0\.4\.0 did not name the archive in 2 records/);
   const foreign = { ...manifest, clusterId: 'another' };
   await putUnlabelled(manifestStemOf(foreign), foreign);
   match(await verify(8), /it belongs to the cluster another/);

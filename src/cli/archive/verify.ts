@@ -68,7 +68,7 @@ export async function verifyArchive(
 }
 
 function unprovenText(count: number): string {
-  return `Version 0.4.0 did not name the archive in ${plural(count, 'record')} of days, prunings or keys. Such a record could be from another archive with the same signing key.`;
+  return `Version 0.4.0 did not name the archive in ${plural(count, 'record')}. Such a record could be from another archive with the same signing key.`;
 }
 
 function endsOfReport(

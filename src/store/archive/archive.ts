@@ -110,10 +110,10 @@ export class Archive {
   }
 
   /** @throws CorruptionError */
-  async piece(name: string): Promise<Piece> {
-    const { isLabelled, ...manifest } = await this.record(manifestRecord, name);
+  async piece(name: string): Promise<Read<Piece>> {
+    const manifest = await this.record(manifestRecord, name);
     const cluster = clusterNameOf(manifest.clusterId);
-    if (!isLabelled && cluster !== clusterNameOf(this.head.cluster))
+    if (!manifest.isLabelled && cluster !== clusterNameOf(this.head.cluster))
       throw new CorruptionError(`${name} is out of place: it belongs to the cluster ${cluster}`);
     if (!name.startsWith(`${manifestStemOf(manifest)}-`))
       throw new CorruptionError(`${name} is out of place`);
@@ -173,7 +173,9 @@ export class Archive {
   }
 
   /** Reads ahead. A damaged piece may be the remains of an interrupted write, so the caller decides whether it is needed. */
-  async *pieces(names: AsyncIterable<string> | Iterable<string>): AsyncGenerator<Piece | Damage> {
+  async *pieces(
+    names: AsyncIterable<string> | Iterable<string>,
+  ): AsyncGenerator<Read<Piece> | Damage> {
     const read = (name: string) => orDamage(name, this.piece(name));
     let batch: string[] = [];
     let batchCount = 1;

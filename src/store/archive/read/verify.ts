@@ -44,7 +44,7 @@ export class Verification {
   readonly streams: StreamReport[] = [];
   lastDayName: string | null = null;
   dayCount = 0;
-  /** Records of days, prunings and keys from version 0.4.0. Another archive with the same signing key may have written them. */
+  /** Records from version 0.4.0. Another archive with the same signing key may have written them. */
   unprovenCount = 0;
   objectCount = 0;
   sizeBytes = 0;
@@ -157,6 +157,7 @@ export class Verification {
           damaged.set(piece.name, piece.error.message);
           continue;
         }
+        if (!piece.isLabelled) this.unprovenCount++;
         const { previous, entries, snapshot } = piece;
         if (previous !== null && previous !== last?.name && !pruned.has(previous))
           await this.#attempt(archive.piece(previous));

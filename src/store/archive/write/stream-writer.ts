@@ -190,7 +190,11 @@ export class StreamWriter {
   }
 
   async #append(
-    { name: _, ...contents }: Contents & { readonly name?: string },
+    {
+      name: _,
+      isLabelled,
+      ...contents
+    }: Contents & { readonly name?: string; readonly isLabelled?: boolean },
     isFirst: boolean,
   ): Promise<boolean> {
     const { tip } = this;
