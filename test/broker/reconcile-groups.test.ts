@@ -12,9 +12,13 @@ import { PullingMember } from './pulling-member.ts';
 import { backUp, finishAll, restore } from './restore-scene.ts';
 
 /** The standby of `broker-a` lacks everything after this. The topic has one queue, there if it is fixed. */
-async function openScene(t: TestContext, isFixed: boolean) {
+async function openScene(t: TestContext, isFixed: boolean, repeats = 'drop') {
   const scene = await aCluster(t);
   const { a, groups } = scene;
+  await scene.ask(
+    { kind: 'settingPut', key: 'classic-repeats', value: repeats, isDryRun: false },
+    a,
+  );
   await scene.create(1, isFixed);
   const kept = backUp(a);
   return {
@@ -32,19 +36,27 @@ async function openScene(t: TestContext, isFixed: boolean) {
   };
 }
 
-test('a classic retry at another broker group stands for a message without an answer, and for no other', async (t) => {
-  const { a, b, sendAt, idsAt, loseSite } = await openScene(t, false);
-  for (const messageId of ['twice on purpose', 'retried']) {
-    await sendAt(a, { messageId, bornTimestampMs: 1, isTraced: true });
-    await sendAt(b, { messageId, bornTimestampMs: 2, isTraced: true });
-  }
-  const resend = await loseSite();
-  b.isSilent = true;
-  deepEqual(await resend(), ['twice on purpose refused', 'retried refused']);
-  b.isSilent = false;
-  deepEqual(await resend(), ['twice on purpose resent', 'retried present']);
-  deepEqual(await idsAt('broker-a'), ['twice on purpose']);
-});
+for (const [value, state] of [
+  ['drop', 'present'],
+  ['store', 'resent'],
+] as const) {
+  test(`with classic-repeats ${value}, a message in doubt that another broker group has too is ${state}`, async (t) => {
+    const { a, b, sendAt, idsAt, loseSite } = await openScene(t, false, value);
+    for (const messageId of ['twice on purpose', 'retried']) {
+      await sendAt(a, { messageId, bornTimestampMs: 1, isTraced: true });
+      await sendAt(b, { messageId, bornTimestampMs: 2, isTraced: true });
+    }
+    const resend = await loseSite();
+    b.isSilent = true;
+    deepEqual(await resend(), ['twice on purpose refused', 'retried refused']);
+    b.isSilent = false;
+    deepEqual(await resend(), ['twice on purpose resent', `retried ${state}`]);
+    deepEqual(await idsAt('broker-a'), [
+      'twice on purpose',
+      ...(value === 'store' ? ['retried'] : []),
+    ]);
+  });
+}
 
 test('a classic message that went to two nodes at once is two messages, also from one port', async (t) => {
   const { a, b, sendAt, loseSite } = await openScene(t, false);

@@ -10,6 +10,7 @@ import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import { chosenFromMs, isRecallUndone } from '../model/copies.ts';
 import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
+import { mayPassForRetried } from '../model/repeats.ts';
 import { OUTLIVES } from '../model/undone.ts';
 import { sendOf } from '../witness.ts';
 
@@ -149,6 +150,9 @@ export function noteResent(ledger: Ledger, name: string, item: AssessedMessage):
   const lost = send.copies.find(({ bornMs }) => bornMs === item.found.message.bornTimestampMs);
   if (item.state === 'withdrawn' && send.recall !== null)
     lost?.events.push({ kind: 'recall', group: null, atMs: ledger.nowMs() });
+  // A repeated request finds the note that the first one has left.
+  const isOmitted = item.state === 'present' || item.state === 'resentBefore';
+  if (isOmitted && mayPassForRetried(ledger, send)) send.lostBy = 'droppedRepeat';
   send.lastTryMs = ledger.nowMs();
 }
 

@@ -172,8 +172,15 @@ function mayRepeat(copy: StoredMessage, lost: LostRecord): boolean {
   return isRecent && copy.bornTimestampMs - message.bornTimestampMs <= CLASSIC_REPEATS.retryMs;
 }
 
-function standsFor({ state }: GroupContext, copy: StoredMessage, lost: LostRecord): boolean {
+function standsFor(
+  { settings, state }: GroupContext,
+  copy: StoredMessage,
+  lost: LostRecord,
+): boolean {
   const { form, message } = lost;
+  // No node is left to prove that a lost classic send had no OK, so another try may be a deliberate repeat.
+  const isInDoubt = isClassic(message) && !isSameTry(copy, message);
+  if (isInDoubt && settings.get('classic-repeats', message.topic) === 'store') return false;
   // After a replay or a purge, the message may have died again in just the same way.
   if (isLetter(message) && (!isSameTry(copy, message) || isSettled(state, copy))) return false;
   // The copy may be an equal message from before the fork that was carried forward or released since.

@@ -307,7 +307,7 @@ test('a message that its producer sends again, before or afterwards, is stored o
   equal((await reconcile(survivor, [diskOf(main)])).states[0], 'before resentBefore');
 });
 
-test('a classic message that had its OK long before the disaster is not taken for an equal later one', async () => {
+test('an equal later classic message stands only for one from just before the disaster, and only with classic-repeats drop', async () => {
   const main = await openMainSite();
   const keptCount = keptCountOf(main);
   const classic = (messageId: string, bornTimestampMs: number) => ({
@@ -322,8 +322,22 @@ test('a classic message that had its OK long before the disaster is not taken fo
   for (const id of ['answered', 'retried']) await sendAs(survivor, classic(id, 2));
   await sendAs(survivor, classic('much later', 2 * MINUTE_MS));
 
-  const { states } = await reconcile(survivor, [diskOf(main)]);
-  deepEqual(states, ['answered lacking', 'retried present', 'much later lacking', 'last lacking']);
+  for (const [value, state] of [
+    ['drop', 'present'],
+    ['store', 'lacking'],
+  ] as const) {
+    await survivor.serve(
+      { kind: 'settingPut', key: 'classic-repeats', value, topic: TOPIC, isDryRun: false },
+      'settingPut',
+    );
+    const { states } = await reconcile(survivor, [diskOf(main)]);
+    deepEqual(states, [
+      'answered lacking',
+      `retried ${state}`,
+      'much later lacking',
+      'last lacking',
+    ]);
+  }
 });
 
 test('held messages keep their due time and their decision', async () => {
