@@ -235,6 +235,26 @@ function excuseOf(
   return isInDoubt(ledger, send, first) ? 'nodeCutOff' : null;
 }
 
+/** @returns why a lost log had rightly stored a try again that the survivors of its broker group have too */
+export function excuseOfLostRepeat(
+  ledger: Ledger,
+  send: Send,
+  { bornMs, brokerGroup }: Pick<Copy, 'bornMs' | 'brokerGroup'>,
+  keptUntilMs: number,
+): Excuse | null {
+  const copies = send.copies.filter(
+    (each) =>
+      each.role === 'original' && each.bornMs === bornMs && each.brokerGroup === brokerGroup,
+  );
+  const kept = copies.findLast(
+    (each) => each.storedMs <= keptUntilMs && !hasEvent(each, 'siteLoss'),
+  );
+  const next = copies.find((each) => each.storedMs >= keptUntilMs && hasEvent(each, 'siteLoss'));
+  if (kept === undefined || next === undefined) return null;
+  if (removalOf(kept, next.storedMs) !== undefined) return 'firstCopyRemoved';
+  return isPassingLost(ledger, kept) ? 'passingUndone' : null;
+}
+
 /** The broker group that held the message has lost the entries in which it passed it on, so it holds it again. */
 export function isPassingLost({ siteLosses }: Ledger, copy: Copy): boolean {
   const { isOutboundAgain = false, passedBy = '', storedMs } = copy;

@@ -2,6 +2,7 @@
 
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { excuseOfLostRepeat } from './duplicates.ts';
 import type { Interval } from './facts.ts';
 import { knownFromMs } from './known.ts';
 import { judgeMessages } from './law.ts';
@@ -106,4 +107,17 @@ test('a later equal send may stand for a lost one only with classic-repeats drop
     [verdictOf('drop', true), verdictOf('drop', false), verdictOf('store', true)],
     [true, false, false],
   );
+});
+
+test('a try that the survivors have is lost too only if it was stored again after its removal', () => {
+  const excuseOf = (purgedMs: number) => {
+    const story = new Story();
+    const send = story.begin();
+    const kept = story.store(send, 0);
+    kept.events.push({ kind: 'purge', group: null, atMs: purgedMs, undoneMs: 9_000 });
+    const events = [{ kind: 'siteLoss', group: null, atMs: 9_000 } as const];
+    send.copies.push({ ...kept, queueOffset: 1, storedMs: 5_000, events });
+    return excuseOfLostRepeat(story.ledger, send, kept, 2_000);
+  };
+  deepEqual([excuseOf(4_000), excuseOf(6_000)], ['firstCopyRemoved', null]);
 });

@@ -8,6 +8,7 @@ import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import { chosenFromMs, isRecallUndone } from '../model/copies.ts';
+import { excuseOfLostRepeat } from '../model/duplicates.ts';
 import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import { mayPassForRetried } from '../model/repeats.ts';
@@ -162,8 +163,10 @@ export function judgeLists(
   losses: readonly Loss[],
   lists: ReadonlyMap<string, readonly AssessedItem[]>,
 ): void {
-  for (const { acknowledged, groups, idsOf, lost, recalled } of losses) {
-    const own = groups.flatMap((group) => trueItemsOf(ledger, group, lists.get(group.name) ?? []));
+  for (const { acknowledged, fromMs, groups, idsOf, lost, recalled } of losses) {
+    const own = groups.flatMap((group) =>
+      trueItemsOf(ledger, group, fromMs, lists.get(group.name) ?? []),
+    );
     const listed = new Set(
       own.map((item) => (item.kind === 'message' ? sendOf(ledger, item.found.message) : null)),
     );
@@ -191,7 +194,12 @@ export function judgeLists(
 }
 
 /** Checks the items of one loss of a broker group. @returns them, without retries and dead letters */
-function trueItemsOf(ledger: Ledger, { old, keptCount }: LostGroup, all: readonly AssessedItem[]) {
+function trueItemsOf(
+  ledger: Ledger,
+  { name, old, keptCount }: LostGroup,
+  fromMs: number,
+  all: readonly AssessedItem[],
+) {
   const keptTries = new Set(messagesIn(old.applied.slice(0, keptCount)).map(tryOf));
   return all.filter((item) => {
     if (item.kind === 'unreadable' || incarnationOf(item.term) !== incarnationOf(old.term()))
@@ -202,7 +210,12 @@ function trueItemsOf(ledger: Ledger, { old, keptCount }: LostGroup, all: readonl
     }
     if (item.kind !== 'message') return true;
     if (item.found.role === 'sentBack' || item.found.role === 'deadLetter') return false;
-    if (send === null || keptTries.has(tryOf(item.found.message))) {
+    const { message } = item.found;
+    const isKept = keptTries.has(tryOf(message));
+    const itsTry = { brokerGroup: name, bornMs: message.bornTimestampMs };
+    const excuse =
+      isKept && send !== null ? excuseOfLostRepeat(ledger, send, itsTry, fromMs) : null;
+    if (ledger.judges('a listed message was lost', excuse) && (send === null || isKept)) {
       ledger.violate('misListed', `entry ${item.index} has only a copy`, send, null);
     }
     return true;
