@@ -1,3 +1,8 @@
+/**
+ * All nodes of a broker group die for good, and an operator declares it lost while clients and other faults go on. Mostly
+ * a disk is left, and `site reconcile` sends again what somebody still lacked.
+ */
+import { assert } from '../../../src/base/assert.ts';
 import { LastState } from '../../../src/store/offline/reconcile/last-state.ts';
 import { listLoss } from '../../../src/store/offline/reconcile/list-loss.ts';
 import { lostBranchesOf } from '../../../src/store/offline/reconcile/lost-branches.ts';
@@ -6,6 +11,7 @@ import { MemoryKvStore } from '../../memory/memory-kv-store.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { SKEW_MS_MAX } from '../model/facts.ts';
+import { IdealGroup } from '../world/ideal-group.ts';
 import { patience } from '../world/patience.ts';
 import { leaveBacklog, NOT_WITH_SITES, repeatChanges } from './disaster.ts';
 import { known, type OldDisks, readDisks, reconcile } from './reconcile.ts';
@@ -35,6 +41,7 @@ async function play(stage: Stage): Promise<boolean> {
   await timeline.sleep(5_000 + random.below(2 * PAUSE_MS_MAX));
   await leaveBacklog(stage);
   const brokers = cluster.pick();
+  assert(brokers instanceof IdealGroup, 'a broker group is lost only on the ideal log');
   const goOn = patience(timeline);
   // Other faults end by starting a node or electing a leader.
   while (!brokers.isWhole || brokers.leader === null || brokers.lagging !== null) {
@@ -49,7 +56,8 @@ async function play(stage: Stage): Promise<boolean> {
   ];
   const hadCatalogue = name === cluster.home;
   trouble(stage, `${name} is lost ${hasDisk ? 'but for a disk' : 'with its disks'}`);
-  brokers.stop();
+  // `site reconcile` counts the open entries of the disk, so the witness has to see them too.
+  brokers.stop('survive');
   cluster.dismiss(brokers);
   const span = { brokerGroups: [name], fromMs: lostMs - SKEW_MS_MAX, untilMs: lostMs };
   ledger.siteLosses.push(span);

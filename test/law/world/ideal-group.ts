@@ -135,9 +135,9 @@ export class IdealGroup extends BrokerGroup {
     node.die();
   }
 
-  stop(): void {
+  stop(openEntries: OpenEntries = 'vanish'): void {
     for (const node of [...this.nodes.values()]) this.kill(node);
-    this.#loseLeader('vanish');
+    this.#loseLeader(openEntries);
   }
 
   async depose(openEntries: OpenEntries, forMs: number): Promise<void> {
