@@ -3,6 +3,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { differencesIn } from '../../src/broker/group/catalogue/differences.ts';
 import { itemOf } from '../../src/broker/group/catalogue/items.ts';
 import {
@@ -372,6 +373,13 @@ test('the overrides of the others outlive the loss of the catalogue', async (t) 
   deepEqual([settings().slice(1), differences()], [['2 6 0', '2 4 0'], [`topic ${TOPIC}`]]);
 });
 
+const deleteHere = {
+  kind: 'groupDelete',
+  group: GROUP,
+  withOffsets: false,
+  withTopics: false,
+  isForThisGroup: true,
+} as const;
 const putAttempts = { kind: 'groupPut', group: GROUP, maxAttempts: 2 } as const;
 
 for (const order of ['ba', 'ab']) {
@@ -412,14 +420,62 @@ test("a restored catalogue does not take one broker's deletion of a consumer gro
   const { a, ask, b, groups, rejoin, restore, run } = await aRestorableCluster(t);
   await ask(putAttempts);
   const backup = backUp(a);
-  const deletion = { group: GROUP, withOffsets: false, withTopics: false, isForThisGroup: true };
-  await ask({ kind: 'groupDelete', ...deletion }, b);
+  await ask(deleteHere, b);
   await ask({ ...putAttempts, group: 'later' });
   await run(500);
   await rejoin(await restore(a, backup));
   await run();
   for (const name of ['broker-a', 'broker-c'])
     equal(groups.named(name).replica.state.group(GROUP)?.maxAttempts, 2);
+});
+
+const pauseAll = { kind: 'groupChange', group: GROUP, mayCreate: false, isPaused: true } as const;
+const BEFORE_DELETION = ['catalogueDetach', 'catalogueCatchUp'];
+
+test("a consumer group still follows the catalogue after a failed deletion at the catalogue's group", async (t) => {
+  const { a, ask, askAt, each, groups, run } = await openTools(t);
+  await ask(putAttempts);
+  await run(500);
+  let reachedCount = 0;
+  groups.intercept = async ({ request }, pass) => {
+    if (!BEFORE_DELETION.includes(request.kind)) return pass();
+    if (reachedCount++ === 0) await pass();
+    throw new BrokerError('timeout', 'No answer.');
+  };
+  equal((await finished(groups, askAt('a', DELETE_GROUP))).code, CODE.serviceNotAvailable);
+  await ask(pauseAll, a);
+  await run(500);
+  deepEqual(
+    each((state) => state.group(GROUP)?.isPaused),
+    [true, true, true],
+  );
+  await ask({ ...deleteHere, isForThisGroup: false }, a);
+  await run(500);
+  deepEqual(
+    each((state) => state.group(GROUP)),
+    [null, null, null],
+  );
+});
+
+test("a deletion at the catalogue's group spares the others, also if the consumer group is changed meanwhile", async (t) => {
+  const { a, ask, each, groups, run } = await openTools(t);
+  await ask(putAttempts);
+  await run(500);
+  const held: (() => void)[] = [];
+  groups.intercept = async ({ request }, pass) => {
+    const answer = await pass();
+    if (BEFORE_DELETION.includes(request.kind) && held.length < 2)
+      await new Promise<void>((release) => held.push(release));
+    return answer;
+  };
+  const deleting = a.serve(deleteHere, 'groupDeleted');
+  await run(250);
+  const changing = a.serve({ ...putAttempts, maxAttempts: 3 }, 'groupPut');
+  await run(250);
+  for (const release of held) release();
+  await finished(groups, Promise.all([deleting, changing]));
+  await run(500);
+  deepEqual(each((state) => state.group(GROUP)?.maxAttempts).slice(1), [2, 2]);
 });
 
 const aChange = fc.record({

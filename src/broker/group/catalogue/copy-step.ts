@@ -6,6 +6,7 @@
  * operator's request.
  */
 
+import { assert } from '../../../base/assert.ts';
 import { LogIndex } from '../../../base/units.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
@@ -70,6 +71,11 @@ export function isTheCatalogues(row: ItemRow | null): boolean {
   return row?.standing === STANDING.same || row?.standing === STANDING.kept;
 }
 
+/** Whether this group's item is to stay, outside the catalogue, if the catalogue's has been deleted. */
+export function isSpared(own: CatalogueItem, here: string): boolean {
+  return overridesOf(own).get(here)?.isSpared === true;
+}
+
 /** This group's override is part of what it takes. The note of the row says what then differs from the catalogue's group. */
 export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
   const { here, state } = copier;
@@ -83,6 +89,12 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   if (row?.standing === STANDING.same && queueCount > (wanted.topic?.queueCount ?? 0))
     wanted = withOverride(wanted, { queueCount });
   const { commands, standing, note } = plainStep(copier, wanted, occasion);
+  for (const command of commands) {
+    assert(command.kind !== 'topicDelete', 'only a proven deletion removes a topic');
+    if (command.kind !== 'topicPut') continue;
+    const hadCount = state.topic(command.topic)?.queueCount ?? 0;
+    assert(command.queueCount >= hadCount, 'a copy takes no queue away');
+  }
   const isOverridden = standing === STANDING.same && wanted !== item;
   return {
     commands: [...commands, ...storing],
@@ -92,9 +104,10 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
 }
 
 function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
-  const { state, sealKey } = copier;
-  const row = state.rows(catalogueItems).get(item);
+  const { here, state, sealKey } = copier;
   const own = itemOf(state, item.key);
+  const row =
+    own.id !== item.id && isSpared(own, here) ? null : state.rows(catalogueItems).get(item);
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
   const taken =

@@ -5,6 +5,7 @@
  * under way; an answer counts only if the position is still the one that it was asked from.
  */
 
+import { assert } from '../../../base/assert.ts';
 import { sharedRuns } from '../../../base/shared-runs.ts';
 import type { Term } from '../../../base/units.ts';
 import { SETTING_KEYS } from '../../../protocol/cluster-settings.ts';
@@ -27,6 +28,7 @@ import { PERMISSION } from '../metadata/metadata.ts';
 import {
   absenceStep,
   isCreatedAgain,
+  isSpared,
   type Occasion,
   provesDeletion,
   type Step,
@@ -148,6 +150,7 @@ export class Copy {
     }
     if (head.phase === 'following') {
       if (position.version === head.version) return;
+      assert(position.version > head.version, 'a copy follows the journal forwards');
       await this.#deleteTopics(page, provesDeletion);
       return this.#write(term, { ...head, ...position }, this.#stepsOf(page, 'journal'), readAt);
     }
@@ -202,7 +205,8 @@ export class Copy {
     const steps: Taken[] = [];
     for (const row of state.rows(catalogueItems).rows()) {
       if (row.version >= head.version || row.standing === STANDING.own) continue;
-      const step = absenceStep(row, itemOf(state, row.key), 'whole');
+      const own = itemOf(state, row.key);
+      const step = absenceStep(isSpared(own, this.#context.groupId) ? null : row, own, 'whole');
       if (steps.push({ ...step, key: row.key, id: 0 }) >= CATALOGUE.itemsPerPageMax) break;
     }
     if (steps.length > 0) await this.#write(term, head, steps, readAt);

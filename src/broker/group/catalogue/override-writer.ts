@@ -67,13 +67,22 @@ export class OverrideWriter {
     return this.#exclusively(key, async () => {
       const item = itemOf(this.#context.state, key);
       const present = picked(settingsIn(item), Object.keys(differing(named, item)));
-      await this.#write(key, (had) => had, present);
-      try {
-        return await change();
-      } finally {
-        await this.#write(key, (had) => had);
-      }
+      return this.#whilePinned(key, present, change);
     });
+  }
+
+  /** A broker group that has copied this override keeps its consumer group when the catalogue's is deleted. */
+  sparingOthers<T>(key: string, deletion: () => Promise<T>): Promise<T> {
+    return this.#exclusively(key, () => this.#whilePinned(key, { isSpared: true }, deletion));
+  }
+
+  async #whilePinned<T>(key: string, pinned: Override, change: () => Promise<T>): Promise<T> {
+    await this.#write(key, (had) => had, pinned);
+    try {
+      return await change();
+    } finally {
+      await this.#write(key, (had) => had);
+    }
   }
 
   /** Drops what equals the catalogue's value, and the overrides of broker groups that have left. @param pinned kept all the same */
@@ -86,7 +95,8 @@ export class OverrideWriter {
     const item = itemOf(state, key);
     const before = overridesOf(item);
     const after = activeMembers(this.#context).flatMap((name) => {
-      const override = { ...pinned, ...differing(edit(before.get(name) ?? {}, name), item) };
+      const had = without(before.get(name) ?? {}, ['isSpared']);
+      const override = { ...pinned, ...differing(edit(had, name), item) };
       return name === groupId || Object.keys(override).length === 0 ? [] : [[name, override]];
     });
     const json = after.length === 0 || item.id === 0 ? '' : JSON.stringify(after);

@@ -19,6 +19,8 @@ type Forms = Pick<CatalogueItem, 'topic' | 'group'>;
 export type Override = Partial<NonNullable<Forms['topic']> & NonNullable<Forms['group']>> & {
   /** The broker group has deleted the consumer group, and does not copy it. */
   readonly isDeleted?: true;
+  /** The catalogue's group is deleting the consumer group for itself alone. */
+  readonly isSpared?: true;
 };
 /** By broker group. */
 export type Overrides = Map<string, Override>;
@@ -72,7 +74,8 @@ export function differing(override: Override, item: Forms): Override {
 
 export function withOverride(item: CatalogueItem, override: Override | undefined): CatalogueItem {
   if (override === undefined) return item;
-  if (item.group !== undefined) return { ...item, group: { ...item.group, ...override } };
+  const { isSpared: _, ...settings } = override;
+  if (item.group !== undefined) return { ...item, group: { ...item.group, ...settings } };
   if (item.topic === undefined) return item;
   const topic = { ...item.topic, ...override };
   // Any fixed queue may come to any broker group.

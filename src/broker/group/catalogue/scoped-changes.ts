@@ -4,7 +4,8 @@
  *
  * A change of an item that the group follows becomes an override in the catalogue (overrides.ts). Below that feature
  * level, and when a consumer group is created or deleted, the group detaches the item from the catalogue first, and
- * records the result as an override if it can. The catalogue's own group has the others detach theirs.
+ * records the result as an override if it can. The catalogue's own group has the others detach theirs, unless an
+ * override can spare them its deletion.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -69,6 +70,9 @@ export class ScopedChanges {
     if (request.kind === 'topicChange') return this.#changeTopic(request, call);
     if (request.kind === 'topicDelete') return this.#deleteTopic(request, call);
     const key = itemKey('group', request.group);
+    const maySpare =
+      catalogue.isHere && this.#isListed(key) && canStoreOverrides(this.#context, this.#others());
+    if (request.kind === 'groupDelete' && maySpare) return this.#deleteAtHome(key, request, call);
     const overridden = request.kind === 'groupChange' && (await this.#override(key, request, call));
     return overridden || this.#changeDetached(key, request, call);
   }
@@ -184,25 +188,37 @@ export class ScopedChanges {
 
   /** Every group must answer before the change. Afterwards each compares its form with the catalogue's. */
   async #whileDetached(key: string, change: () => Promise<BrokerResponse>) {
-    const askAll = (isDetached: boolean) =>
-      mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
-        const request = { kind: 'catalogueDetach', key, isDetached } as const;
-        try {
-          await this.#context.brokerGroups().ask(brokerGroup, request, CATALOGUE.questionMs);
-          return [];
-        } catch (error) {
-          if (!(error instanceof BrokerError)) throw error;
-          const { message, reason } = worded('changeNeedsGroup', { brokerGroup, why: error });
-          return [new BrokerError(error.code, message, { reason })];
-        }
-      });
     try {
-      for (const failure of (await askAll(true)).flat()) throw failure;
+      for (const failure of await this.#askOthers({ ...DETACH, key })) throw failure;
       return await change();
     } finally {
       // A group that misses this compares at the next change of the item.
-      await askAll(false);
+      await this.#askOthers({ ...DETACH, key, isDetached: false });
     }
+  }
+
+  /** The overrides go with their item, so every group must copy its own before the deletion. */
+  #deleteAtHome(key: string, request: OfKind<'groupDelete'>, call: ServeContext) {
+    return this.#catalogue.overrides.sparingOthers(key, async () => {
+      for (const failure of await this.#askOthers({ kind: 'catalogueCatchUp' })) throw failure;
+      requireCaller(call.signal);
+      return this.#here(request, call);
+    });
+  }
+
+  /** @returns the failures */
+  async #askOthers(request: BrokerRequest): Promise<readonly BrokerError[]> {
+    const failures = await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+      try {
+        await this.#context.brokerGroups().ask(brokerGroup, request, CATALOGUE.questionMs);
+        return [];
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        const { message, reason } = worded('changeNeedsGroup', { brokerGroup, why: error });
+        return [new BrokerError(error.code, message, { reason })];
+      }
+    });
+    return failures.flat();
   }
 
   #isListed(key: string): boolean {
@@ -230,6 +246,7 @@ export class ScopedChanges {
   }
 }
 
+const DETACH = { kind: 'catalogueDetach', isDetached: true } as const;
 const TAKE = { kind: 'catalogueTake', mayReplace: false } as const;
 
 /** Groups of an older version follow every change of the catalogue. Settings then change everywhere, as they did. */

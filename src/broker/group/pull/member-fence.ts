@@ -1,4 +1,5 @@
 /** Collects the facts for the fence (common/pull-fence.ts) from the state, and records the entries of members. */
+import { assert } from '../../../base/assert.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { LocalOffset } from '../../../base/units.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
@@ -40,14 +41,21 @@ export class MemberFence {
   }
 
   judgePull(request: LocalPull, at: LocalOffset): Verdict {
-    return fenceVerdict('pull', at, this.#factsOf(request, chainOf(this.#context.state, request)));
+    const facts = this.#factsOf(request, chainOf(this.#context.state, request));
+    const verdict = fenceVerdict('pull', at, facts);
+    const isServed = verdict.kind === 'accept' || verdict.kind === 'enter';
+    assert(!isServed || !skipsMessages(at, facts), 'a fenced pull skips nothing');
+    return verdict;
   }
 
   /** The save of a tool is not fenced, because a tool never pulls. */
   judgeSave(request: OffsetPutRequest, at: LocalOffset): Verdict {
     const { group, topic, queueId } = request;
     const caller = isFromMember(request) ? request : { group, topic, queueId };
-    return fenceVerdict('save', at, this.#factsOf(caller, 'none'));
+    const facts = this.#factsOf(caller, 'none');
+    const verdict = fenceVerdict('save', at, facts);
+    assert(verdict.kind !== 'accept' || !skipsMessages(at, facts), 'a fenced save skips nothing');
+    return verdict;
   }
 
   /** Records that the consumer group relies on its saved offsets. Call it for every save, also one that is ignored. */
@@ -118,6 +126,12 @@ export function judgedIn({ pulling }: DerivedState, queue: GroupQueue): Judged {
 /** Whether the member may not pass the consumer group's offset in this broker group. */
 export function isOutside(state: DerivedState, queue: MemberQueue): boolean {
   return standingOf(state, queue) === 'outside' && groupOffsetOf(state, queue) !== null;
+}
+
+/** Whether the position is past a pending reset, or past the consumer group's offset for a member outside the epoch. */
+function skipsMessages(at: LocalOffset, { groupOffset, resetTo, standing }: FenceFacts): boolean {
+  const bound = resetTo ?? (standing === 'outside' ? groupOffset : null);
+  return bound !== null && at > bound;
 }
 
 function standingOf(state: DerivedState, queue: MemberQueue): Standing {
