@@ -4,9 +4,11 @@ import { type TestContext, test } from 'node:test';
 import { GROUP, outgoing, TOPIC } from '../../../test/broker/broker-fixture.ts';
 import { MigrationScene, THERE } from '../../../test/cli/migration-scene.ts';
 import { QueueOffset } from '../../base/units.ts';
+import { delay } from '../../io/pause.ts';
 import { addressedTo } from '../../protocol/message/addressee.ts';
 import { encodeMessageRecord } from '../../protocol/message/message-record.ts';
 import { storedMessageOf } from '../../protocol/message-contents.ts';
+import { EXPORT_LIMITS } from '../../protocol/requests/exports.ts';
 
 const OTHER = 'audit';
 const HELD_BACK = /billing must first consume payments here/;
@@ -68,4 +70,25 @@ test('a running export notices a later copy, and a group that goes back before o
   await reaches('partial');
   running.terminal.interruptNow();
   await scene.until(() => running.exit !== null, running);
+});
+
+test('no group may start before the backlog has been searched for its copies', async (t) => {
+  const { scene, putBack, consume } = await aCopy(t);
+  await consume(3);
+  await scene.exported();
+  const body = Buffer.alloc(EXPORT_LIMITS.readSizeBytesMax);
+  for (let i = 0; i < 8; i++) await scene.here.send({ messageId: `page${i}`, body });
+  await putBack('last');
+  const running = scene.start(['export', THERE], {
+    // Each page takes a whole round.
+    before: async (_, { kind }) => {
+      if (kind === 'queueRead') await delay(scene.clock, 2_000, t.signal);
+    },
+  });
+  await scene.until(() => HELD_BACK.test(running.flat), running);
+  running.terminal.interruptNow();
+  await scene.until(() => running.exit !== null, running);
+  doesNotMatch(running.flat, /billing may start/);
+  match(running.flat, /audit may start/);
+  doesNotMatch(running.flat, /\b0 to go/);
 });

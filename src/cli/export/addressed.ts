@@ -2,18 +2,23 @@
  * Copies for one consumer group stay here, because every group would get them at RocketMQ. Their group may start there
  * only when it has finished them here.
  */
+import { mapBounded } from '../../base/map-bounded.ts';
 import {
+  evenEndOf,
   type GroupSurvey,
+  importsInto,
   partsByTopic,
   type QueuePart,
   type StoredQueues,
 } from '../../client/stored-queues.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { addresseeOf } from '../../protocol/message/addressee.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { groupOfRetryTopic } from '../../protocol/reserved-topics.ts';
 import { keyOf } from './origin.ts';
 import { progressOf } from './progress.ts';
-import { offsetOn, positionOf } from './shared-queue.ts';
+import { offsetOn } from './shared-queue.ts';
+import { QUEUES_AT_ONCE_MAX } from './world.ts';
 
 /** @returns null if the message can be exported. A retry topic has only one reader at RocketMQ too. */
 export function keptFor(message: StoredMessage): string | null {
@@ -26,6 +31,13 @@ interface Scan {
   readonly lastOffsets: Map<string, number>;
 }
 
+interface Findings {
+  /** For each consumer group, the topics in which it has not finished its copies. */
+  readonly unfinished: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The consumer groups of the topics that are not yet read to their end. */
+  readonly undecided: ReadonlySet<string>;
+}
+
 export class AddressedCopies {
   readonly #here: StoredQueues;
   #scans: ReadonlyMap<string, Scan> = new Map();
@@ -35,44 +47,63 @@ export class AddressedCopies {
   }
 
   /**
-   * Covers the copies that the export has passed.
-   * @returns for each consumer group, the topics in which it has not finished them @throws BrokerError
+   * Also reads ahead of the export. The next call goes on where this one has stopped.
+   * @param isTimeOver from then on each queue only finishes its page @throws BrokerError
    */
-  async unfinished(
+  async find(
     surveys: readonly GroupSurvey[],
-  ): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
-    const [topics, scans] = [new Map<string, Set<string>>(), new Map<string, Scan>()];
-    for (const [topic, parts] of partsByTopic(surveys)) {
+    isExported: (topic: string) => boolean,
+    isTimeOver = () => false,
+  ): Promise<Findings> {
+    const queues = [...partsByTopic(surveys)].flatMap(([topic, parts]) => {
       // A deleted group is owed nothing.
-      const isReader = (group: string) => parts.some((part) => positionOf(part, group) !== null);
-      for (const part of parts) {
-        const scan = await this.#scan(part);
-        if (scan === null) continue;
-        scans.set(keyOf(part), scan);
-        for (const [group, last] of scan.lastOffsets) {
-          const first = Math.max(part.queue.min, offsetOn('first', part, group));
-          if (first <= last && isReader(group))
-            topics.set(group, (topics.get(group) ?? new Set<string>()).add(topic));
-        }
+      const readers = new Set(parts.flatMap(({ queue }) => queue.groups.map(({ group }) => group)));
+      return (readers.size === 0 ? [] : parts).map((part) => {
+        const scan: Scan = this.#scans.get(keyOf(part)) ?? { next: 0, lastOffsets: new Map() };
+        const readsAhead = isExported(topic) && (part.at.featureLevel ?? 0) >= LEVEL_OF.purgeUndo;
+        const end = Math.min(
+          part.queue.next,
+          readsAhead ? Number.POSITIVE_INFINITY : (part.queue.exported?.next ?? 0),
+        );
+        return { topic, readers, part, scan, end };
+      });
+    });
+    this.#scans = new Map(queues.map(({ part, scan }) => [keyOf(part), scan]));
+    await mapBounded(queues, QUEUES_AT_ONCE_MAX, ({ part, scan, end }) =>
+      this.#read(part, scan, end, isTimeOver),
+    );
+    const [unfinished, undecided] = [new Map<string, Set<string>>(), new Set<string>()];
+    for (const { topic, readers, part, scan, end } of queues) {
+      if (scan.next < end) for (const group of readers) undecided.add(group);
+      for (const [group, last] of scan.lastOffsets) {
+        const first = Math.max(part.queue.min, offsetOn('first', part, group));
+        if (first <= last && readers.has(group))
+          unfinished.set(group, (unfinished.get(group) ?? new Set<string>()).add(topic));
       }
     }
-    this.#scans = scans;
-    return topics;
+    return { unfinished, undecided };
   }
 
-  async #scan(part: QueuePart): Promise<Scan | null> {
-    const range = progressOf(part)?.addressed;
-    if (range === undefined) return null;
-    const scan = this.#scans.get(keyOf(part)) ?? { next: range.from, lastOffsets: new Map() };
-    const end = Math.min(range.to, part.queue.next);
+  async #read(part: QueuePart, scan: Scan, end: number, isTimeOver: () => boolean): Promise<void> {
+    scan.next = nextCandidate(part, scan.next);
     while (scan.next < end) {
       const page = await this.#here.read(part, scan.next, end);
       for (const message of page.messages) {
         const group = keptFor(message);
         if (group !== null) scan.lastOffsets.set(group, message.queueOffset);
       }
-      scan.next = page.next;
+      scan.next = nextCandidate(part, page.next);
+      // `nothing is left` relies on all that the export has passed.
+      if (isTimeOver() && scan.next >= (part.queue.exported?.next ?? 0)) return;
     }
-    return scan;
   }
+}
+
+/** Skips imported messages, and those in which the export has found no copy. */
+function nextCandidate(part: QueuePart, from: number): number {
+  const { addressed, next = 0 } = progressOf(part) ?? {};
+  const clearEnd = addressed !== undefined && from < addressed.to ? addressed.from : next;
+  const at = Math.max(from, part.queue.min, clearEnd);
+  const imported = importsInto(part).find((row) => row.first <= at && at < evenEndOf(row));
+  return imported === undefined ? at : evenEndOf(imported);
 }

@@ -193,7 +193,9 @@ async function endExport(invocation: Invocation, { force, dryRun }: Flags): Prom
     const todo = 'export them with --once, or give them up with --end --force';
     throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
   }
-  const owed = force ? [] : [...(await new AddressedCopies(here).unfinished(surveys)).keys()];
+  const copies =
+    isRunning && !force ? await new AddressedCopies(here).find(surveys, isExportable) : null;
+  const owed = [...(copies?.unfinished.keys() ?? [])];
   if (owed.length > 0) {
     const what = `export: messages that are only for ${owed.join(', ')} are not at RocketMQ`;
     const todo = 'consume them here, or give them up with --end --force';

@@ -60,7 +60,10 @@ export class GroupMover {
     const untilMs = clock.monotonicMs() + workMs;
     await mapBounded(queues, QUEUES_AT_ONCE_MAX, (each) => this.#advance(each, standings, untilMs));
     for (const part of parts) settle(part, standings);
-    const unfinished = await this.#addressed.unfinished(surveys);
+    const searchUntilMs = clock.monotonicMs() + workMs;
+    const isTimeOver = () => clock.monotonicMs() >= searchUntilMs;
+    const { unfinished, undecided } = await this.#addressed.find(surveys, isExported, isTimeOver);
+    for (const [group, standing] of standings) standing.isSet &&= !undecided.has(group);
     const groups = [...standings].map(([group, each]) =>
       stateOf(each, [...(unfinished.get(group) ?? [])]),
     );
