@@ -15,6 +15,8 @@ export const KEY_SIZE_BYTES = 32;
 const NONCE_SIZE_BYTES = 12;
 const TAG_SIZE_BYTES = 16;
 const CIPHER = 'aes-256-gcm';
+/** Node.js gives this error no code. */
+const WRONG_TAG = /unable to authenticate data/;
 
 /** The archive cannot be used in this way. Nothing is damaged. */
 export class ArchiveRefusal extends Error {
@@ -85,8 +87,8 @@ export function decrypted(key: Uint8Array, sealed: Uint8Array): Buffer | null {
   try {
     decipher.final();
     return plain;
-  } catch {
-    // Decryption fails only for a wrong tag, and the error has no code.
-    return null;
+  } catch (error) {
+    if (error instanceof Error && WRONG_TAG.test(error.message)) return null;
+    throw error;
   }
 }
