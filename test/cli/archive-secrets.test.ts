@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { archiverInstallScript } from '../../src/cli/production/archiver-machine.ts';
 import { machineFiles } from '../../src/cli/production/machines.ts';
+import { BROKER_SETTINGS } from '../../src/config/broker-settings.ts';
 import { NodeDisk } from '../../src/io/node/disk/node-disk.ts';
 import { directoryStore } from '../../src/io/object-store.ts';
 
@@ -62,6 +63,14 @@ for (const [whose, script, secrets] of INSTALLATIONS) {
     equal(runWith('').status, 0);
   });
 }
+
+test('broker.yaml, which an install line replaces, has no secret but the token that can be issued again', () => {
+  const secrets = Object.entries(BROKER_SETTINGS.table).filter(([, line]) => 'isSecret' in line);
+  deepEqual(
+    secrets.map(([key]) => key),
+    ['token'],
+  );
+});
 
 test('what root writes into an archive goes to its owner', {
   skip: process.geteuid?.() !== 0 && 'needs root',
