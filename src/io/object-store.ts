@@ -25,6 +25,8 @@ export interface ObjectStore {
   removeFolder(folder: string): Promise<void>;
   /** Deletes the former versions that a store keeps of the objects in a folder. @returns for each that may remain, why */
   eraseVersions(folder: string): Promise<readonly string[]>;
+  /** The objects that must be thawed before they can be read, page by page, with their whole keys in the bucket. */
+  coldKeys(): AsyncIterable<readonly string[]>;
 }
 
 /** The maximum size of an object. A larger one is refused without being read. */
@@ -66,5 +68,6 @@ export function directoryStore(disk: Disk, directory: string): ObjectStore {
     remove: (name) => attempt(disk.remove(pathOf(name))),
     removeFolder: (folder) => attempt(disk.removeDirectory(pathOf(folder))),
     eraseVersions: async () => [],
+    async *coldKeys() {},
   };
 }

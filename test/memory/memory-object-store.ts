@@ -42,6 +42,8 @@ export class MemoryObjectStore implements ObjectStore {
 
   async removeFolder(): Promise<void> {}
 
+  async *coldKeys(): AsyncIterable<readonly string[]> {}
+
   async eraseVersions(): Promise<readonly string[]> {
     return [];
   }

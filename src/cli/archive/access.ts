@@ -78,7 +78,11 @@ export async function openArchive(
     masterKey: masterKeyIn(invocation, options.keyFile),
   });
   if (archive !== null) return archive;
-  throw new CliError({
+  throw noArchiveAt(url);
+}
+
+export function noArchiveAt(url: string): CliError {
+  return new CliError({
     exit: CLI_EXIT.notFound,
     what: `${printable(url)} holds no archive`,
     why: `there is no ${HEAD_NAME} in it`,

@@ -11,6 +11,7 @@ import {
   SIGNING_KEY_OPTION,
 } from './access.ts';
 import { runArchiver } from './archiver.ts';
+import { listCold } from './cold.ts';
 import { exportTopic } from './export.ts';
 import { find } from './find.ts';
 import { replay } from './replay.ts';
@@ -157,6 +158,12 @@ function addUpkeepVerbs(verb: ReturnType<typeof verbsOf>): void {
     .option(...PUBLIC_KEY_OPTION)
     .option('--cluster', 'it must have all that the cluster has recorded as archived')
     .option('--since <report>', 'it must have all that an earlier -o json has reported');
+  verb(
+    'cold',
+    'list the objects that must be thawed',
+    's3://records/payments > keys.txt',
+    listCold,
+  );
   verb(
     'prune',
     'remove what no later moment needs',

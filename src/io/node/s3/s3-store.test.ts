@@ -39,32 +39,6 @@ test('the bucket goes into the host where the provider, the URL or the switch as
   throws(() => formOf('s3.example'), /must be like/);
 });
 
-test('a cold object names all folders that have objects to thaw', async (context) => {
-  const thawed =
-    '<RestoreStatus><RestoreExpiryDate>2100-01-01T00:00:00Z</RestoreExpiryDate></RestoreStatus>';
-  const objects = [
-    ['a/1/x', 'GLACIER'],
-    ['a/1/y', 'DEEP_ARCHIVE'],
-    ['a/2/x', 'ColdArchive'],
-    ['a/2/y', 'GLACIER', thawed],
-    ['a/3/x', 'GLACIER_IR'],
-  ].map(
-    ([key, kind, more = '']) =>
-      `<Contents><Key>${key}</Key><StorageClass>${kind}</StorageClass>${more}</Contents>`,
-  );
-  const store = await aStore(context, ({ url }, response) =>
-    url?.includes('list-type')
-      ? response.end(
-          `<ListBucketResult><IsTruncated>false</IsTruncated>${objects.join('')}</ListBucketResult>`,
-        )
-      : response.writeHead(403).end('<Error><Code>InvalidObjectState</Code></Error>'),
-  );
-  await rejects(
-    store.get('1/x'),
-    /a\/1\/x is in a cold storage class.*: 2 in a\/1\/, 1 in a\/2\/$/,
-  );
-});
-
 test('a server that is not S3 gives no empty listing, and no missing object', async (context) => {
   for (const body of ['', '<html><p>Welcome</p></html>', 'Welcome']) {
     const store = await aStore(context, (_, response) => response.end(body));

@@ -1,9 +1,11 @@
 /** An object store on S3, with only the requests that every compatible server has. */
 import { createHash } from 'node:crypto';
+import { mapBounded } from '../../../base/map-bounded.ts';
 import { type ByteRange, type ObjectStore, StoreError } from '../../object-store.ts';
 import {
   DeleteObjectCommand,
   GetObjectCommand,
+  HeadObjectCommand,
   ListObjectsV2Command,
   ListObjectVersionsCommand,
   PutObjectCommand,
@@ -17,8 +19,9 @@ const ATTEMPTS_MAX = 4;
 const MESSAGE_LENGTH_MAX = 300;
 /** The classes of AWS, Alibaba OSS, Tencent COS and Huawei OBS whose objects cannot be read at once. */
 const COLD_CLASS = /^(GLACIER|COLD|.*ARCHIVE)$/i;
-/** So many folders with cold objects are named; all are counted. */
-const COLD_FOLDERS_MAX = 20;
+/** A listing does not show whether an object of this class is in an archive tier. */
+const TIERED_CLASS = 'INTELLIGENT_TIERING';
+const HEADS_AT_ONCE_MAX = 16;
 
 /** @param url `s3://bucket/prefix` @throws StoreError */
 export function s3Store(url: string, variables: Variables, signal: AbortSignal): ObjectStore {
@@ -32,7 +35,6 @@ class S3Store implements ObjectStore {
   readonly #prefix: string;
   readonly #place: string;
   readonly #options: { readonly abortSignal: AbortSignal };
-  #coldFolders: Promise<string> | null = null;
 
   constructor(url: string, variables: Variables, abortSignal: AbortSignal) {
     const [bucket = '', ...folders] = url.slice('s3://'.length).split('/');
@@ -72,11 +74,10 @@ class S3Store implements ObjectStore {
       if (isRefusal(error, 'NoSuchKey')) return null;
       if (isRefusal(error, 'InvalidRange')) return new Uint8Array(0);
       if (!isRefusal(error, 'InvalidObjectState')) throw this.#failureOf('GET', error);
-      this.#coldFolders ??= this.#describeCold().finally(() => {
-        this.#coldFolders = null;
-      });
       const what = `${this.#prefix}${name} is in a cold storage class. Thaw it (RestoreObject)`;
-      throw new StoreError(`${what}${await this.#coldFolders}`, { cause: error });
+      throw new StoreError(`${what}; mq-raft archive cold lists all such objects`, {
+        cause: error,
+      });
     }
   }
 
@@ -121,6 +122,17 @@ class S3Store implements ObjectStore {
     return left;
   }
 
+  async *coldKeys(): AsyncIterable<readonly string[]> {
+    for await (const { Contents = [] } of this.#pages(this.#prefix)) {
+      const keys = await mapBounded(Contents, HEADS_AT_ONCE_MAX, async (object) => {
+        const { Key = '', RestoreStatus, StorageClass = '' } = object;
+        if (StorageClass === TIERED_CLASS) return (await this.#isInArchiveTier(Key)) ? [Key] : [];
+        return COLD_CLASS.test(StorageClass) && !RestoreStatus?.RestoreExpiryDate ? [Key] : [];
+      });
+      yield keys.flat();
+    }
+  }
+
   #keyOf(name: string) {
     return { Bucket: this.#bucket, Key: this.#prefix + name };
   }
@@ -144,21 +156,10 @@ class S3Store implements ObjectStore {
     }
   }
 
-  /** Thawing takes hours, so the operator must hear of all cold objects at once. @returns the end of a sentence */
-  async #describeCold(): Promise<string> {
-    const counts = new Map<string, number>();
-    for await (const { Contents = [] } of this.#pages(this.#prefix)) {
-      for (const { Key = '', RestoreStatus, StorageClass = '' } of Contents) {
-        if (!COLD_CLASS.test(StorageClass) || RestoreStatus?.RestoreExpiryDate) continue;
-        const folder = Key.slice(0, Key.lastIndexOf('/') + 1);
-        counts.set(folder, (counts.get(folder) ?? 0) + 1);
-      }
-    }
-    if (counts.size === 0) return '';
-    const named = [...counts].map(([folder, count]) => `${count} in ${folder}`);
-    const rest = named.splice(COLD_FOLDERS_MAX);
-    if (rest.length > 0) named.push(`and ${rest.length} more folders, up to ${rest.at(-1)}`);
-    return `, and the other cold objects that you need: ${named.join(', ')}`;
+  async #isInArchiveTier(Key: string): Promise<boolean> {
+    const command = new HeadObjectCommand({ Bucket: this.#bucket, Key });
+    const head = await this.#explained('HEAD', this.#client.send(command, this.#options));
+    return head.ArchiveStatus !== undefined;
   }
 
   #explained<T>(method: string, work: Promise<T>): Promise<T> {
