@@ -18,6 +18,13 @@ const TIMEOUT_MS = 60_000;
 /** Offsets from the name server's port. A broker has a second port two below its first, and one for its replicas behind it. */
 const PORT = { broker: 3, proxyGrpc: 5, proxyRemoting: 6 } as const;
 
+export const BROKER_SETTINGS = {
+  brokerClusterName: CLUSTER,
+  brokerName: 'old-a',
+  brokerIP1: HOST,
+  mappedFileSizeCommitLog: 64 * 1024 * 1024,
+};
+
 const portOf = (nameServer: string): number => Number(nameServer.split(':')[1]);
 
 /**
@@ -32,24 +39,32 @@ export async function startRocketMq(
 ): Promise<string> {
   const port = await aBasePort();
   const nameServer = `${HOST}:${port}`;
-  const start = (name: string, listenPort: number, more: object) => {
-    const directory = aWorkingDirectory(owner);
-    const own = { listenPort, bindAddress: HOST, storePathRootDir: join(directory, 'store') };
-    const args = ['-c', writeProperties(directory, { ...own, ...more })];
-    const program = { main: `org.apache.rocketmq.${name}`, args, vm: QUICK_START, files };
-    return new JavaProcess(owner, server, program).listening(listenPort);
-  };
-  await start('namesrv.NamesrvStartup', port, {});
-  await start('broker.BrokerStartup', port + PORT.broker, {
-    brokerClusterName: CLUSTER,
-    brokerName: 'old-a',
-    brokerIP1: HOST,
-    namesrvAddr: nameServer,
-    mappedFileSizeCommitLog: 64 * 1024 * 1024,
-    ...settings,
-  });
+  await startServer(owner, server, 'namesrv.NamesrvStartup', { listenPort: port }, files);
+  const own = { listenPort: port + PORT.broker, namesrvAddr: nameServer };
+  await startServer(
+    owner,
+    server,
+    'broker.BrokerStartup',
+    { ...BROKER_SETTINGS, ...own, ...settings },
+    files,
+  );
   await untilRouted(nameServer, CLUSTER);
   return nameServer;
+}
+
+/** @param name its main class, below `org.apache.rocketmq` */
+export function startServer(
+  owner: Owner,
+  server: JavaLibraries,
+  name: string,
+  settings: { readonly listenPort: number },
+  files: Readonly<Record<string, string>> = {},
+): Promise<JavaProcess> {
+  const directory = aWorkingDirectory(owner);
+  const own = { bindAddress: HOST, storePathRootDir: join(directory, 'store') };
+  const args = ['-c', writeProperties(directory, { ...own, ...settings })];
+  const program = { main: `org.apache.rocketmq.${name}`, args, vm: QUICK_START, files };
+  return new JavaProcess(owner, server, program).listening(settings.listenPort);
 }
 
 /** @returns its address for gRPC clients */
