@@ -1,5 +1,7 @@
 /** Deliveries that no application saw: the neighbours of a message that kills its consumer, and answers that never arrive. */
+
 import { AUTO_RENEW } from '../../../src/broker/common/limits.ts';
+import { isGivenBack } from '../../../src/broker/common/receipt-handle.ts';
 import {
   deliveriesTo,
   deliveryOf,
@@ -49,9 +51,8 @@ function spareNeighbours(stage: Stage, killer: Delivery, { clientId }: Program):
     const excuse = held.some(isKiller) ? null : 'killedFromElsewhere';
     for (const each of held) {
       const { deliveryId, invisibleUntilMs } = each.inFlight;
-      // Otherwise the application has failed it, or has let it time out by the leader's clock.
-      const isOpen =
-        !deliveryId.includes('~') && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
+      // Otherwise the application has given it back, or has let it time out by the leader's clock.
+      const isOpen = !isGivenBack(deliveryId) && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
       if (!isOpen || isKiller(each) || !ledger.judges('a neighbour is spared', excuse)) continue;
       stage.saw('neighbours of a lethal message');
       onDeath(log, deliveryId, () => {
