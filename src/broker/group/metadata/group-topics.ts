@@ -3,6 +3,7 @@
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { readers } from '../../../store/state/features/consumers/readers.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
+import { READERS } from '../../common/limits.ts';
 import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
 
 /** Topics in which the group has an offset, a subscription or retries, except those that it consumes by broadcast. */
@@ -53,5 +54,6 @@ export function topicsBroadcastTo(state: DerivedState, group: string): readonly 
 export function beganAfterFixing(state: DerivedState, group: string, topic: string): boolean {
   const [, , fixedAtMs] = state.layout(topic)?.placement.topicId.split('.') ?? [];
   const sinceMs = state.rows(readers).get({ group, topic, clientId: '' })?.sinceMs ?? 0;
-  return fixedAtMs !== undefined && sinceMs > Number(fixedAtMs);
+  // The two times may come from different clocks. In doubt the consumer group is owed the messages.
+  return fixedAtMs !== undefined && sinceMs > Number(fixedAtMs) + READERS.clockSkewMs;
 }
