@@ -1,6 +1,6 @@
 /** RocketMQ's tools address one broker at a time. Three broker groups, with the catalogue in `broker-a`. */
 
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
@@ -449,8 +449,32 @@ test("a consumer group still follows the catalogue after a failed deletion at th
     each((state) => state.group(GROUP)?.isPaused),
     [true, true, true],
   );
+  groups.intercept = (_, pass) => pass();
   await ask({ ...deleteHere, isForThisGroup: false }, a);
   await run(500);
+  deepEqual(
+    each((state) => state.group(GROUP)),
+    [null, null, null],
+  );
+});
+
+test('a deletion for the cluster waits for a broker group that may have missed the end of a failed one', async (t) => {
+  const { a, ask, each, groups, run } = await openTools(t);
+  await ask(putAttempts);
+  await run(500);
+  let isCut = false;
+  groups.intercept = async ({ request }, pass) => {
+    const answer = isCut ? null : await pass();
+    isCut ||= request.kind === 'catalogueCatchUp';
+    if (answer === null || isCut) throw new BrokerError('timeout', 'No answer.');
+    return answer;
+  };
+  const everywhere = () => ask({ ...deleteHere, isForThisGroup: false }, a);
+  await rejects(ask(deleteHere, a), { code: 'timeout' });
+  await rejects(everywhere(), /broker-b/);
+  groups.intercept = (_, pass) => pass();
+  await everywhere();
+  await run();
   deepEqual(
     each((state) => state.group(GROUP)),
     [null, null, null],

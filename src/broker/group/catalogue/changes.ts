@@ -136,6 +136,7 @@ export class Changes {
       requireCaller(call.signal);
       return this.#here(request, call);
     };
+    if (request.kind === 'groupDelete') return this.#scoped.deleteEverywhere(key, change);
     const named = namedBy(request, {});
     const isOfSettings = Object.keys(named).length > 0 || request.kind === 'groupChange';
     const answer = await (isOfSettings ? overrides.everywhere(key, named, change) : change());

@@ -76,6 +76,19 @@ export class OverrideWriter {
     return this.#exclusively(key, () => this.#whilePinned(key, { isSpared: true }, deletion));
   }
 
+  /** @param deletion gets the broker groups that must first copy the end of an earlier `sparingOthers` */
+  sparingNone<T>(key: string, deletion: (doubted: readonly string[]) => Promise<T>): Promise<T> {
+    return this.#exclusively(key, async () => {
+      const overrides = overridesOf(itemOf(this.#context.state, key));
+      const doubted = activeMembers(this.#context).filter(
+        (name) => overrides.get(name)?.isSpared !== undefined,
+      );
+      // A former leader may have died before it ended them.
+      if (doubted.length > 0) await this.#write(key, (had) => had);
+      return deletion(doubted);
+    });
+  }
+
   async #whilePinned<T>(key: string, pinned: Override, change: () => Promise<T>): Promise<T> {
     await this.#write(key, (had) => had, pinned);
     try {
@@ -95,8 +108,9 @@ export class OverrideWriter {
     const item = itemOf(state, key);
     const before = overridesOf(item);
     const after = activeMembers(this.#context).flatMap((name) => {
-      const had = without(before.get(name) ?? {}, ['isSpared']);
-      const override = { ...pinned, ...differing(edit(had, name), item) };
+      const { isSpared, ...had }: Override = before.get(name) ?? {};
+      const ended = isSpared === undefined ? {} : { isSpared: false };
+      const override = { ...ended, ...pinned, ...differing(edit(had, name), item) };
       return name === groupId || Object.keys(override).length === 0 ? [] : [[name, override]];
     });
     const json = after.length === 0 || item.id === 0 ? '' : JSON.stringify(after);

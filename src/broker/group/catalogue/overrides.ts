@@ -19,8 +19,8 @@ type Forms = Pick<CatalogueItem, 'topic' | 'group'>;
 export type Override = Partial<NonNullable<Forms['topic']> & NonNullable<Forms['group']>> & {
   /** The broker group has deleted the consumer group, and does not copy it. */
   readonly isDeleted?: true;
-  /** The catalogue's group is deleting the consumer group for itself alone. */
-  readonly isSpared?: true;
+  /** The catalogue's group is deleting the consumer group for itself alone. false: that has failed, which the copy may not know. */
+  readonly isSpared?: boolean;
 };
 /** By broker group. */
 export type Overrides = Map<string, Override>;

@@ -206,9 +206,21 @@ export class ScopedChanges {
     });
   }
 
+  /** A copy that still has the override of a failed deletion would take this one for it, and keep its consumer group. */
+  deleteEverywhere(key: string, deletion: () => Promise<BrokerResponse>): Promise<BrokerResponse> {
+    return this.#catalogue.overrides.sparingNone(key, async (doubted) => {
+      for (const failure of await this.#askOthers({ kind: 'catalogueCatchUp' }, doubted))
+        throw failure;
+      return deletion();
+    });
+  }
+
   /** @returns the failures */
-  async #askOthers(request: BrokerRequest): Promise<readonly BrokerError[]> {
-    const failures = await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+  async #askOthers(
+    request: BrokerRequest,
+    names = this.#others(),
+  ): Promise<readonly BrokerError[]> {
+    const failures = await mapBounded(names, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
       try {
         await this.#context.brokerGroups().ask(brokerGroup, request, CATALOGUE.questionMs);
         return [];
