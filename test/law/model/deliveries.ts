@@ -53,7 +53,7 @@ function reopeningOf(ledger: Ledger, delivery: Delivery, untilMs: number): Excus
         ),
     );
   if (isRewound) return 'rewound';
-  // The standby may lack this delivery or its end. A handle that it does not know gets an OK, which writes nothing.
+  // The standby may lack this delivery or its end. An OK from the lost site may arrive after the loss.
   const isUndone = ledger.siteLosses.some(
     (loss) =>
       copies.some(({ brokerGroup }) => loss.brokerGroups.includes(brokerGroup)) &&

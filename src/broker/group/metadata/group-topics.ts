@@ -50,10 +50,19 @@ export function topicsBroadcastTo(state: DerivedState, group: string): readonly 
   return rows.filter(({ isBroadcasting }) => isBroadcasting).map(({ topic }) => topic);
 }
 
-/** Whether the consumer group began to read the topic when it was fixed already. It is not owed what a conversion left behind. */
-export function beganAfterFixing(state: DerivedState, group: string, topic: string): boolean {
+/**
+ * Whether the consumer group began to read the topic when it was fixed already, and so is not owed what a conversion left
+ * behind. The two times may come from different clocks.
+ */
+export function beganAfterFixing(
+  state: DerivedState,
+  group: string,
+  topic: string,
+): 'yes' | 'maybe' | 'no' {
   const [, , fixedAtMs] = state.layout(topic)?.placement.topicId.split('.') ?? [];
-  const sinceMs = state.rows(readers).get({ group, topic, clientId: '' })?.sinceMs ?? 0;
-  // The two times may come from different clocks. In doubt the consumer group is owed the messages.
-  return fixedAtMs !== undefined && sinceMs > Number(fixedAtMs) + READERS.clockSkewMs;
+  const sinceMs = state.rows(readers).get({ group, topic, clientId: '' })?.sinceMs;
+  if (fixedAtMs === undefined || sinceMs === undefined) return 'no';
+  const laterMs = sinceMs - Number(fixedAtMs);
+  if (Math.abs(laterMs) <= READERS.clockSkewMs) return 'maybe';
+  return laterMs > 0 ? 'yes' : 'no';
 }

@@ -226,7 +226,9 @@ async function consumerOf(
   config: GroupConfig,
 ): Promise<Consumer> {
   const [{ state }, { group }] = [context, config];
-  const fixed = beganAfterFixing(state, group, topic) ? state.layout(topic)?.queues : undefined;
+  // In doubt, a rejoin has stored again what was left behind unfinished (rejoin/left-behind.ts).
+  const isLate = !context.awaitsRejoin() && beganAfterFixing(state, group, topic) !== 'no';
+  const fixed = isLate ? state.layout(topic)?.queues : undefined;
   const lags = describeQueues(state, config, topic).map(({ lag, queueId }) => {
     if (fixed === undefined) return lag;
     const { next } = state.queueRange(topic, queueId);

@@ -23,7 +23,7 @@ export async function passLeftBehind(context: GroupContext, topic: string): Prom
   const [term, layout] = [proposer.requireTerm(), state.layout(topic)];
   if (layout === null || state.featureLevel < LEVEL_OF.account) return 0;
   const owed = groupsConsuming(state, topic).filter(
-    (group) => !beganAfterFixing(state, group, topic),
+    (group) => beganAfterFixing(state, group, topic) !== 'yes',
   );
   let count = 0;
   for (const [queueId, { epoch, own, owner, spans }] of layout.queues.entries()) {
