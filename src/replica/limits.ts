@@ -14,9 +14,12 @@ export const PACKED_SIZE_BYTES_MAX = MIB;
 export const PROPOSAL_SIZE_BYTES_MAX = 8 * MIB;
 /**
  * The leader packs nothing while this many log writes are pending. With 1, proposals gather into the next entry for
- * exactly as long as the disk needs for the previous one.
+ * at least as long as the disk needs for the previous one.
  */
 export const LOG_WRITES_PENDING_MAX = 1;
+/** They then gather until that entry is applied, within these bounds. So a distant majority has several entries in flight. */
+export const GATHER_MS_MAX = 5;
+export const GATHER_SIZE_BYTES_MAX = 256 * KIB;
 /** After this many entries with one record each, an idle leader packs without waiting for the other sockets. */
 export const SERIAL_ENTRY_COUNT = 64;
 /** How long an appended proposal may wait for its outcome after leadership is lost. */

@@ -1,7 +1,4 @@
-/**
- * Natural batching: whatever queued up while the previous log write ran becomes the next entry. There
- * are no timers; a proposal that comes alone goes alone.
- */
+/** Makes entries of the queued proposals. pack-scheduler.ts decides when. */
 import { assert } from '../base/assert.ts';
 import { viewOf, writeU64 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';

@@ -56,6 +56,10 @@ export class Proposals {
     return this.#queue.count;
   }
 
+  get queuedSizeBytes(): number {
+    return this.#queue.sizeBytes;
+  }
+
   get openCount(): number {
     return this.#openByTag.size;
   }

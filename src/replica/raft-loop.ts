@@ -31,6 +31,7 @@ import { Building } from './building.ts';
 import { CatchUpPace, urgencyOf } from './catch-up-pace.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
+import { PackScheduler } from './pack-scheduler.ts';
 import { Packer } from './packer.ts';
 import { PeerPromises } from './peers/peer-promises.ts';
 import { NO_TURN_BYTES, PersistRunner, type TurnBytes } from './persist-runner.ts';
@@ -78,6 +79,7 @@ const NONE: readonly never[] = [];
 
 export class RaftLoop {
   readonly packer: Packer;
+  readonly packScheduler: PackScheduler;
   readonly building: Building;
   /** null: this replica has no snapshots, and its log is never compacted. */
   readonly snapshots: SnapshotCoordinator | null;
@@ -113,12 +115,20 @@ export class RaftLoop {
       (effect) => this.#onDurable(effect),
     );
     this.#pace = new CatchUpPace(clock, (peer) => urgencyOf(core.status(), peer));
+    const logIsFree = () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX;
+    this.packScheduler = new PackScheduler({
+      clock,
+      proposals,
+      logIsFree,
+      isSerial: () => this.packer.isSerial,
+      pack: () => this.pack(),
+    });
     this.packer = new Packer({
       core,
       proposals,
       mayServe,
       isTransferring: () => core.transferTo !== null,
-      logIsFree: () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX,
+      logIsFree,
       propose: (proposal, proposed) =>
         this.#step({ kind: 'propose', proposals: [proposal] }, { received: NONE, proposed }),
       onAppended: (entry) => this.#pace.onProposed(entry),
@@ -188,6 +198,7 @@ export class RaftLoop {
   halt(): void {
     this.#halted = true;
     this.#inbox = [];
+    this.packScheduler.stop();
   }
 
   /** Stops reading for peers and applying. */
@@ -211,7 +222,7 @@ export class RaftLoop {
         this.#pace.onApplied(index);
         this.#inbox.push({ input: { kind: 'applied', index }, received: NONE, due: NONE });
         events.onApplied();
-        this.#packDue = true;
+        this.packScheduler.check();
         this.#drain();
       }
     } catch (error) {
@@ -370,8 +381,8 @@ export class RaftLoop {
   }
 
   #onDurable(effect: PersistEffect): void {
-    this.#packDue = true;
     this.feed({ kind: 'persisted', token: effect.token }, { due: effect.after });
+    this.packScheduler.check();
     if (effect.snapshot !== null) this.#snapshotCoordinator.onInstalled(effect.snapshot);
   }
 

@@ -77,7 +77,6 @@ export class ReplicaDriver implements RunningReplica {
   readonly #timers = new Set<Timer>();
   readonly #backups: BackupSource | null;
   readonly #tasks: ReplicaTasks;
-  #packScheduled = false;
   #halted = false;
   #closing: Promise<void> | null = null;
   #refusedCount = 0;
@@ -238,8 +237,7 @@ export class ReplicaDriver implements RunningReplica {
         ? 'busy'
         : this.#proposals.enqueue(proposal, resolve);
       if (refused === null) {
-        // Deferred, so that proposals from the same poll of the sockets share the entry.
-        this.#schedulePack();
+        this.#raftLoop.packScheduler.check();
         onQueued?.();
         return;
       }
@@ -431,18 +429,6 @@ export class ReplicaDriver implements RunningReplica {
     for (const listener of this.#appliedListeners) listener(entry, results);
     this.#proposals.onApplied(entry, results);
     if (entry.type === 'noop') this.#gate.onNoopApplied(entry.term);
-  }
-
-  #schedulePack(): void {
-    if (this.#packScheduled) return;
-    this.#packScheduled = true;
-    const pack = (): void => {
-      this.#packScheduled = false;
-      this.#raftLoop.pack();
-    };
-    // A turn reports its own errors, so the promise never rejects. `queueMicrotask` costs more.
-    if (this.#raftLoop.packer.isSerial) void Promise.resolve().then(pack);
-    else this.#setTimer(0, pack);
   }
 
   #setTimer(delayMs: number, onFire: () => void): void {

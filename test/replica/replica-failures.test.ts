@@ -70,7 +70,7 @@ test('an entry that was overwritten is rejected: surely never in the log', async
   await group.settle();
   leader.log.holding = true;
   const alsoAppended = leader.replica.propose(messageProposal(1, { prefix: 'doomed' }));
-  await group.settle();
+  await group.until('both are appended', () => leader.replica.metrics().entriesOpen === 2);
   const queued = leader.replica.propose(messageProposal(2, { prefix: 'doomed' }));
   await group.until('others lead', () => group.serving !== null && group.serving !== leader);
   const next = group.serving!;
