@@ -2,6 +2,7 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
+import { BROKER_NODE_FLAGS } from '../dist/src/node/process/broker-flags.js';
 
 const target = 'dist/src/bundles';
 const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
@@ -148,12 +149,15 @@ function toAscii(text) {
   return text.replace(/[\u0080-\uffff]/g, escaped);
 }
 
+/** The shell replaces itself with Node, which reads the second line as a string and a comment. BusyBox has no `env -S`. */
+const BROKER_HEAD = `#!/bin/sh\n':' //; exec node ${BROKER_NODE_FLAGS.join(' ')} "$0" "$@"`;
+
 /** Uses `require`, because an `import` of a built-in module also loads all of its lazy parts. */
 function writeLauncher(program) {
   const contents = `import { runBundle } from './code-cache.ts';
     runBundle(require.resolve('../bundles/${basename(program)}'));`;
   const head = [
-    '#!/usr/bin/env node',
+    program === bin['mq-raft-broker'] ? BROKER_HEAD : '#!/usr/bin/env node',
     "import { createRequire } from 'node:module';",
     'const require = createRequire(import.meta.url);',
   ];

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { startCluster } from '../dist/src/bin/testing.js';
 import { WRITE_CACHE_VARIABLE } from '../dist/src/node/process/code-cache.js';
 
-// The caches are for V8's default flags.
+// The caches are for the flags with which the programs are launched.
 delete process.env.NODE_OPTIONS;
 try {
   const env = { [WRITE_CACHE_VARIABLE]: '1' };

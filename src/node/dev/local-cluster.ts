@@ -11,6 +11,7 @@ import {
   logTail,
   startChild,
 } from '../../io/node/process/child-processes.ts';
+import { BROKER_NODE_FLAGS } from '../process/broker-flags.ts';
 import { WRITE_CACHE_VARIABLE } from '../process/code-cache.ts';
 import { brokerArgs, type DevPlan } from './plan.ts';
 
@@ -138,7 +139,8 @@ export class LocalCluster {
     secrets: NodeJS.ProcessEnv = {},
   ): Promise<string | null> {
     const logPath = join(this.#options.logFolder, `${name}.log`);
-    const plan = { name, script: join(binFolder, script), args, logPath };
+    const nodeFlags = script === 'broker.js' ? BROKER_NODE_FLAGS : [];
+    const plan = { name, script: join(binFolder, script), nodeFlags, args, logPath };
     const child = await startChild({ ...plan, variables: { ...childVariables(), ...secrets } });
     this.#children.set(name, child);
     if (this.#isStopping) child.kill('SIGTERM');

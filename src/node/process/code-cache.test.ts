@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { BROKER_NODE_FLAGS } from './broker-flags.ts';
 import { WRITE_CACHE_VARIABLE } from './code-cache.ts';
 
 const SUFFIX = `.${process.version}-${process.platform}-${process.arch}.cache`;
@@ -75,5 +76,10 @@ test('the broker accepts the cache that the build wrote', () => {
   ok(readdirSync(dirname(bundle)).some((name) => /^broker\.js\..*\.cache$/.test(name)));
   // Another version of Node has made the build: repeat its last step with this one.
   if (!existsSync(bundle + SUFFIX)) execFileSync(process.execPath, ['tools/warm-programs.mjs']);
-  equal(String(execFileSync(process.execPath, ['-p', check, bundle], { env: {} })), 'false\n');
+  equal(
+    String(
+      execFileSync(process.execPath, [...BROKER_NODE_FLAGS, '-p', check, bundle], { env: {} }),
+    ),
+    'false\n',
+  );
 });

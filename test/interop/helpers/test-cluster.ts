@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { LogIndex } from '../../../src/base/units.ts';
 import { Inconclusive, setUp } from '../../inconclusive.ts';
 import { beginOwning } from './deadline.ts';
+import { nodeFlagsOf } from './launcher-flags.ts';
 import { reservePorts } from './port-block.ts';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -327,7 +328,8 @@ export class TestCluster {
     args: readonly string[],
     env: Readonly<Record<string, string>> = {},
   ): Promise<void> {
-    const child = spawn(process.execPath, [join(this.#binFolderOf(name), script), ...args], {
+    const launcher = join(this.#binFolderOf(name), script);
+    const child = spawn(process.execPath, [...nodeFlagsOf(launcher), launcher, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
       env: { ...process.env, ...env },
     });

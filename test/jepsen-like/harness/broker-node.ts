@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { nodeFlagsOf } from '../../interop/helpers/launcher-flags.ts';
 import type { Recorder } from '../history/recorder.ts';
 import {
   DISK_RESERVE_BYTES,
@@ -139,7 +140,13 @@ export class BrokerNode {
     const { recorder, network } = this.#options;
     const { script, environment } = this.program;
     const args = understoodBy(this.program, this.argumentsFor({ directory }));
-    const command = [...network.launcherOf(this.nodeId), process.execPath, script, ...args];
+    const command = [
+      ...network.launcherOf(this.nodeId),
+      process.execPath,
+      ...nodeFlagsOf(script),
+      script,
+      ...args,
+    ];
     const child = spawn(command[0]!, command.slice(1), {
       stdio: ['pipe', 'pipe', 'pipe'],
       env: { ...process.env, ...this.#options.environment, ...environment, ...this.environment },

@@ -14,6 +14,7 @@ export interface ChildPlan {
   readonly name: string;
   /** A JavaScript file. */
   readonly script: string;
+  readonly nodeFlags?: readonly string[];
   readonly args: readonly string[];
   readonly logPath: string;
   /** Default: the environment of this process. */
@@ -42,7 +43,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
   const log = openLog(plan.logPath);
   let child: ChildProcess;
   try {
-    child = spawn(process.execPath, [plan.script, ...plan.args], {
+    child = spawn(process.execPath, [...(plan.nodeFlags ?? []), plan.script, ...plan.args], {
       stdio: ['pipe', 'pipe', log],
       env: plan.variables,
       // The child gets its own process group, so that Ctrl-C reaches only the parent, which stops the children in order.
