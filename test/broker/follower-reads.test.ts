@@ -21,6 +21,7 @@ import {
   sendNumbered,
   UNCONFIRMED_MS_MAX,
 } from './follower-scene.ts';
+import { aCluster, moveTo } from './move-scene.ts';
 
 const COUNT = 20;
 const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 };
@@ -133,6 +134,19 @@ test('a follower that has missed the deletion of a topic serves nothing of the o
   await scene.clock.advanceSettling(UNCONFIRMED_MS_MAX);
   await scene.leader.serve(pullAt(0), 'pulled');
   deepEqual(await idsAt(scene, 2), ['b2', 'b3']);
+});
+
+test('a follower that has missed the deletion of a fixed topic moves nobody to the start of its old span', async (t) => {
+  const { a, ask, b, carryOut, create, send } = await aCluster(t);
+  await create(1);
+  for (const messageId of ['old0', 'old1']) await send(a, { messageId });
+  equal(await carryOut(moveTo('broker-b')), null);
+  const { call } = await openFollowerScene(undefined, null, b);
+  const nextOffset = async () => (await call(pullAt(1, { epoch: 1 }))).nextOffset;
+  equal(await nextOffset(), 2);
+  await ask({ kind: 'topicDelete', topic: TOPIC });
+  await create(1, false);
+  equal(await nextOffset(), 1);
 });
 
 test('no consumer enters a new topic while a cut-off node can serve it the old one of that name', async () => {

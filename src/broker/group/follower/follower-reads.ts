@@ -134,7 +134,13 @@ export class FollowerReads {
     request: PullRequest,
     serve: (local: LocalPull) => Promise<LocalPulled | null>,
   ): Promise<BrokerResponse | null> {
-    const pulled = await pullAtSpan<null>(this.#context, request, serve);
+    let isRead = false;
+    const pulled = await pullAtSpan<null>(this.#context, request, (local) => {
+      isRead = true;
+      return serve(local);
+    });
+    // An answer from the spans alone has had no permit, and they may be those of a deleted topic.
+    if (!isRead) return null;
     return pulled?.outcome === 'found' || pulled?.outcome === 'passed' ? pulled : null;
   }
 
