@@ -149,6 +149,19 @@ test('a follower that has missed the deletion of a fixed topic moves nobody to t
   equal(await nextOffset(), 1);
 });
 
+test('a pull that was routed by the spans of a deleted topic passes no span of the next one', async (t) => {
+  const { a, ask, b, carryOut, create, placement, send } = await aCluster(t);
+  await create(1);
+  const formerId = placement()!.topicId;
+  await ask({ kind: 'topicDelete', topic: TOPIC });
+  await create(1);
+  for (const messageId of ['new0', 'new1']) await send(a, { messageId });
+  equal(await carryOut(moveTo('broker-b')), null);
+  const nextOffsetBy = async (topicId: string) =>
+    (await b.serve(pullAt(1, { epoch: 1, topicId }), 'pulled')).nextOffset;
+  deepEqual([await nextOffsetBy(placement()!.topicId), await nextOffsetBy(formerId)], [2, 1]);
+});
+
 test('no consumer enters a new topic while a cut-off node can serve it the old one of that name', async () => {
   const scene = await withTopicCreatedAgain();
   const { clock, leader } = scene;

@@ -49,7 +49,7 @@ export async function pullFixed(
     const { detour, nextBrokerGroup, ...pulled } = await askSpan(
       options,
       link,
-      { ...asked, ...passing },
+      { ...asked, ...passing, topicId: layout.placement.topicId },
       context,
     );
     if (detour === undefined) return pulled;

@@ -30,7 +30,7 @@ const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
 
 /**
  * Why a span of a fixed queue did not serve a pull. `nextSpan`: it has ended. `noSpan`: the broker group does not have
- * it. `reset`: a reset or the fence may send the member to another span. `wait`: the group was restored.
+ * it. `reset`: a reset or the fence may send the member to another span. `wait`: the group was restored, or has another topic of that name.
  */
 const DETOURS = ['nextSpan', 'noSpan', 'reset', 'wait'] as const;
 
@@ -68,6 +68,8 @@ export const pull = defineRequest('pull', 60, {
     connection: field(19, optional(text)),
     /** The node that routes the pull can check the member's epochs in all spans. Older versions ignore it. */
     checksChain: field(20, optional(flag)),
+    /** With `epoch`: the fixed topic by whose spans the pull was routed. Older versions ignore it. */
+    topicId: field(21, optional(text)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),

@@ -62,6 +62,9 @@ async function pullFixed<Other extends null>(
   const { state } = context;
   const { queueId, queueOffset, topic } = request;
   queueOf(state, request);
+  // One of the two nodes has missed a deletion, and the epochs of one topic mean nothing in another.
+  if (request.topicId !== undefined && request.topicId !== layout.placement.topicId)
+    return { ...nothingAt(queueOffset), detour: 'wait' };
   const own = layout.queues[queueId]?.own ?? [];
   const epoch =
     request.epoch ?? (own.findLast(({ first }) => first <= queueOffset) ?? own[0])?.epoch;
