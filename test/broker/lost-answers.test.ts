@@ -169,3 +169,30 @@ test('a message whose answer was lost twice rests no longer than its invisible t
   await clock.advanceSettling(SIMPLE.invisibleMs);
   deepEqual(ids(await receive({ ...SIMPLE, attemptId: 't2' })), ['a']);
 });
+
+test('a try that a node repeats late takes nothing from the client that has its answer', async () => {
+  const { receive } = await openAfterElection();
+  deepEqual(ids(await receive(SIMPLE)), ['a']);
+  deepEqual(ids(await receive(SIMPLE, { isRetry: true })), ['a']);
+});
+
+test('the next try gets no delivery that is being taken back from an abandoned one', async () => {
+  const { send, receive, ack, clock, replica } = await openBroker();
+  await send({ messageId: 'a' });
+  await ack(...handles(await receive()));
+  await send({ messageId: 'b' });
+  replica.commitMode = 'held';
+  const leaving = new AbortController();
+  const abandoned = receive(SIMPLE, { signal: leaving.signal });
+  await clock.advanceSettling(0);
+  leaving.abort();
+  replica.commitOpen();
+  await clock.advanceSettling(0);
+  equal(replica.openCount, 1);
+  const next = receive({ ...SIMPLE, waitMs: 20_000 });
+  await clock.advanceSettling(0);
+  replica.commitMode = 'auto';
+  replica.commitOpen();
+  deepEqual([ids(await abandoned), ids(await next)], [[], ['b']]);
+  deepEqual(ids(await receive({ clientId: 'c2' })), []);
+});

@@ -68,10 +68,12 @@ export class LostAnswers {
     request: ReceiveRequest,
     matcher: Matcher,
     attempt: Attempt,
-    signal: AbortSignal,
+    { isRetry, signal }: { readonly isRetry: boolean; readonly signal: AbortSignal },
   ): Promise<readonly DeliveredMessage[]> {
     const { deliveries, wasRepeated } = attempt;
-    const count = wasRepeated ? Math.floor(deliveries.length / 2) : deliveries.length;
+    // A try that was repeated on its way can arrive after a later one, whose messages the client is working on.
+    const isUnreadable = wasRepeated && !isRetry;
+    const count = isUnreadable ? Math.floor(deliveries.length / 2) : deliveries.length;
     const next = { deliveries: deliveries.slice(0, count), wasRepeated: false };
     this.#replace(request, attempt, next);
     const isAlone = deliveries.length === 1;

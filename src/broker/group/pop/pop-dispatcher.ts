@@ -361,16 +361,16 @@ export class PopDispatcher {
     );
     const given = messages.filter(({ deliveryId }) => !refused.has(deliveryId));
     if (given.length === 0) return;
-    this.#options.lostAnswers.given(
-      poll.request,
-      given.map((each) => this.#nameOf(each)),
-    );
     // The client may have repeated the attempt while the delivery was being proposed.
     const latest = this.#latestOf(poll);
     if (latest.isGone) {
       this.#takeBack(term, given);
       return;
     }
+    this.#options.lostAnswers.given(
+      poll.request,
+      given.map((each) => this.#nameOf(each)),
+    );
     const { clock, counters } = this.#context;
     const { group, topic, trials } = this.#options;
     const suspect = given.find(({ pick }) => pick.again?.isTrial);
@@ -414,7 +414,8 @@ export class PopDispatcher {
           }),
         ),
       );
-      this.wake();
+      // A poll that has come meanwhile may wait in this dispatcher's successor.
+      this.#context.wake(this.#options.group, this.#options.topic);
     });
   }
 

@@ -86,7 +86,7 @@ export class ReceiveMessage {
 
   async receive(
     asked: ReceiveRequest,
-    context: ReceiveContext,
+    context: ReceiveContext & { readonly isRetry: boolean },
   ): Promise<readonly DeliveredMessage[]> {
     const { replica, metadata, clients, subscriptions } = this.#context;
     const { retries, turns, lite } = this.#options;
@@ -116,7 +116,7 @@ export class ReceiveMessage {
         if (messages.length === 0) metadata.requireNotPaused(request.group);
         return messages;
       }
-      const earlier = await this.#lostAnswers.repeat(request, matcher, attempt, context.signal);
+      const earlier = await this.#lostAnswers.repeat(request, matcher, attempt, context);
       if (earlier.length > 0) return earlier;
     }
   }
