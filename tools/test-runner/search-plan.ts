@@ -9,8 +9,8 @@ import type { Command } from './tasks.ts';
 import type { TestFile } from './test-files.ts';
 
 /**
- * One core could try about 100 and 30 beside the tests. While about one new seed in thirty fails, so many would stop nearly
- * every commit for faults that it did not bring. Raise these once the seeds of `release-check` pass.
+ * One core could try about 100 and 30 beside the tests. While about one new seed in a hundred fails, so many would stop most
+ * commits for faults that they did not bring. Raise these once the seeds of `release-check` pass.
  */
 const SEED_COUNTS: Readonly<Record<Backend, number>> = { ideal: 20, replicas: 5 };
 export const TESTS_SECONDS_MAX = 600;

@@ -50,6 +50,8 @@ export class LocalMembers {
 
   /** Resolves when the leader has the change, or could not be reached. */
   async heard(peer: Peer, heartbeat: Heartbeat): Promise<void> {
+    // The connection may have closed while the request waited for authorization. Nothing would remove such a member.
+    if (peer.signal.aborted) return;
     const before = namesIn(peer.heartbeat);
     this.#unlist(peer);
     peer.heartbeat = heartbeat;
