@@ -164,3 +164,14 @@ test('the id of a lite message finds it in the topic that its producer named', a
     ['lite'],
   );
 });
+
+test('an offset id finds its message at an owner that the catalogue does not list yet', async (t) => {
+  const { a, b, clock, groups, view } = await open(t);
+  const [receipt] = await a.produce({ messageId: 'held', ...HELD['delayed'] });
+  ok(receipt);
+  const move = groups.planMove(0, b);
+  await move.seal();
+  await move.adopt();
+  await clock.advanceSettling(DELAY_MS);
+  equal(await view(receipt), 'held 0');
+});

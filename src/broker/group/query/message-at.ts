@@ -94,7 +94,10 @@ async function passedCopyOf(
   if (!isFixed(layout)) return null;
   const query = { topic, key: messageIdOf(held) ?? '', countMax: FOUND.countMax, ...ALL_TIME };
   const request = { kind: 'findByKey', ...query } as const;
-  for (const brokerGroup of new Set(layout.placement.spans.map((span) => span.brokerGroup))) {
+  // The catalogue learns of a move only after the hand-over, which this group's own log has.
+  const successors = layout.queues.flatMap(({ own }) => own.flatMap(({ to }) => to || []));
+  const owners = layout.placement.spans.map((span) => span.brokerGroup);
+  for (const brokerGroup of new Set([...successors, ...owners])) {
     if (brokerGroup === groupId || state.listedGroup(brokerGroup)?.heir) continue;
     const { records } = await brokerGroups().ask(brokerGroup, request, FOUND.ownerMs);
     const message = decodeMessageRecords(records).find((copy) => isCopyOf(held, copy));
