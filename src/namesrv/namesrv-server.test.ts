@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { ClassicClient } from '../../test/broker/classic-client.ts';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { NodeId, Term } from '../base/units.ts';
-import { CAPACITY, NAME_LIMITS } from '../broker/common/limits.ts';
+import { CAPACITY, NAME_LIMITS } from '../broker/common/limits/metadata.ts';
 import { NameServerClient, NameServerUnavailable } from '../client/name-server-client.ts';
 import { CAPACITY_MAX } from '../protocol/capacity.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';

@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeId } from '../../src/base/units.ts';
 import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
-import { CLOCKS } from '../../src/broker/common/limits.ts';
+import { CLOCKS } from '../../src/broker/common/limits/cluster.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { LeaderTime } from '../../src/broker/group/leader/leader-time.ts';
 import { ids, outgoing, receiveRequest } from '../broker/broker-fixture.ts';

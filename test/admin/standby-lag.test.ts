@@ -6,7 +6,7 @@ import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { draftsOf } from '../../src/broker/common/drafts.ts';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
-import { STANDBYS } from '../../src/broker/common/limits.ts';
+import { STANDBYS } from '../../src/broker/common/limits/cluster.ts';
 import { encodePlacedRecord } from '../../src/protocol/message/message-record.ts';
 import { standbyLagPhrase } from '../../src/protocol/requests/standby.ts';
 import { outgoing, TOPIC } from '../broker/broker-fixture.ts';

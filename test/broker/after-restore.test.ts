@@ -2,7 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import { HOLDS } from '../../src/broker/common/limits.ts';
+import { HOLDS } from '../../src/broker/common/limits/produce.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { OUTBOUND_REPEAT_HOLDS_MAX } from '../../src/protocol/requests/rejoin.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';

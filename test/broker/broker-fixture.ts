@@ -15,7 +15,7 @@ import type {
 } from '../../src/broker/common/broker-api.ts';
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
 import type { OtherNodes } from '../../src/broker/common/front-requests.ts';
-import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
+import { AUTO_RENEW } from '../../src/broker/common/limits/consume.ts';
 import type { Meters } from '../../src/broker/common/quota-meters.ts';
 import type { Expander } from '../../src/broker/common/readable-bodies.ts';
 import {

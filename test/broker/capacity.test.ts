@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
-import { CAPACITY } from '../../src/broker/common/limits.ts';
+import { CAPACITY } from '../../src/broker/common/limits/metadata.ts';
 import { CODE } from '../../src/broker/front/grpc/status-codes.ts';
 import type { CapacityRefusal } from '../../src/broker/group/metadata/capacity.ts';
 import { DEFAULT_CAPACITIES } from '../../src/protocol/capacity.ts';

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { viewOf } from '../../src/base/bytes.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
-import { MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
+import { MESSAGE_LIMITS } from '../../src/broker/common/limits/messages.ts';
 import {
   answerSettings,
   DEFAULT_GROUP_TRAITS,

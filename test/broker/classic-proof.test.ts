@@ -1,7 +1,7 @@
 /** With `classic-repeats: store`, a classic send is a retry only on proof that no OK was written for the first. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { CLASSIC_REPEATS } from '../../src/broker/common/limits.ts';
+import { CLASSIC_REPEATS } from '../../src/broker/common/limits/produce.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';

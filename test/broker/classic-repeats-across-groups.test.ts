@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { SendBatcher } from '../../src/broker/cluster/send-batcher.ts';
 import { BrokerError, type EncodedSend } from '../../src/broker/common/broker-api.ts';
-import { CLASSIC_REPEATS, MOVED_SENDS } from '../../src/broker/common/limits.ts';
+import { CLASSIC_REPEATS, MOVED_SENDS } from '../../src/broker/common/limits/produce.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';

@@ -2,7 +2,7 @@
 import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { CLASSIC_REPEATS } from '../../src/broker/common/limits.ts';
+import { CLASSIC_REPEATS } from '../../src/broker/common/limits/produce.ts';
 import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';

@@ -1,7 +1,8 @@
 /** The wall clock of a group of one jumps, for a moment or for good. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { CLOCKS, QUEUE_LOCKS } from '../../src/broker/common/limits.ts';
+import { CLOCKS } from '../../src/broker/common/limits/cluster.ts';
+import { QUEUE_LOCKS } from '../../src/broker/common/limits/pull.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const SECOND_MS = 1_000;

@@ -6,7 +6,7 @@ import { totalSizeBytes } from '../../src/base/bytes.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { DeliveredMessage, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../src/broker/common/limits.ts';
+import { CONSUME_LIMITS } from '../../src/broker/common/limits/consume.ts';
 import { toWireMessage } from '../../src/broker/front/grpc/delivery.ts';
 import { expandedBody } from '../../src/cli/message/body.ts';
 import { contentOf } from '../../src/client/messaging/messages.ts';

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { PullRequest } from '../../src/broker/common/broker-api.ts';
-import { PULL_LIMITS, READERS } from '../../src/broker/common/limits.ts';
+import { PULL_LIMITS, READERS } from '../../src/broker/common/limits/pull.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';

@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
-import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
+import { AUTO_RENEW } from '../../src/broker/common/limits/consume.ts';
 import { LEAVE_LIMITS } from '../../src/broker/front/grpc/limits.ts';
 import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { type Fixture, ids, openBroker } from './broker-fixture.ts';

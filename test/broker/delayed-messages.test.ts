@@ -6,7 +6,7 @@ import { CorruptionError } from '../../src/base/errors.ts';
 import type { PhysicalOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage, SendReceipt } from '../../src/broker/common/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
-import { HOLDS } from '../../src/broker/common/limits.ts';
+import { HOLDS } from '../../src/broker/common/limits/produce.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { type Fixture, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 

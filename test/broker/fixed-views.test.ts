@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerRequest, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
-import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
+import { OTHER_GROUPS } from '../../src/broker/common/limits/cluster.ts';
 import { askEvery, type Located } from '../../src/client/every-group.ts';
 import { messageCountOf } from '../../src/protocol/requests/metadata.ts';
 import { GROUP, ids, receiveRequest, TOPIC } from './broker-fixture.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CorruptionError } from '../../src/base/errors.ts';
 import { NodeId, QueueOffset } from '../../src/base/units.ts';
 import type { BrokerGateway, PullRequest } from '../../src/broker/common/broker-api.ts';
-import { FOLLOWER_READS, PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { FOLLOWER_READS, PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { LastPulls } from '../../src/broker/front/classic/clients/last-pulls.ts';
 import { CLI_EXIT } from '../../src/cli/invocation/exit-codes.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';

@@ -9,7 +9,7 @@ import {
   type PullRequest,
 } from '../../src/broker/common/broker-api.ts';
 import type { ForwardTransport } from '../../src/broker/common/forward-transport.ts';
-import { FOLLOWER_READS } from '../../src/broker/common/limits.ts';
+import { FOLLOWER_READS } from '../../src/broker/common/limits/pull.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage, PullRequest } from '../../src/broker/common/broker-api.ts';
-import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { QUEUE_OFFSETS_PER_INCARNATION as JUMP } from '../../src/protocol/fork-offsets.ts';
 import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';

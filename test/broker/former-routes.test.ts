@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';

@@ -4,7 +4,7 @@ import { NodeId, PhysicalOffset, QueueOffset, Term } from '../../src/base/units.
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type { BrokerCall, BrokerReply, BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import type { ForwardTransport } from '../../src/broker/common/forward-transport.ts';
-import { GATEWAY_LIMITS } from '../../src/broker/common/limits.ts';
+import { GATEWAY_LIMITS } from '../../src/broker/common/limits/cluster.ts';
 import { createBroker } from '../../src/broker/group/broker.ts';
 import { BrokerCallFailure, type CallFailureReason } from '../../src/client/broker-call-client.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';

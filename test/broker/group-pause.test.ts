@@ -1,7 +1,7 @@
 /** A paused consumer group gets no messages, and loses none. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { groupChange } from '../../src/protocol/requests/metadata.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';

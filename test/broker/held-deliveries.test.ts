@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
-import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
+import { AUTO_RENEW } from '../../src/broker/common/limits/consume.ts';
 import { HeldDeliveries } from '../../src/broker/front/grpc/clients/held-deliveries.ts';
 import { Closing } from '../../src/broker/front/grpc/closing.ts';
 import { EndpointCounters } from '../../src/broker/front/grpc/counters.ts';

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { RETENTION } from '../../src/broker/common/limits.ts';
+import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import { Needs } from '../../src/store/state/features/keeping/needs.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';

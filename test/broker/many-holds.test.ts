@@ -3,7 +3,7 @@ import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, type PhysicalOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
-import { HOLDS } from '../../src/broker/common/limits.ts';
+import { HOLDS } from '../../src/broker/common/limits/produce.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { CountedKvStore } from '../store/counted-kv-store.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';

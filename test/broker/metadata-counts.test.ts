@@ -1,6 +1,6 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { METADATA_LIMITS } from '../../src/broker/common/limits.ts';
+import { METADATA_LIMITS } from '../../src/broker/common/limits/metadata.ts';
 import { forEachInSlices } from '../../src/broker/common/slices.ts';
 import { attemptMsOf } from '../../src/client/attempt.ts';
 import { ATTEMPT_TIMEOUT_MS } from '../../src/client/limits.ts';

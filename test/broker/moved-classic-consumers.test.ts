@@ -4,7 +4,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { PhysicalOffset } from '../../src/base/units.ts';
 import { classicListing } from '../../src/broker/cluster/classic-listing.ts';
-import { QUEUE_LOCKS } from '../../src/broker/common/limits.ts';
+import { QUEUE_LOCKS } from '../../src/broker/common/limits/pull.ts';
 import {
   decodeMessageRecord,
   decodeMessageRecords,

@@ -10,7 +10,8 @@ import {
   type BrokerRequest,
   type ResetTarget,
 } from '../../src/broker/common/broker-api.ts';
-import { ORDER_GATE, PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { ORDER_GATE } from '../../src/broker/common/limits/cluster.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { Prng } from '../prng.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';

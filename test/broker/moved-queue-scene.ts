@@ -1,7 +1,7 @@
 /** A fixed topic of one queue that starts in broker-a, and a consumer that asks the groups directly. */
 import type { TestContext } from 'node:test';
 import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
-import { ORDER_GATE } from '../../src/broker/common/limits.ts';
+import { ORDER_GATE } from '../../src/broker/common/limits/cluster.ts';
 import { ids } from './broker-fixture.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import { PULL_LIMITS } from '../../src/broker/common/limits.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { GROUP, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { PullingMember } from './pulling-member.ts';

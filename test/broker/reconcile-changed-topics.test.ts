@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
-import { METADATA_LIMITS } from '../../src/broker/common/limits.ts';
+import { METADATA_LIMITS } from '../../src/broker/common/limits/metadata.ts';
 import { MESSAGE_TYPES } from '../../src/protocol/message/message-types.ts';
 import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { diskOf, giveUpLoss, reconcile } from './lost-site.ts';

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { CLASSIC_REPEATS } from '../../src/broker/common/limits.ts';
+import { CLASSIC_REPEATS } from '../../src/broker/common/limits/produce.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { ClassicClient } from './classic-client.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { advance, LogIndex, QueueOffset } from '../../src/base/units.ts';
-import { RETENTION } from '../../src/broker/common/limits.ts';
+import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type {
   RetentionLimits,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { advance, LogIndex, PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import { RETENTION } from '../../src/broker/common/limits.ts';
+import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
 import {

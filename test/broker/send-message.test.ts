@@ -2,7 +2,8 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerErrorCode, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
-import { LANE_OPEN_MAX, MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
+import { MESSAGE_LIMITS } from '../../src/broker/common/limits/messages.ts';
+import { LANE_OPEN_MAX } from '../../src/broker/common/limits/produce.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 test('messages of one send are stored in order, next to each other', async () => {

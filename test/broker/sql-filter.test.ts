@@ -1,7 +1,7 @@
 /** Filters in SQL, from the poll to the end of the message. The language has its tests in src/protocol/. */
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { MATCHERS } from '../../src/broker/common/limits.ts';
+import { MATCHERS } from '../../src/broker/common/limits/consume.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 

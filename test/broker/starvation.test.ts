@@ -5,10 +5,10 @@ import { CorruptionError } from '../../src/base/errors.ts';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import {
   DEAD_LETTERS_PER_SWEEP_MAX,
-  HOLDS,
-  PULL_LIMITS,
   SUBSCRIPTIONS,
-} from '../../src/broker/common/limits.ts';
+} from '../../src/broker/common/limits/consume.ts';
+import { HOLDS } from '../../src/broker/common/limits/produce.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { TRANSACTIONS } from '../../src/broker/group/messages/transaction-limits.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { LogIndex, PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import { RETENTION } from '../../src/broker/common/limits.ts';
+import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { WITHOUT_ORDER } from '../../src/store/state/features/consumers/commands.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { NO_BROKER_GROUPS } from '../../src/broker/common/broker-groups.ts';
-import { AUTO_RENEW, SUSPECTS } from '../../src/broker/common/limits.ts';
+import { AUTO_RENEW, SUSPECTS } from '../../src/broker/common/limits/consume.ts';
 import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { type Fixture, GROUP, ids, openBroker } from './broker-fixture.ts';
 

@@ -2,7 +2,8 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { TopicChangeRequest } from '../../src/broker/common/broker-api.ts';
-import { HOLDS, RETENTION } from '../../src/broker/common/limits.ts';
+import { HOLDS } from '../../src/broker/common/limits/produce.ts';
+import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import { PERMISSION } from '../../src/protocol/grpc-v2/enums.ts';
 import {
   RESPONSE_CODE as CODE,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex, NodeId, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type BrokerRequest } from '../../src/broker/common/broker-api.ts';
-import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../src/broker/common/limits.ts';
+import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../src/broker/common/limits/metadata.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId, QueueOffset } from '../../src/base/units.ts';
-import { FOLLOWER_READS } from '../../src/broker/common/limits.ts';
+import { FOLLOWER_READS } from '../../src/broker/common/limits/pull.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { bootstrapMembership, type Member } from '../../src/raft/membership.ts';
 import type { PeerStatus } from '../../src/replica/replica.ts';

@@ -1,7 +1,7 @@
 /** `mq-raft import` says beforehand what will not work, and does not start against a refusal that stays. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { METADATA_LIMITS } from '../../src/broker/common/limits.ts';
+import { METADATA_LIMITS } from '../../src/broker/common/limits/metadata.ts';
 import { QUEUE_COUNT_MAX } from '../../src/cli/import/readiness.ts';
 import { openBroker } from '../broker/broker-fixture.ts';
 import { ClusterTerminal } from './cluster-terminal.ts';

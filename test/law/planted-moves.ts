@@ -1,6 +1,6 @@
 /** Ways to break the promises of a move, planted around today's broker. */
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
-import { ORDER_GATE } from '../../src/broker/common/limits.ts';
+import { ORDER_GATE } from '../../src/broker/common/limits/cluster.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { BrokerResponse } from '../../src/protocol/broker-api.ts';
 import { checkedAnswer } from '../../src/protocol/requests/broker-requests.ts';

@@ -1,7 +1,7 @@
 /** One run: features act at random, then faults stop and consumers work until nothing is owed, then the law is checked. */
 
 import { createHash } from 'node:crypto';
-import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
+import { OTHER_GROUPS } from '../../src/broker/common/limits/cluster.ts';
 import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
 import type { StackBugs } from '../stack/stack-bugs.ts';

@@ -31,7 +31,7 @@ import {
   type TopicRoute,
 } from '../common/broker-api.ts';
 import { draftsOf, isOneSend } from '../common/drafts.ts';
-import { GATEWAY_LIMITS } from '../common/limits.ts';
+import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { hasNamedHandle, orAtFounder, withIssuers } from './earlier-handles.ts';
 import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';

@@ -15,7 +15,7 @@ import type {
   MessageBrowseRequest,
   ResetOffsetRequest,
 } from '../common/broker-api.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import { type HolderOptions, holdersOf, ownersOf } from './holders.ts';
 
 export interface FixedViewOptions extends HolderOptions {

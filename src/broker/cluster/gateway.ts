@@ -16,7 +16,7 @@ import {
   type TopicDescription,
 } from '../common/broker-api.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
-import { GATEWAY_LIMITS } from '../common/limits.ts';
+import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { asBrokerError } from './gateway-errors.ts';
 import { JointAcks } from './joint-acks.ts';
 import { LeaderCalls, type LeaderCallsOptions } from './leader-calls.ts';

@@ -12,7 +12,7 @@ import {
   type CallContext,
 } from '../common/broker-api.ts';
 import { NEVER } from '../common/call-scope.ts';
-import { JOINT_CALLS as LIMITS } from '../common/limits.ts';
+import { JOINT_CALLS as LIMITS } from '../common/limits/produce.ts';
 
 interface Waiting {
   readonly request: AckRequest;

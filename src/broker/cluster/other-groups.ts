@@ -16,7 +16,7 @@ import {
   type TopicRoute,
 } from '../common/broker-api.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 
 interface ListedGroup {
   readonly brokerGroup: string;

@@ -16,7 +16,7 @@ import type {
 } from '../common/broker-api.ts';
 import { layoutsOf } from '../common/drafts.ts';
 import { type Numbering, numberOf } from '../common/group-numbers.ts';
-import { JOINT_CALLS } from '../common/limits.ts';
+import { JOINT_CALLS } from '../common/limits/produce.ts';
 import { clientIdVia, entryMarkOf, SENDER_LENGTH } from '../common/message-identity.ts';
 import { PLAIN_PROPERTIES_SIZE_BYTES_MAX } from '../common/plain-properties.ts';
 

@@ -12,7 +12,7 @@ import {
   type ReceiveRequest,
   type TopicDescription,
 } from '../common/broker-api.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import { type HolderOptions, pollableGroups } from './holders.ts';
 
 type Received = AnswerTo<ReceiveRequest>;

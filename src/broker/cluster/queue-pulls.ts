@@ -3,7 +3,8 @@ import { QueueOffset } from '../../base/units.ts';
 import type { QueueLayout, TopicLayout } from '../../protocol/topic-layout.ts';
 import type { AnswerTo, CallContext, PullRequest } from '../common/broker-api.ts';
 import { numberOf } from '../common/group-numbers.ts';
-import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../common/limits.ts';
+import { CONSUME_LIMITS } from '../common/limits/consume.ts';
+import { PULL_LIMITS as LIMITS } from '../common/limits/pull.ts';
 import { firstFencedOffset } from '../common/pull-fence.ts';
 import {
   type ChainOptions,

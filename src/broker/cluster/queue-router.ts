@@ -25,7 +25,7 @@ import {
   withIssuerName,
   withIssuerNumber,
 } from '../common/group-numbers.ts';
-import { FOUND } from '../common/limits.ts';
+import { FOUND } from '../common/limits/queries.ts';
 import { TOOLS_GROUP } from '../common/names.ts';
 import type { Gateway } from './gateway.ts';
 import { pullFixed } from './queue-pulls.ts';

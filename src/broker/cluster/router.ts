@@ -20,7 +20,7 @@ import type {
   ReceiveRequest,
 } from '../common/broker-api.ts';
 import type { Numbering } from '../common/group-numbers.ts';
-import { CONSUME_LIMITS } from '../common/limits.ts';
+import { CONSUME_LIMITS } from '../common/limits/consume.ts';
 import { type FixedViewOptions, fixedView } from './fixed-views.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';

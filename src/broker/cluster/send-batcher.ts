@@ -22,7 +22,7 @@ import {
 import { NEVER } from '../common/call-scope.ts';
 import { queueKeysOf } from '../common/drafts.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
-import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits.ts';
+import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits/produce.ts';
 import { ENTRY_MARK_LENGTH_MAX } from '../common/message-identity.ts';
 import { endedEarly } from './gateway-errors.ts';
 import { type AskGroup, callWith } from './send-call.ts';

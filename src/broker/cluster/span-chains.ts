@@ -9,7 +9,7 @@ import {
   type BrokerRequest,
   type CallContext,
 } from '../common/broker-api.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import type { Gateway } from './gateway.ts';
 
 export interface ChainOptions extends Pick<Gateway, 'listed'> {

@@ -4,7 +4,7 @@ import { aGroupRoute, MemoryNameServer } from '../../../test/cli/memory-cluster.
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { NodeDirectory } from '../../client/node-directory.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import { OtherGroups } from './other-groups.ts';
 import { REGISTER_INTERVAL_MS } from './registration.ts';
 import { REGISTRATION_AGE_MS_MAX, UnreachedLeader } from './unreached-leader.ts';

@@ -10,7 +10,7 @@ import type { KnownGroup } from '../../client/node-directory.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { LiveNode } from '../common/broker-api.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import { REGISTER_INTERVAL_MS } from './registration.ts';
 
 /** Covers the timeouts of one registration and one lookup. */

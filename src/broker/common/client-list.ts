@@ -1,7 +1,7 @@
 /** Filters and bounds the clients that a node lists, and joins the lists of several. */
 import type { ClientListRequest, ListedClient } from '../../protocol/requests/watching.ts';
 import type { AnswerTo } from './broker-api.ts';
-import { CLIENT_LIST } from './limits.ts';
+import { CLIENT_LIST } from './limits/queries.ts';
 
 export type ClientList = AnswerTo<ClientListRequest>;
 

@@ -2,7 +2,7 @@
 import { crc32 } from '../../base/crc32.ts';
 import { PhysicalOffset } from '../../base/units.ts';
 import type { OutgoingMessage, SendReceipt } from './broker-api.ts';
-import { MESSAGE_LIMITS } from './limits.ts';
+import { MESSAGE_LIMITS } from './limits/messages.ts';
 import { entryNodeIn, originOf } from './message-identity.ts';
 
 type Duplicate = Omit<SendReceipt, 'duplicate'>;

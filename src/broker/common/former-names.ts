@@ -6,7 +6,7 @@
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import { BrokerError } from './broker-api.ts';
 import type { Numbering } from './group-numbers.ts';
-import { PULL_LIMITS } from './limits.ts';
+import { PULL_LIMITS } from './limits/pull.ts';
 
 interface NamedQueue {
   /** Absent: the request does not come straight from a classic client. Empty: the client does not say. */

@@ -4,7 +4,7 @@
  */
 
 import { BrokerError, type OutgoingMessage } from './broker-api.ts';
-import { GRPC_MESSAGE_LIMITS as LIMITS } from './limits.ts';
+import { GRPC_MESSAGE_LIMITS as LIMITS } from './limits/messages.ts';
 import { hasControlCharacter, quoted } from './names.ts';
 
 const UTF8_BYTES_PER_UNIT_MAX = 3;

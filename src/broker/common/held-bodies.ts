@@ -3,7 +3,7 @@
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { textsLengthOf } from '../../protocol/message-contents.ts';
 import type { BrokerError, BrokerRequest, SendRequest } from './broker-api.ts';
-import { GATEWAY_LIMITS } from './limits.ts';
+import { GATEWAY_LIMITS } from './limits/cluster.ts';
 
 export class HeldBodies {
   #sizeBytes = 0;

@@ -18,7 +18,7 @@ import {
 } from '../../protocol/message/message-record.ts';
 import { propertiesOf } from '../../protocol/message-contents.ts';
 import type { OutgoingMessage } from './broker-api.ts';
-import { RECENT_SENDS } from './limits.ts';
+import { RECENT_SENDS } from './limits/produce.ts';
 
 /** 66 bits, so that clients do not collide by accident. */
 export const SENDER_LENGTH = 11;

@@ -5,7 +5,7 @@
 
 import { brokerError } from '../../protocol/failures/errors.ts';
 import type { BrokerError } from './broker-api.ts';
-import { LITE_LIMITS, NAME_LIMITS } from './limits.ts';
+import { LITE_LIMITS, NAME_LIMITS } from './limits/metadata.ts';
 
 export * from '../../protocol/reserved-topics.ts';
 

@@ -22,7 +22,7 @@ import {
   VALUE_END_BYTE,
 } from '../../protocol/message/message-properties.ts';
 import { REGION, REGION_PROPERTY, RESERVED_PROPERTIES } from '../../protocol/message-contents.ts';
-import { MESSAGE_LIMITS } from './limits.ts';
+import { MESSAGE_LIMITS } from './limits/messages.ts';
 import { ENTRY_MARK_LENGTH_MAX, SENDER_LENGTH } from './message-identity.ts';
 import { isMessageGroup } from './send-validation.ts';
 

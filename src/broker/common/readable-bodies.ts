@@ -19,7 +19,8 @@ import {
   type StoredMessage,
   SYS_FLAG,
 } from '../../protocol/message/message-record.ts';
-import { CONSUME_LIMITS, EXPANDING } from './limits.ts';
+import { CONSUME_LIMITS } from './limits/consume.ts';
+import { EXPANDING } from './limits/messages.ts';
 
 export type Reader = 'classic' | 'grpc';
 

@@ -2,7 +2,7 @@
  * What this node stored and delivered as leader in the last minute, hour and day. Each message is counted by one node only:
  * RocketMQ's tools add up the answers of all broker names, and a group has two.
  */
-import { TRAFFIC } from './limits.ts';
+import { TRAFFIC } from './limits/queries.ts';
 
 /** A period moves on in steps, and includes the step that has begun. RocketMQ has the same steps. */
 const PERIODS = {

@@ -10,7 +10,7 @@ import type { PullRequest } from '../../protocol/requests/pull.ts';
 import { CodecError } from '../../protocol/schema.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import type { BrokerRequest } from './broker-api.ts';
-import { MESSAGE_LIMITS } from './limits.ts';
+import { MESSAGE_LIMITS } from './limits/messages.ts';
 
 /** This exceeds every valid name. Handles keep the length of a name in one byte, and database keys hold several names. */
 const NAME_SIZE_BYTES_MAX = 255;

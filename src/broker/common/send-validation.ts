@@ -15,7 +15,7 @@ import {
 } from '../../protocol/message-contents.ts';
 import type { OutgoingMessage, Send } from './broker-api.ts';
 import { checkGrpcRules } from './grpc-rules.ts';
-import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from './limits.ts';
+import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from './limits/messages.ts';
 import {
   checkLiteTopic,
   checkTopicName,

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../io/clock.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
-import { METADATA_LIMITS } from './limits.ts';
+import { METADATA_LIMITS } from './limits/metadata.ts';
 
 /** @throws BrokerError timeout once the signal is aborted: abandoned reads would slow down their own repeats */
 export function requireCaller(signal: AbortSignal | undefined): void {

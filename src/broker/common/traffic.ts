@@ -2,7 +2,7 @@
  * What went through this node since it started, by topic and consumer group. Every node counts what it applies;
  * metrics show the numbers of the leader only, so nothing is counted twice.
  */
-import { TRAFFIC } from './limits.ts';
+import { TRAFFIC } from './limits/queries.ts';
 import { RecentTraffic } from './recent-traffic.ts';
 
 export interface Volume {

@@ -14,7 +14,7 @@ import {
 } from '../common/broker-api.ts';
 import { clientListOf } from '../common/client-list.ts';
 import type { AskFront, FrontRequest, OtherNodes } from '../common/front-requests.ts';
-import { MESSAGE_LIMITS } from '../common/limits.ts';
+import { MESSAGE_LIMITS } from '../common/limits/messages.ts';
 import { Meters } from '../common/quota-meters.ts';
 import type { AccessGate } from './access/access-gate.ts';
 import { ProducerStreams } from './sessions/producer-streams.ts';

@@ -10,7 +10,7 @@ import { type BrokerGroups, NO_BROKER_GROUPS } from '../common/broker-groups.ts'
 import type { BrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront } from '../common/front-requests.ts';
-import { RETENTION } from '../common/limits.ts';
+import { RETENTION } from '../common/limits/retention.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
 import { DayReconciler } from './account/day-reconciler.ts';
 import type { ActivitySources } from './activity/handlers.ts';

@@ -1,6 +1,6 @@
 /** The worker thread of expander.ts. It answers requests in order. */
 import { parentPort } from 'node:worker_threads';
-import { EXPANDING } from '../../broker/common/limits.ts';
+import { EXPANDING } from '../../broker/common/limits/messages.ts';
 import {
   type ExpandedBody,
   type Expansion,

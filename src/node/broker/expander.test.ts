@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { deflateSync } from 'node:zlib';
 import { endlessZstd } from '../../../test/broker/compressed-samples.ts';
 import { MIB } from '../../base/sizes.ts';
-import { EXPANDING } from '../../broker/common/limits.ts';
+import { EXPANDING } from '../../broker/common/limits/messages.ts';
 import { threadExpander } from './expander.ts';
 
 const LIMITS = { roomBytes: MIB, plainSizeBytesMax: MIB };

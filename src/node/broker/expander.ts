@@ -4,7 +4,7 @@
  */
 import { Worker } from 'node:worker_threads';
 import { totalSizeBytes } from '../../base/bytes.ts';
-import { EXPANDING } from '../../broker/common/limits.ts';
+import { EXPANDING } from '../../broker/common/limits/messages.ts';
 import type { Expander } from '../../broker/common/readable-bodies.ts';
 import type { ExpandedBody, Expansion } from '../../protocol/compression/compressed-body.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';

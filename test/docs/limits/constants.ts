@@ -1,6 +1,13 @@
 /** The modules that declare limits. Reading a constant through them records that the page lists it. */
 
-import * as commonModule from '../../../src/broker/common/limits.ts';
+import * as clusterModule from '../../../src/broker/common/limits/cluster.ts';
+import * as consumeModule from '../../../src/broker/common/limits/consume.ts';
+import * as messagesModule from '../../../src/broker/common/limits/messages.ts';
+import * as metadataModule from '../../../src/broker/common/limits/metadata.ts';
+import * as produceModule from '../../../src/broker/common/limits/produce.ts';
+import * as pullModule from '../../../src/broker/common/limits/pull.ts';
+import * as queriesModule from '../../../src/broker/common/limits/queries.ts';
+import * as retentionModule from '../../../src/broker/common/limits/retention.ts';
 import * as quotaModule from '../../../src/broker/common/quota-meters.ts';
 import * as accessModule from '../../../src/broker/front/access/limits.ts';
 import * as classicModule from '../../../src/broker/front/classic/limits.ts';
@@ -37,7 +44,7 @@ import * as replicaModule from '../../../src/replica/limits.ts';
 import * as http2Module from '../../../src/rpc/http2/limits.ts';
 import * as stateModule from '../../../src/store/state/limits.ts';
 
-/** As `broker/common/limits.ts NAME_LIMITS.topicLengthMax`. */
+/** As `namesrv/limits.ts DISMISS_MS_MAX`. */
 export const listed = new Set<string>();
 
 function recording<Module extends object>(prefix: string, module: Module): Module {
@@ -55,7 +62,16 @@ function recording<Module extends object>(prefix: string, module: Module): Modul
   );
 }
 
-export const common = recording('broker/common/limits.ts ', commonModule);
+export const common = recording('broker/common/limits/ ', {
+  ...clusterModule,
+  ...consumeModule,
+  ...messagesModule,
+  ...metadataModule,
+  ...produceModule,
+  ...pullModule,
+  ...queriesModule,
+  ...retentionModule,
+});
 export const quota = recording('broker/common/quota-meters.ts ', quotaModule);
 export const access = recording('broker/front/access/limits.ts ', accessModule);
 export const classic = recording('broker/front/classic/limits.ts ', classicModule);

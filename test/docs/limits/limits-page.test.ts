@@ -16,7 +16,9 @@ const FACING = /^(broker|namesrv|protocol)\//;
 
 /** Every bound of a file of limits, and in other files the bounds that a message quotes. */
 function boundsIn(file: string, text: string): readonly string[] {
-  const isOfLimits = file.endsWith('limits.ts');
+  // A folder of limits counts as one file.
+  const place = file.replace(/(?<=\/limits\/).*/, '');
+  const isOfLimits = /limits(\.ts|\/)$/.test(place);
   const isQuoted = (name: string) => new RegExp(`\\$\\{[^}]*\\b${name}\\b`).test(text);
   const plain = [...text.matchAll(/^(?:export )?const (\w+_(?:MAX|MIN))\b/gm)]
     .map(([, name = '']) => name)
@@ -28,7 +30,7 @@ function boundsIn(file: string, text: string): readonly string[] {
     .flatMap(([, object, body = '']) =>
       [...body.matchAll(/\b(\w+(?:Max|Min)):/g)].map(([, name]) => `${object}.${name}`),
     );
-  return [...plain, ...members].map((name) => `${file} ${name}`);
+  return [...plain, ...members].map((name) => `${place} ${name}`);
 }
 
 const bounds = readdirSync('src', { recursive: true, encoding: 'utf8' })

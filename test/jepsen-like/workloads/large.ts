@@ -1,5 +1,5 @@
 /** W6: messages and batches near the limits of size, until so much is stored; then small ones. */
-import { MESSAGE_LIMITS } from '../../../src/broker/common/limits.ts';
+import { MESSAGE_LIMITS } from '../../../src/broker/common/limits/messages.ts';
 import type { Message } from './client.ts';
 import { consumer } from './queues.ts';
 import { lane, makeTopic, pauseFor, type Workload } from './workload.ts';

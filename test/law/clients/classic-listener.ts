@@ -1,5 +1,5 @@
 /** What all classic consumers share: the heartbeat, and a listener that sends on what it has received. */
-import { DELAY_LEVELS_MS } from '../../../src/broker/common/limits.ts';
+import { DELAY_LEVELS_MS } from '../../../src/broker/common/limits/messages.ts';
 import {
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,

@@ -1,5 +1,5 @@
 /** An operator pauses a consumer group and resumes it. The rest of the law shows that its members go on by themselves. */
-import { FOLLOWER_READS as LIMITS } from '../../../src/broker/common/limits.ts';
+import { FOLLOWER_READS as LIMITS } from '../../../src/broker/common/limits/pull.ts';
 import type { ConsumerGroup } from '../clients/consumer-group.ts';
 import { chosenFromMs } from '../model/copies.ts';
 import { isFromLeaderlessNode } from '../model/deliveries.ts';

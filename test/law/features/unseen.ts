@@ -1,6 +1,6 @@
 /** Deliveries that no application saw: the neighbours of a message that kills its consumer, and answers that never arrive. */
 
-import { AUTO_RENEW } from '../../../src/broker/common/limits.ts';
+import { AUTO_RENEW } from '../../../src/broker/common/limits/consume.ts';
 import { isGivenBack } from '../../../src/broker/common/receipt-handle.ts';
 import {
   deliveriesTo,

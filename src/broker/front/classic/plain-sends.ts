@@ -38,7 +38,8 @@ import {
   type SendResult,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
-import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';
+import { NAME_LIMITS } from '../../common/limits/metadata.ts';
+import { JOINT_CALLS } from '../../common/limits/produce.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { type PlainProperties, plainPropertiesOfClient } from '../../common/plain-properties.ts';
 import { NO_LISTENER, type SendTimes } from '../sessions/told-receipts.ts';

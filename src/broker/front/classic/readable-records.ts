@@ -8,7 +8,7 @@ import {
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
 import { stampGroupNumber } from '../../../protocol/remoting/shown-offset.ts';
-import { FOUND } from '../../common/limits.ts';
+import { FOUND } from '../../common/limits/queries.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import { asDelivered, type DeliveringNode } from './delivered-properties.ts';
 import type { Environment } from './environment.ts';

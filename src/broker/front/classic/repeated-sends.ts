@@ -20,7 +20,7 @@ import {
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { nameOfFirstSend, nameOfSend, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
-import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../common/limits/produce.ts';
 import {
   NO_LISTENER,
   questionAbout,

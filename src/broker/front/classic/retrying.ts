@@ -9,7 +9,7 @@ import { readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { SEND_BACK, type SendHeader } from '../../../protocol/remoting/requests.ts';
 import { type MessagePlace, placeOfShown } from '../../../protocol/remoting/shown-offset.ts';
 import { ask, type OutgoingMessage, type SendBackRequest } from '../../common/broker-api.ts';
-import { SEND_BACK as RETRIES } from '../../common/limits.ts';
+import { SEND_BACK as RETRIES } from '../../common/limits/pull.ts';
 import { type Answer, OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';

@@ -19,7 +19,7 @@ import {
   type SendResult,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
-import { MESSAGE_LIMITS } from '../../common/limits.ts';
+import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { NO_LISTENER } from '../sessions/told-receipts.ts';
 import { type Answer, OK } from './answer.ts';

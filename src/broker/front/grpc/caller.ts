@@ -3,7 +3,7 @@
  * sends HTTP). Signatures are checked in credentials.ts.
  */
 import type { IncomingCall, Metadata } from '../../../rpc/http2/service.ts';
-import { NAME_LIMITS } from '../../common/limits.ts';
+import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { normalizedPeer } from './addresses.ts';
 import type { ClientSoftware } from './dialing.ts';
 import { CODE, StatusError } from './status-codes.ts';

@@ -8,7 +8,7 @@ import { DIGEST_TYPE, ENCODING, MESSAGE_TYPE } from '../../../protocol/grpc-v2/e
 import { NANOS_PER_MS, wireTimeToMs } from '../../../protocol/grpc-v2/time.ts';
 import type { Digest, SystemProperties, WireMessage } from '../../../protocol/grpc-v2/types.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
-import { MESSAGE_LIMITS } from '../../common/limits.ts';
+import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
 import { hasControlCharacter } from '../../common/names.ts';
 import { bornHostOf } from './addresses.ts';
 import type { Caller } from './caller.ts';

@@ -15,7 +15,7 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AnswerTo } from '../../common/broker-api.ts';
 import type { OtherNodes, ReceiptHeard } from '../../common/front-requests.ts';
-import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../common/limits/produce.ts';
 
 const CHUNK_LENGTH = 1_024;
 

@@ -7,7 +7,7 @@ import {
   joinClientLists,
   silentList,
 } from '../../common/client-list.ts';
-import { CLIENT_LIST } from '../../common/limits.ts';
+import { CLIENT_LIST } from '../../common/limits/queries.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { Poller } from './merge-members.ts';

@@ -4,7 +4,7 @@
  */
 import type { Timer } from '../../../io/clock.ts';
 import type { TrafficHistoryRequest, TrafficSample } from '../../../protocol/requests/watching.ts';
-import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
+import { LAG_WATCH as LIMITS } from '../../common/limits/queries.ts';
 import type { TopicVolume } from '../../common/traffic.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';

@@ -12,7 +12,7 @@ import { type Pause, pausedPhrase } from '../../../protocol/admin/pause.ts';
 import { joined, verbatim, type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
-import { CAPACITY } from '../../common/limits.ts';
+import { CAPACITY } from '../../common/limits/metadata.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';
 import type { CapacityUsage } from '../metadata/capacity.ts';

@@ -26,7 +26,7 @@ import {
 } from '../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
-import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits.ts';
+import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits/metadata.ts';
 import { liteHomeOf } from '../../common/names.ts';
 import { keepsByDefault } from '../metadata/keep-default.ts';
 import { PERMISSION } from '../metadata/metadata.ts';

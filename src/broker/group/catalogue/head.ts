@@ -7,7 +7,7 @@ import {
 } from '../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import type { Tables } from '../../../store/state/tables/tables.ts';
-import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits.ts';
+import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits/metadata.ts';
 import { RESERVED_PREFIXES } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 

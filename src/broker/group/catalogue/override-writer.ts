@@ -4,7 +4,7 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueOverrideRequest } from '../../../protocol/requests/catalogue.ts';
 import { readingOf } from '../../../store/state/features/placement/lost-groups.ts';
-import { METADATA_LIMITS } from '../../common/limits.ts';
+import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import { checkTopicName } from '../../common/names.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import type { Surroundings } from './head.ts';

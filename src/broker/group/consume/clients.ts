@@ -5,7 +5,7 @@
  */
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { AUTO_RENEW, CLIENTS_MAX } from '../../common/limits.ts';
+import { AUTO_RENEW, CLIENTS_MAX } from '../../common/limits/consume.ts';
 
 interface Sign {
   /** Monotonic time of the client's last sign of life; null: none in this leadership. */

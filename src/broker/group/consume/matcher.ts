@@ -16,7 +16,7 @@ import {
 } from '../../../protocol/sql-filter/expression.ts';
 import type { QueueUnit } from '../../../store/state/derived-state.ts';
 import type { ReceiveRequest, TagFilter } from '../../common/broker-api.ts';
-import { MATCHERS as LIMITS } from '../../common/limits.ts';
+import { MATCHERS as LIMITS } from '../../common/limits/consume.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
 
 export interface Condition {

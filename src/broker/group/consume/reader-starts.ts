@@ -19,7 +19,8 @@ import {
   TRAIT,
 } from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { READERS as LIMITS, NAME_LIMITS } from '../../common/limits.ts';
+import { NAME_LIMITS } from '../../common/limits/metadata.ts';
+import { READERS as LIMITS } from '../../common/limits/pull.ts';
 import { groupOfRetryTopic, isLiteHome, TOOLS_GROUP } from '../../common/names.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
-import { CONSUME_LIMITS, SCAN } from '../../common/limits.ts';
+import { CONSUME_LIMITS, SCAN } from '../../common/limits/consume.ts';
 import type { Condition, Matcher } from './matcher.ts';
 import { RecordScan } from './record-scan.ts';
 

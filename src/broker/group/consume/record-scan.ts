@@ -5,7 +5,7 @@
 import type { Clock } from '../../../io/clock.ts';
 import type { CommitLog } from '../../../store/log/commit-log.ts';
 import type { QueueUnit } from '../../../store/state/derived-state.ts';
-import { CONSUME_LIMITS, SCAN as LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS, SCAN as LIMITS } from '../../common/limits/consume.ts';
 import { readMessage } from '../messages/message-reader.ts';
 import type { Matcher } from './matcher.ts';
 

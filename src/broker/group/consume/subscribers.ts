@@ -10,7 +10,7 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { PULL_LIMITS as LIMITS, READERS } from '../../common/limits.ts';
+import { PULL_LIMITS as LIMITS, READERS } from '../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf, TOOLS_GROUP } from '../../common/names.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';

@@ -9,7 +9,7 @@ import type { Clock } from '../../../io/clock.ts';
 import { type StoredMessage, tagOf } from '../../../protocol/message/message-record.ts';
 import type { MessageFilter, ReceiveRequest } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
-import { SUBSCRIPTIONS as LIMITS } from '../../common/limits.ts';
+import { SUBSCRIPTIONS as LIMITS } from '../../common/limits/consume.ts';
 import type { Condition } from './matcher.ts';
 
 /** A member and its filter. */

@@ -27,7 +27,7 @@ import type {
   Death,
   ReplayOutcome,
 } from '../../common/broker-api.ts';
-import { DEAD_LETTERS } from '../../common/limits.ts';
+import { DEAD_LETTERS } from '../../common/limits/consume.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import {
   checkGroupName,

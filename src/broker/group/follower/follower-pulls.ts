@@ -11,7 +11,7 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import { type LocalOffset, QueueOffset } from '../../../base/units.ts';
 import type { PullPermitRequest } from '../../../protocol/requests/follower-reads.ts';
 import type { AnswerTo } from '../../common/broker-api.ts';
-import { FOLLOWER_READS as LIMITS } from '../../common/limits.ts';
+import { FOLLOWER_READS as LIMITS } from '../../common/limits/pull.ts';
 import type { GroupContext } from '../context.ts';
 import type { LocalPull, LocalPulled } from '../pull/pull-scan.ts';
 import type { Pulling } from '../pull/pulling.ts';

@@ -11,7 +11,7 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { ReadPositionRequest } from '../../../protocol/requests/follower-reads.ts';
 import type { AnswerTo, BrokerRequest } from '../../common/broker-api.ts';
 import { FRESHNESS } from '../../common/freshness.ts';
-import { FOLLOWER_READS as LIMITS } from '../../common/limits.ts';
+import { FOLLOWER_READS as LIMITS } from '../../common/limits/pull.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 

@@ -18,7 +18,7 @@ import { EntriesGone } from '../../../store/log/commit-log.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import { isReservedKind } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';

@@ -7,7 +7,7 @@ import type { Timer } from '../../../io/clock.ts';
 import type { Pause } from '../../../protocol/admin/pause.ts';
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 
 export interface DueTimesOptions {

@@ -1,6 +1,6 @@
 /** Batches of held messages: what the leader reads and writes again at once, between live sends. */
 import type { Hold } from '../../../store/state/tables/holds/hold-table.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 
 /** The first holds that fit in one entry; at least one. */
 export function firstEntryOf<T extends Hold>(holds: readonly T[]): readonly T[] {

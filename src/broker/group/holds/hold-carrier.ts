@@ -5,7 +5,7 @@
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { writeStoreTimestamp } from '../../../protocol/message/message-record.ts';
 import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import type { ReleaseLock } from '../leader/message-locks.ts';
 import { holdKey } from '../leader/message-locks.ts';

@@ -3,7 +3,7 @@
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { DueDeliverer } from './due-deliverer.ts';
 import { DueTimes } from './due-times.ts';

@@ -7,7 +7,7 @@ import type { OutboundPassRequest } from '../../../protocol/requests/moved-sends
 import { queueElsewhere } from '../../../protocol/stored-elsewhere.ts';
 import { inboundProgress } from '../../../store/state/features/holds/outbound.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { HOLDS, MOVED_SENDS } from '../../common/limits.ts';
+import { HOLDS, MOVED_SENDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { commandRecord } from '../leader/proposer.ts';

@@ -19,7 +19,7 @@ import { PASSED_KNOWN_MS } from '../../../store/state/limits.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
-import { HOLDS, MOVED_SENDS } from '../../common/limits.ts';
+import { HOLDS, MOVED_SENDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { accountTime } from '../leader/reasons.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';

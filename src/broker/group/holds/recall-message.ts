@@ -7,7 +7,7 @@ import { assert } from '../../../base/assert.ts';
 import { RECALLED } from '../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';

@@ -32,7 +32,7 @@ import {
   type ImportMessagesRequest,
   type ImportProgress,
 } from '../../common/broker-api.ts';
-import { IMPORT_LIMITS } from '../../common/limits.ts';
+import { IMPORT_LIMITS } from '../../common/limits/messages.ts';
 import { groupOfRetryTopic } from '../../common/names.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
 import type { GroupContext } from '../context.ts';

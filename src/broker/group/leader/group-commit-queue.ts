@@ -7,7 +7,7 @@
  */
 
 import { brokerError } from '../../../protocol/failures/errors.ts';
-import { LANE_BATCH_BYTES_MAX, LANE_WAITING_BYTES_MAX } from '../../common/limits.ts';
+import { LANE_BATCH_BYTES_MAX, LANE_WAITING_BYTES_MAX } from '../../common/limits/produce.ts';
 
 interface WaitingJob<Job, Result> {
   readonly job: Job;

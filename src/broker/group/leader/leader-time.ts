@@ -9,7 +9,7 @@
 import type { Clock } from '../../../io/clock.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { CLOCKS } from '../../common/limits.ts';
+import { CLOCKS } from '../../common/limits/cluster.ts';
 import { isNear, type OriginMs, SteadyClock } from './steady-clock.ts';
 
 export class LeaderTime {

@@ -19,7 +19,7 @@ import type { DerivedState, RecordResult } from '../../../store/state/derived-st
 import type { Addressee } from '../../../store/state/features/holds/outbound.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
-import { LANE_OPEN_MAX } from '../../common/limits.ts';
+import { LANE_OPEN_MAX } from '../../common/limits/produce.ts';
 import { GroupCommitQueue } from './group-commit-queue.ts';
 import type { LeaderTime } from './leader-time.ts';
 import { outboundJobOf } from './outbound-job.ts';

@@ -3,7 +3,7 @@
  * as a correction.
  */
 import type { Clock } from '../../../io/clock.ts';
-import { CLOCKS } from '../../common/limits.ts';
+import { CLOCKS } from '../../common/limits/cluster.ts';
 
 /** A clock, represented by its reading at monotonic time 0 of this process. */
 export type OriginMs = number;

@@ -13,7 +13,7 @@ import {
   liteGroups,
   liteTopics,
 } from '../../../store/state/tables/lite/lite-topics.ts';
-import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
+import { LITE_LIMITS as LIMITS } from '../../common/limits/metadata.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';

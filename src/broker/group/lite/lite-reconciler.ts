@@ -9,7 +9,7 @@ import {
   liteClients,
   liteTopics,
 } from '../../../store/state/tables/lite/lite-topics.ts';
-import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
+import { LITE_LIMITS as LIMITS } from '../../common/limits/metadata.ts';
 import { isLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

@@ -26,7 +26,7 @@ import {
   type ReceiveRequest,
   type Send,
 } from '../../common/broker-api.ts';
-import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
+import { LITE_LIMITS as LIMITS } from '../../common/limits/metadata.ts';
 import {
   checkGroupName,
   checkLiteTopic,

@@ -12,7 +12,8 @@ import {
   type GroupDeleteRequest,
   type GroupDescription,
 } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS, DEFAULT_MAX_ATTEMPTS, METADATA_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
+import { DEFAULT_MAX_ATTEMPTS, METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import {
   checkGroupName,
   checkTopicName,

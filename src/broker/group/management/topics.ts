@@ -12,7 +12,7 @@ import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, TopicChangeRequest, TopicDescription } from '../../common/broker-api.ts';
-import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits.ts';
+import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';

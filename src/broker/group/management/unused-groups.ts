@@ -19,7 +19,7 @@ import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../common/limits.ts';
+import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../common/limits/metadata.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { askAllNodes } from '../activity/node-consumers.ts';

@@ -1,7 +1,7 @@
 /** When a message is due: by one of RocketMQ's delay levels, which takes precedence, or by its own delivery time. */
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { DELAY_LEVELS_MS } from '../../common/limits.ts';
+import { DELAY_LEVELS_MS } from '../../common/limits/messages.ts';
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;

@@ -10,7 +10,7 @@ import {
 } from '../../../protocol/capacity.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { CAPACITY } from '../../common/limits.ts';
+import { CAPACITY } from '../../common/limits/metadata.ts';
 
 export interface CapacityUsage {
   readonly setting: CapacitySetting;

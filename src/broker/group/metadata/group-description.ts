@@ -4,7 +4,7 @@ import type { DerivedState, GroupConfig } from '../../../store/state/derived-sta
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
 import type { GroupDescription } from '../../common/broker-api.ts';
-import { DEAD_LETTERS } from '../../common/limits.ts';
+import { DEAD_LETTERS } from '../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 
 /** Leaves out the queues. */

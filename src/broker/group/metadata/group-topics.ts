@@ -3,7 +3,7 @@
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { readers } from '../../../store/state/features/consumers/readers.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
-import { READERS } from '../../common/limits.ts';
+import { READERS } from '../../common/limits/pull.ts';
 import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
 
 /** Topics in which the group has an offset, a subscription or retries, except those that it consumes by broadcast. */

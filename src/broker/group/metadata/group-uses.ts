@@ -7,7 +7,7 @@
  */
 import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { GROUP_USE } from '../../common/limits.ts';
+import { GROUP_USE } from '../../common/limits/metadata.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { MessageLocks } from '../leader/message-locks.ts';
 import type { Proposer } from '../leader/proposer.ts';

@@ -16,7 +16,7 @@ import {
   DEFAULT_MAX_ATTEMPTS,
   DEFAULT_QUEUE_COUNT,
   METADATA_LIMITS,
-} from '../../common/limits.ts';
+} from '../../common/limits/metadata.ts';
 import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';

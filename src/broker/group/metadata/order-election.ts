@@ -15,7 +15,7 @@ import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { BrokerGroups } from '../../common/broker-groups.ts';
-import { MOVED_SENDS } from '../../common/limits.ts';
+import { MOVED_SENDS } from '../../common/limits/produce.ts';
 import { isReservedKind, liteHomeOf } from '../../common/names.ts';
 
 export interface OrderElectionOptions {

@@ -19,7 +19,7 @@ import {
   retirements,
 } from '../../../store/state/features/placement/planned-moves.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { METADATA_LIMITS } from '../../common/limits.ts';
+import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import { checkTopicName, isReservedKind, quoted } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';

@@ -1,7 +1,7 @@
 /** The readers that keep their offsets themselves, as far as a conversion or a retirement has to wait for them. */
 import type { Holding, Holdings } from '../../../protocol/requests/moves.ts';
 import { readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
-import { PULL_LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS } from '../../common/limits/pull.ts';
 import { broadcastersOf, hasTrait, owedFromMs } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import { firstStoredFrom } from '../messages/queues.ts';

@@ -10,7 +10,7 @@ import { assert, unreachable } from '../../../base/assert.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
 import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers/formats.ts';
 import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { ReceiptHandle } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';

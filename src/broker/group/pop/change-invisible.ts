@@ -14,7 +14,7 @@ import { assert } from '../../../base/assert.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import {
   isGivenBack,

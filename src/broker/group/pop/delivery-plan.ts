@@ -20,7 +20,7 @@ import type {
   TopicConfig,
 } from '../../../store/state/derived-state.ts';
 import type { WaitingMessages } from '../../../store/state/tables/consumers/waiting-messages.ts';
-import { CONSUME_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { Matcher } from '../consume/matcher.ts';
 import type { Redelivery, Suspects } from './suspects.ts';
 import { type Taker, TurnOrder } from './turn-order.ts';

@@ -4,7 +4,7 @@ import { unreachable } from '../../../base/assert.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
 import type { DeadLetterRequest } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { NAME_LIMITS } from '../../common/limits.ts';
+import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { DeadLetters } from '../dead-letters/dead-letters.ts';

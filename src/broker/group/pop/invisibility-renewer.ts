@@ -14,7 +14,11 @@ import { PeriodicTask } from '../../../io/periodic-task.ts';
 import type { AckOutcome, RenewRequest } from '../../../protocol/requests/consume.ts';
 import type { GroupConfig, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { ChangeInvisibleCommand } from '../../../store/state/tables/consumers/formats.ts';
-import { AUTO_RENEW, DEAD_LETTERS_PER_SWEEP_MAX, SUBSCRIPTIONS } from '../../common/limits.ts';
+import {
+  AUTO_RENEW,
+  DEAD_LETTERS_PER_SWEEP_MAX,
+  SUBSCRIPTIONS,
+} from '../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';

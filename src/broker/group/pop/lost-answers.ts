@@ -13,7 +13,7 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { ChangeInvisibleCommand } from '../../../store/state/tables/consumers/formats.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
-import { LOST_ANSWERS } from '../../common/limits.ts';
+import { LOST_ANSWERS } from '../../common/limits/consume.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import { isFirstOfDelivery, successorOf } from '../../common/receipt-handle.ts';
 import type { Matcher } from '../consume/matcher.ts';

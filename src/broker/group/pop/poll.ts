@@ -9,7 +9,7 @@ import type { QueueOffset } from '../../../base/units.ts';
 import type { Clock, Timer } from '../../../io/clock.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
-import { AUTO_RENEW } from '../../common/limits.ts';
+import { AUTO_RENEW } from '../../common/limits/consume.ts';
 import type { Reader } from '../../common/readable-bodies.ts';
 import type { Matcher } from '../consume/matcher.ts';
 import type { Taker } from './turn-order.ts';

@@ -19,7 +19,8 @@ import {
   type DeliveredMessage,
   type ReceiveRequest,
 } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS as LIMITS, NAME_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS as LIMITS } from '../../common/limits/consume.ts';
+import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../common/names.ts';
 import { deliveryMarkAt, issuerSuffixOf } from '../../common/receipt-handle.ts';
 import { RecentPollers } from '../activity/recent-pollers.ts';

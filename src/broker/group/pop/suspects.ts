@@ -18,7 +18,7 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { GroupConfig, InFlight } from '../../../store/state/derived-state.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
-import { AUTO_RENEW, SUSPECTS } from '../../common/limits.ts';
+import { AUTO_RENEW, SUSPECTS } from '../../common/limits/consume.ts';
 import { firstIdOf, isFirstOfDelivery, isGivenBack, termOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import { deliveriesTo } from '../messages/in-flight.ts';

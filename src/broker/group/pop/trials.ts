@@ -6,7 +6,7 @@
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
-import { CLIENTS_MAX, SUSPECTS } from '../../common/limits.ts';
+import { CLIENTS_MAX, SUSPECTS } from '../../common/limits/consume.ts';
 import { firstIdOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import { type DeliveryName, deliveriesTo, deliveryNameOf } from '../messages/in-flight.ts';

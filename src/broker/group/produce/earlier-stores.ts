@@ -16,7 +16,7 @@ import { isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
 import { numberOf } from '../../common/group-numbers.ts';
-import { MOVED_SENDS as LIMITS } from '../../common/limits.ts';
+import { MOVED_SENDS as LIMITS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { isOrderedSend, type PendingSend } from './pending-send.ts';
 import { allEnded } from './proposed-sends.ts';

@@ -10,7 +10,7 @@ import { isPassedOn } from '../../../store/state/features/holds/outbound.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
-import { RECENT_SENDS } from '../../common/limits.ts';
+import { RECENT_SENDS } from '../../common/limits/produce.ts';
 import { entryGroupOf, entryNodeIn, originOf } from '../../common/message-identity.ts';
 import { heldPlaceOf } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';

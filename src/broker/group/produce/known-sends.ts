@@ -9,12 +9,9 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { idHashOf, idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import type { ReceiptHeard } from '../../common/front-requests.ts';
-import {
-  CLASSIC_REPEATS,
-  MESSAGE_LIMITS,
-  METADATA_LIMITS,
-  MOVED_SENDS,
-} from '../../common/limits.ts';
+import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
+import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
+import { CLASSIC_REPEATS, MOVED_SENDS } from '../../common/limits/produce.ts';
 import { checkSend } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
 import { formerOwnersOf } from './earlier-stores.ts';

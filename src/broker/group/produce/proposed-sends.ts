@@ -11,7 +11,7 @@ import type { ShownQueue } from '../../../store/state/features/forks/shown-queue
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
-import { JOINT_CALLS } from '../../common/limits.ts';
+import { JOINT_CALLS } from '../../common/limits/produce.ts';
 import type { AppendJob, QueueAppender } from '../leader/queue-appender.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { topicNotFound } from '../metadata/metadata.ts';

@@ -11,7 +11,7 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
-import { RECENT_SENDS as LIMITS } from '../../common/limits.ts';
+import { RECENT_SENDS as LIMITS } from '../../common/limits/produce.ts';
 import {
   identityOfStored,
   isSameMessage,

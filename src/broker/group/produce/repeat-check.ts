@@ -9,7 +9,7 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { nameOfFirstSend, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
 import type { ReceiptHeard } from '../../common/front-requests.ts';
-import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../common/limits/produce.ts';
 import { originOf } from '../../common/message-identity.ts';
 import type { GroupContext } from '../context.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';

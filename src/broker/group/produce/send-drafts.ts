@@ -7,7 +7,7 @@ import { ANY_QUEUE, hasPlainHead } from '../../../protocol/message-draft.ts';
 import { IndexTerms, idHashOf } from '../../../store/state/tables/messages/index-terms.ts';
 import { BrokerError, type DraftedSend, type SendDraftsRequest } from '../../common/broker-api.ts';
 import { decodeSend, layoutsOf } from '../../common/drafts.ts';
-import { JOINT_CALLS as LIMITS } from '../../common/limits.ts';
+import { JOINT_CALLS as LIMITS } from '../../common/limits/produce.ts';
 import { type PlainProperties, plainPropertiesIn } from '../../common/plain-properties.ts';
 import { checkPlainTopic } from '../../common/send-validation.ts';
 import { Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';

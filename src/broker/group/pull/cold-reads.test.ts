@@ -2,7 +2,7 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
-import { COLD_READS as LIMITS } from '../../common/limits.ts';
+import { COLD_READS as LIMITS } from '../../common/limits/pull.ts';
 import { ColdReads } from './cold-reads.ts';
 
 test('reads start in order, within the bound of bytes or alone, and a failed one frees its bytes', async () => {

@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../../io/clock.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { COLD_READS as LIMITS } from '../../common/limits.ts';
+import { COLD_READS as LIMITS } from '../../common/limits/pull.ts';
 
 interface Waiting {
   readonly sizeBytes: number;

@@ -13,7 +13,7 @@ import type { FormerQueuesRequest } from '../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { formerQueues } from '../../../store/state/features/consumers/former-queues.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { OTHER_GROUPS } from '../../common/limits.ts';
+import { OTHER_GROUPS } from '../../common/limits/cluster.ts';
 import { checkGroupName, checkTopicName, TOOLS_GROUP } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';

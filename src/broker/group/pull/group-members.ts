@@ -7,7 +7,7 @@
  */
 
 import type { GroupMembers } from '../../common/broker-api.ts';
-import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS as LIMITS } from '../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

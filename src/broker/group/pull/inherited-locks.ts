@@ -8,7 +8,7 @@ import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { inheritedNames } from '../../../store/state/features/placement/inherited-names.ts';
 import { BrokerError, type QueueLockRequest } from '../../common/broker-api.ts';
-import { QUEUE_LOCKS as LIMITS } from '../../common/limits.ts';
+import { QUEUE_LOCKS as LIMITS } from '../../common/limits/pull.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 

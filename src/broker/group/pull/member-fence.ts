@@ -7,7 +7,7 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import type { OffsetPutRequest, PullRequest } from '../../common/broker-api.ts';
-import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS as LIMITS } from '../../common/limits/pull.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../common/names.ts';
 import {
   type FenceFacts,

@@ -4,7 +4,7 @@ import type { LocalOffset, NodeId } from '../../../base/units.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { servingPeersOf } from '../../../replica/replica-status.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
-import { FOLLOWER_READS } from '../../common/limits.ts';
+import { FOLLOWER_READS } from '../../common/limits/pull.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../common/names.ts';
 import { type Meters, RECEIVING } from '../../common/quota-meters.ts';
 import type { GroupContext } from '../context.ts';

@@ -18,7 +18,7 @@ import type {
   QueueUnit,
 } from '../../../store/state/derived-state.ts';
 import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 

@@ -15,7 +15,7 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS as LIMITS } from '../../common/limits/pull.ts';
 import { hasTrait } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

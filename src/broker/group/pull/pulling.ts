@@ -8,7 +8,7 @@ import type {
 } from '../../../protocol/requests/pull.ts';
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import { type AnswerTo, BrokerError, type PopModeRequest } from '../../common/broker-api.ts';
-import { OTHER_GROUPS } from '../../common/limits.ts';
+import { OTHER_GROUPS } from '../../common/limits/cluster.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';
 import type { Meters } from '../../common/quota-meters.ts';
 import { checkClientId, sinceMsOf } from '../consume/reader-starts.ts';

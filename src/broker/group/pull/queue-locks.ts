@@ -6,7 +6,8 @@
 import { assert } from '../../../base/assert.ts';
 import { TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import type { QueueLockRequest } from '../../common/broker-api.ts';
-import { CLOCKS, QUEUE_LOCKS as LIMITS } from '../../common/limits.ts';
+import { CLOCKS } from '../../common/limits/cluster.ts';
+import { QUEUE_LOCKS as LIMITS } from '../../common/limits/pull.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { checkClientId } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';

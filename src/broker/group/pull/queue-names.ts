@@ -6,7 +6,7 @@ import { inheritedNames } from '../../../store/state/features/placement/inherite
 import { placements } from '../../../store/state/features/placement/placements.ts';
 import type { OffsetPutRequest, PullRequest, QueueLockRequest } from '../../common/broker-api.ts';
 import { formerNameRefusal, hasFormerName } from '../../common/former-names.ts';
-import { PULL_LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS } from '../../common/limits/pull.ts';
 import type { GroupContext } from '../context.ts';
 
 type Named = PullRequest | OffsetPutRequest | QueueLockRequest;

@@ -5,7 +5,7 @@ import {
   encodePlacedRecord,
 } from '../../../protocol/message/message-record.ts';
 import type { QueueUnit } from '../../../store/state/derived-state.ts';
-import { COLD_READS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import { COLD_READS, PULL_LIMITS as LIMITS } from '../../common/limits/pull.ts';
 import { type Matcher, Matchers } from '../consume/matcher.ts';
 import type { GroupContext } from '../context.ts';
 import { readRecordsUnlessGone } from '../messages/message-reader.ts';

@@ -12,7 +12,7 @@ import type { DerivedState, TopicConfig } from '../../../store/state/derived-sta
 import type { Command } from '../../../store/state/features/commands.ts';
 import { queueResets } from '../../../store/state/features/consumers/queue-resets.ts';
 import type { QueueReset, ResetOffsetRequest, ResetTarget } from '../../common/broker-api.ts';
-import { RESET } from '../../common/limits.ts';
+import { RESET } from '../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName, retryTopicOf } from '../../common/names.ts';
 import { requireCaller } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';

@@ -8,7 +8,7 @@ import type { Term } from '../../../base/units.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { pulledQueues } from '../../../store/state/features/consumers/pulled-queues.ts';
 import { isSuccessor } from '../../../store/state/features/placement/histories.ts';
-import { PULL_LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS } from '../../common/limits/pull.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 

@@ -16,7 +16,7 @@ import { RESERVED_PROPERTIES } from '../../../protocol/message-contents.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { BrokerGroups } from '../../common/broker-groups.ts';
-import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
+import { RETRY_HAND_OVER as LIMITS } from '../../common/limits/pull.ts';
 import { hasSameContents } from '../../common/message-identity.ts';
 import { retryTopicOf } from '../../common/names.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';

@@ -25,7 +25,7 @@ import { isFixed } from '../../../protocol/topic-layout.ts';
 import { loneMarkOf } from '../../../store/state/features/dead-letters/commands.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { type AnswerTo, BrokerError, type DeathReason } from '../../common/broker-api.ts';
-import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
+import { RETRY_HAND_OVER as LIMITS } from '../../common/limits/pull.ts';
 import { checkGroupName, deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

@@ -20,7 +20,7 @@ import {
 } from '../../../store/state/features/consumers/restore-points.ts';
 import { histories, partsOf } from '../../../store/state/features/placement/histories.ts';
 import type { PullRequest } from '../../common/broker-api.ts';
-import { ORDER_GATE } from '../../common/limits.ts';
+import { ORDER_GATE } from '../../common/limits/cluster.ts';
 import { TOOLS_GROUP } from '../../common/names.ts';
 import { checkClientId, owedFromMs, sinceMsOf } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';

@@ -27,7 +27,8 @@ import { replays } from '../../../store/state/features/dead-letters/replay-table
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
-import { DELAY_LEVELS_MS, SEND_BACK } from '../../common/limits.ts';
+import { DELAY_LEVELS_MS } from '../../common/limits/messages.ts';
+import { SEND_BACK } from '../../common/limits/pull.ts';
 import {
   checkGroupName,
   checkTopicName,

@@ -12,7 +12,7 @@ import { replays } from '../../../store/state/features/dead-letters/replay-table
 import { SKIPPED_BY_RESET } from '../../../store/state/features/holds/commands.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
-import { RESET as LIMITS } from '../../common/limits.ts';
+import { RESET as LIMITS } from '../../common/limits/pull.ts';
 import { retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import type { ReleaseLock } from '../leader/message-locks.ts';

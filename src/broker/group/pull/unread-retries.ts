@@ -14,7 +14,7 @@ import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
-import { PULL_LIMITS } from '../../common/limits.ts';
+import { PULL_LIMITS } from '../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';

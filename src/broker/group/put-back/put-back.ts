@@ -15,7 +15,7 @@ import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
-import { METADATA_LIMITS } from '../../common/limits.ts';
+import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import {
   checkTopicName,
   groupOfRetryTopic,

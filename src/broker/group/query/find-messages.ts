@@ -13,7 +13,7 @@ import { UNKNOWN_GROUP_NUMBER } from '../../../protocol/remoting/shown-offset.ts
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { FindByKeyRequest, QueueStats } from '../../common/broker-api.ts';
-import { FOUND } from '../../common/limits.ts';
+import { FOUND } from '../../common/limits/queries.ts';
 import { liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';

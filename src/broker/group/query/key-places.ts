@@ -2,7 +2,7 @@
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { FOUND } from '../../common/limits.ts';
+import { FOUND } from '../../common/limits/queries.ts';
 import { forEachInSlices, requireCaller } from '../../common/slices.ts';
 
 export interface KeyQuery {

@@ -3,7 +3,7 @@
 import type { Clock } from '../../../io/clock.ts';
 import type { GroupLag } from '../../../protocol/requests/lag.ts';
 import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
-import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
+import { LAG_WATCH as LIMITS } from '../../common/limits/queries.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { describeQueues } from '../metadata/group-description.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';

@@ -13,7 +13,7 @@ import {
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { keyOfHoldId } from '../../../store/state/tables/messages/index-terms.ts';
-import { FOUND } from '../../common/limits.ts';
+import { FOUND } from '../../common/limits/queries.ts';
 import { originOf } from '../../common/message-identity.ts';
 import type { GroupContext } from '../context.ts';
 import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';

@@ -18,7 +18,7 @@ import type {
   MessageFindRequest,
   MessageInGroup,
 } from '../../common/broker-api.ts';
-import { FOUND } from '../../common/limits.ts';
+import { FOUND } from '../../common/limits/queries.ts';
 import { liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { type Handlers, read } from '../leader/handlers.ts';

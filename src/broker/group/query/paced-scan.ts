@@ -3,7 +3,7 @@
  * longer it takes, the less often it runs.
  */
 import type { Clock } from '../../../io/clock.ts';
-import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
+import { LAG_WATCH as LIMITS } from '../../common/limits/queries.ts';
 
 export interface PacedScanOptions<Result> {
   readonly clock: Clock;

@@ -17,7 +17,7 @@ import type {
   PullRequest,
   ReceiveRequest,
 } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import {
   QUOTA_LIMITS as LIMITS,
   type Meter,

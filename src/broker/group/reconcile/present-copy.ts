@@ -26,7 +26,7 @@ import { brokerGroups } from '../../../store/state/features/placement/broker-gro
 import { recordsOf } from '../../../store/state/features/records.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { CLASSIC_REPEATS } from '../../common/limits.ts';
+import { CLASSIC_REPEATS } from '../../common/limits/produce.ts';
 import {
   entryGroupOf,
   entryNodeIn,

@@ -7,7 +7,7 @@ import { QueueOffset } from '../../../base/units.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import type { Addressee } from '../../../store/state/features/holds/outbound.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { outboundJobOf } from '../leader/outbound-job.ts';
 import { accountTime } from '../leader/reasons.ts';

@@ -7,7 +7,8 @@ import { replays } from '../../../store/state/features/dead-letters/replay-table
 import { Needs, type Reader } from '../../../store/state/features/keeping/needs.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import type { Topic } from '../../../store/state/tables/topics/topic-table.ts';
-import { DEAD_LETTERS, RETENTION } from '../../common/limits.ts';
+import { DEAD_LETTERS } from '../../common/limits/consume.ts';
+import { RETENTION } from '../../common/limits/retention.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
 import { type LogExtent, type RetentionLimits, wantedStarts } from './retention-decision.ts';
 

@@ -3,7 +3,8 @@ import { joined, verbatim, type Worded, worded } from '../../../protocol/failure
 import { holderPhrase, wayOutPhrase } from '../../../protocol/outlook-text.ts';
 import { OUTLOOK_LISTED_MAX } from '../../../protocol/requests/outlook.ts';
 import { Needs } from '../../../store/state/features/keeping/needs.ts';
-import { LAG_WATCH, RETENTION } from '../../common/limits.ts';
+import { LAG_WATCH } from '../../common/limits/queries.ts';
+import { RETENTION } from '../../common/limits/retention.ts';
 import type { Poller } from '../activity/merge-members.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

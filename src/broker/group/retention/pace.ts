@@ -2,7 +2,7 @@
 import type { Clock } from '../../../io/clock.ts';
 import { Pauses } from '../../../replica/pauses.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
-import { RETENTION } from '../../common/limits.ts';
+import { RETENTION } from '../../common/limits/retention.ts';
 
 /** Awaited after each look at a queue, topic or consumer group. The state may have changed when it resolves. */
 export type Step = () => Promise<void>;

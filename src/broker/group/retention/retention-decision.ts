@@ -20,7 +20,7 @@ import type { LogExtent, SegmentExtent } from '../../../replica/replica.ts';
 import type { Change, DerivedState } from '../../../store/state/derived-state.ts';
 import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
-import { RETENTION } from '../../common/limits.ts';
+import { RETENTION } from '../../common/limits/retention.ts';
 import { liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
 import type { Step } from './pace.ts';
 import { offsetsIn, unconsumedOffsets, unconsumedOffsetsOf } from './unconsumed.ts';

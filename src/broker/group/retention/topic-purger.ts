@@ -19,7 +19,7 @@ import {
   type TopicPurgePlanRequest,
   type TopicPurgeRequest,
 } from '../../common/broker-api.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { archiveForUndo } from '../archive/archived-end.ts';

@@ -5,7 +5,7 @@ import type { SettingKey } from '../../../protocol/cluster-settings.ts';
 import { PLAN_LISTED_MAX, type SettingPlan } from '../../../protocol/requests/settings.ts';
 import type { DerivedState, QueueUnit } from '../../../store/state/derived-state.ts';
 import { Needs } from '../../../store/state/features/keeping/needs.ts';
-import { RETENTION } from '../../common/limits.ts';
+import { RETENTION } from '../../common/limits/retention.ts';
 import type { GroupContext } from '../context.ts';
 import { backlogOf } from '../retention/outlook-scan.ts';
 import { Pace } from '../retention/pace.ts';

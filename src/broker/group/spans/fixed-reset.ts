@@ -18,7 +18,7 @@ import {
   type ResetOffsetRequest,
   type ResetTarget,
 } from '../../common/broker-api.ts';
-import { RESET } from '../../common/limits.ts';
+import { RESET } from '../../common/limits/pull.ts';
 import { requireCaller } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { requireSameItems } from '../metadata/item-ids.ts';

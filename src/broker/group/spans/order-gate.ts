@@ -21,7 +21,8 @@ import {
   spanReleases,
 } from '../../../store/state/features/placement/span-releases.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { ORDER_GATE as LIMITS, PULL_LIMITS } from '../../common/limits.ts';
+import { ORDER_GATE as LIMITS } from '../../common/limits/cluster.ts';
+import { PULL_LIMITS } from '../../common/limits/pull.ts';
 import { hasTrait } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

@@ -12,7 +12,8 @@ import type { ToldReader, ToldSubscription } from '../../../protocol/requests/sp
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { SUBSCRIPTION_TELLING as LIMITS, READERS } from '../../common/limits.ts';
+import { SUBSCRIPTION_TELLING as LIMITS } from '../../common/limits/cluster.ts';
+import { READERS } from '../../common/limits/pull.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { readersToTell } from '../consume/reader-starts.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';

@@ -8,13 +8,9 @@ import type { ToldSubscription } from '../../../protocol/requests/span-order.ts'
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { queueBitsOf, readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import {
-  ORDER_GATE as LIMITS,
-  METADATA_LIMITS,
-  NAME_LIMITS,
-  READERS,
-  SUBSCRIPTION_TELLING,
-} from '../../common/limits.ts';
+import { ORDER_GATE as LIMITS, SUBSCRIPTION_TELLING } from '../../common/limits/cluster.ts';
+import { METADATA_LIMITS, NAME_LIMITS } from '../../common/limits/metadata.ts';
+import { READERS } from '../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName } from '../../common/names.ts';
 import { readerCommands } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';

@@ -11,7 +11,7 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
 import { standbysOf } from '../../../raft/standbys.ts';
 import type { Replica } from '../../../replica/replica.ts';
-import { STANDBYS } from '../../common/limits.ts';
+import { STANDBYS } from '../../common/limits/cluster.ts';
 import { runInBackground } from '../leader/background.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { Proposer } from '../leader/proposer.ts';

@@ -20,7 +20,7 @@ import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { ROLLED_BACK } from '../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import type { BrokerError, Decision, TransactionEndRequest } from '../../common/broker-api.ts';
-import { HOLDS } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';

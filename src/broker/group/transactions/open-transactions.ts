@@ -10,7 +10,7 @@ import {
   type HoldKind,
 } from '../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../../common/broker-api.ts';
-import { FOUND } from '../../common/limits.ts';
+import { FOUND } from '../../common/limits/queries.ts';
 import { decodeHoldHandle, encodeHoldHandle } from '../messages/hold-handle.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';

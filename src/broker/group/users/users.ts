@@ -29,7 +29,7 @@ import type {
   UserChangeRequest,
   UserDescription,
 } from '../../common/broker-api.ts';
-import { USER_LIMITS as LIMITS } from '../../common/limits.ts';
+import { USER_LIMITS as LIMITS } from '../../common/limits/metadata.ts';
 import { isReservedKind, quoted } from '../../common/names.ts';
 import { openSecret, sealSecret } from '../../common/secret-seal.ts';
 import { validOldSecrets } from '../../common/views.ts';

@@ -7,7 +7,7 @@ import { OtherGroups } from '../../../broker/cluster/other-groups.ts';
 import { UnreachedLeader } from '../../../broker/cluster/unreached-leader.ts';
 import { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
 import type { BrokerErrorCode } from '../../../broker/common/broker-api.ts';
-import { OTHER_GROUPS } from '../../../broker/common/limits.ts';
+import { OTHER_GROUPS } from '../../../broker/common/limits/cluster.ts';
 import { BrokerMachines } from '../../../broker/front/access/broker-machines.ts';
 import type { Broker } from '../../../broker/group/broker.ts';
 import { MqClient } from '../../../client/mq-client.ts';

@@ -6,7 +6,7 @@ import {
 } from '../../../../protocol/message/message-types.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import type { GroupChangeRequest, TopicChangeRequest } from '../../../common/broker-api.ts';
-import { LITE_LIMITS } from '../../../common/limits.ts';
+import { LITE_LIMITS } from '../../../common/limits/metadata.ts';
 import { quoted } from '../../../common/names.ts';
 import { Refusal } from '../answer.ts';
 import { type Json, objectIn, text } from '../json-body.ts';

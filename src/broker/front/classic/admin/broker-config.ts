@@ -4,7 +4,7 @@ import type { SettingKey, SettingValue } from '../../../../protocol/cluster-sett
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import type { SettingPlan, SettingRow } from '../../../../protocol/requests/settings.ts';
 import { ask } from '../../../common/broker-api.ts';
-import { DELAY_LEVELS_MS } from '../../../common/limits.ts';
+import { DELAY_LEVELS_MS } from '../../../common/limits/messages.ts';
 import { quoted } from '../../../common/names.ts';
 import { OK, Refusal } from '../answer.ts';
 import { type Handler, within } from '../environment.ts';

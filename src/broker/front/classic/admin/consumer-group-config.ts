@@ -3,7 +3,7 @@ import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { DELETE_GROUP, GROUP } from '../../../../protocol/remoting/requests.ts';
 import { ask, type GroupChangeRequest, type GroupDescription } from '../../../common/broker-api.ts';
-import { DEFAULT_MAX_ATTEMPTS } from '../../../common/limits.ts';
+import { DEFAULT_MAX_ATTEMPTS } from '../../../common/limits/metadata.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
 import { jsonAnswer, OK, Refusal } from '../answer.ts';
 import { type Handler, within } from '../environment.ts';

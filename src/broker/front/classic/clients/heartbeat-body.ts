@@ -1,7 +1,7 @@
 /** The body of a heartbeat: JSON whose enumerations are names in Java and Go, and numbers in C++. */
 import { RESPONSE_CODE } from '../../../../protocol/remoting/codes.ts';
 import type { MessageFilter } from '../../../common/broker-api.ts';
-import { NAME_LIMITS } from '../../../common/limits.ts';
+import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { Refusal } from '../answer.ts';
 import { type Json, objects, parsed, text } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';

@@ -6,7 +6,7 @@
  * as usual, but its retry is stored again.
  */
 import { crc32 } from '../../../../base/crc32.ts';
-import { CLASSIC_REPEATS as LIMITS } from '../../../common/limits.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../../common/limits/produce.ts';
 
 /** The words of a slot. The body is read only when its id comes again, so `bodyCrc` is 0 after the first send. */
 const SLOT = { key: 0, bornMs: 1, bodyCrc: 2, length: 3 } as const;

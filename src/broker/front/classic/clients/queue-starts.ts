@@ -1,6 +1,6 @@
 /** What each connection has been told about its start in a queue. */
 import type { Clock } from '../../../../io/clock.ts';
-import { READERS } from '../../../common/limits.ts';
+import { READERS } from '../../../common/limits/pull.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
 interface Queue {

@@ -26,7 +26,7 @@ import {
   type DeliveredMessage,
   type ReceiveRequest,
 } from '../../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { attemptOf, decodeReceiptHandle, handleOfAttempt } from '../../../common/receipt-handle.ts';
 import { checkNameSizes } from '../../../common/request-bounds.ts';
 import { reportOnClose } from '../../poller-connections.ts';

@@ -12,7 +12,7 @@ import {
   type BrokerGateway,
   type DeliveredMessage,
 } from '../../../common/broker-api.ts';
-import { AUTO_RENEW } from '../../../common/limits.ts';
+import { AUTO_RENEW } from '../../../common/limits/consume.ts';
 import type { Closing } from '../closing.ts';
 import type { EndpointCounters } from '../counters.ts';
 import { HELD_ANSWERS_MAX } from '../limits.ts';

@@ -13,12 +13,9 @@ import type {
   Subscription,
   WireTime,
 } from '../../../../protocol/grpc-v2/types.ts';
-import {
-  CONSUME_LIMITS,
-  DEFAULT_MAX_ATTEMPTS,
-  LITE_LIMITS,
-  MESSAGE_LIMITS,
-} from '../../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
+import { MESSAGE_LIMITS } from '../../../common/limits/messages.ts';
+import { DEFAULT_MAX_ATTEMPTS, LITE_LIMITS } from '../../../common/limits/metadata.ts';
 import type { ConsumerGroupView, RetryDelays } from '../../../common/views.ts';
 import { LONG_POLL_MS_MAX, PRODUCER_ATTEMPTS } from '../limits.ts';
 

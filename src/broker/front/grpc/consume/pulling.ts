@@ -29,7 +29,7 @@ import {
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../../common/limits.ts';
+import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { fencedSaveRefusal } from '../../fenced-save.ts';
 import { confirmedStart, owedOffset } from '../../owed-offset.ts';
 import { pollBudget, remainingMs } from '../budgets.ts';

@@ -23,7 +23,7 @@ import {
   type MessageFilter,
   type ReceiveRequest,
 } from '../../../common/broker-api.ts';
-import { AUTO_RENEW, CONSUME_LIMITS } from '../../../common/limits.ts';
+import { AUTO_RENEW, CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { WithheldAnswer } from '../../access/while-authorized.ts';
 import { reportOnClose } from '../../poller-connections.ts';
 import { type PollBudget, pollBudget, remainingMs } from '../budgets.ts';

@@ -21,7 +21,7 @@ import type {
 } from '../../../../protocol/grpc-v2/types.ts';
 import { consumes, type Needs, onTopic } from '../../../../protocol/security/access.ts';
 import { ask, BrokerError, type CallContext, type TopicRoute } from '../../../common/broker-api.ts';
-import { DEFAULT_QUEUE_COUNT } from '../../../common/limits.ts';
+import { DEFAULT_QUEUE_COUNT } from '../../../common/limits/metadata.ts';
 import { checkTopicName, isReservedKind } from '../../../common/names.ts';
 import { routableNodes } from '../../../common/routable-nodes.ts';
 import type { TopicView } from '../../../common/views.ts';

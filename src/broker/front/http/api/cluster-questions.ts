@@ -20,7 +20,7 @@ import type {
   TrafficSample,
 } from '../../../../protocol/requests/watching.ts';
 import type { TopicDescription } from '../../../common/broker-api.ts';
-import { LAG_WATCH } from '../../../common/limits.ts';
+import { LAG_WATCH } from '../../../common/limits/queries.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askEach, fits, pageOf, sumOf } from './lists.ts';

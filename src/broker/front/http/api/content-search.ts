@@ -6,7 +6,7 @@ import { QueueOffset } from '../../../../base/units.ts';
 import type { SearchQuery, SearchStep } from '../../../../page/api.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { DeliveredMessage } from '../../../common/broker-api.ts';
-import { FOUND } from '../../../common/limits.ts';
+import { FOUND } from '../../../common/limits/queries.ts';
 import { API_LIMITS as LIMITS } from '../limits.ts';
 import { filledQueues, numberOf, plainBody, withViews } from './message-views.ts';
 import type { PageSources } from './page-sources.ts';

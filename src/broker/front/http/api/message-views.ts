@@ -4,7 +4,7 @@ import type { MessageQuery, WholeMessage } from '../../../../page/api-files.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
 import type { DeliveredMessage, MessageContents } from '../../../common/broker-api.ts';
-import { FOUND } from '../../../common/limits.ts';
+import { FOUND } from '../../../common/limits/queries.ts';
 import { checkTopicName } from '../../../common/names.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askEach } from './lists.ts';

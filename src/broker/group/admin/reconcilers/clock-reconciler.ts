@@ -6,7 +6,7 @@ import { PhysicalOffset } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import type { MemberHealth } from '../../../../protocol/admin/admin-report.ts';
 import { servingPeersOf } from '../../../../replica/replica-status.ts';
-import { CLOCKS } from '../../../common/limits.ts';
+import { CLOCKS } from '../../../common/limits/cluster.ts';
 import type { LeaderTime } from '../../leader/leader-time.ts';
 import type { OriginMs } from '../../leader/steady-clock.ts';
 import { HEALTH_ASK_MS_MAX } from '../limits.ts';

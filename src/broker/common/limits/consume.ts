@@ -1,0 +1,118 @@
+/** Bounds of polls, filters, deliveries and dead letters. */
+
+import { MIB } from '../../../base/sizes.ts';
+
+export const CONSUME_LIMITS = {
+  /** How long the poll of a client of unknown type waits before it gets nothing. */
+  untypedPauseMs: 500,
+  batchSizeMax: 32,
+  /** One answer, unless its first message alone is larger. */
+  batchSizeBytesMax: 3.5 * MIB,
+  invisibleMsMin: 1_000,
+  invisibleMsMax: 12 * 60 * 60 * 1_000,
+  waitMsMax: 60_000,
+  handlesPerAckMax: 1024,
+  tagsPerFilterMax: 128,
+  /** Queue units that one poll scans before it saves its progress in the log. */
+  scannedUnitsMax: 4_096,
+  /** Long polls at the leader. Each holds its request and, with an SQL filter, its results: `foundMax` twice, about 0.7 MB. */
+  pollsMax: 10_000,
+  /** An empty answer is sent this long before the caller's deadline. */
+  answerMarginMs: 200,
+} as const;
+
+/** Bounds of the leader's cache of filter results. */
+export const MATCHERS = {
+  countMax: 64,
+  /** Messages whose result is cached: enough for all that are due again plus one scan of new ones. */
+  foundMax: 8_192,
+  /** Messages due for redelivery that are matched at once; the others wait. */
+  dueMax: 4_096,
+} as const;
+
+/** Bounds for reading messages only to apply an SQL filter; `scannedUnitsMax` bounds their number per scan. */
+export const SCAN = {
+  /** Bytes per scan. */
+  sizeBytesMax: 16 * MIB,
+  /** Concurrent reads. */
+  batchMax: 32,
+  batchBytesMax: MIB,
+  /** Messages requested ahead of the first match, over all queues together. */
+  lookAheadMin: 128,
+  /** After this, the scan yields to heartbeats and other calls. */
+  busyMsMax: 5,
+} as const;
+
+export const AUTO_RENEW = {
+  invisibleMs: 60_000,
+  scanPeriodMs: 5_000,
+  /**
+   * A delivery is renewed when less than this is left. Not much sooner: a client abandons a poll after 23 s and repeats it a
+   * second later. Not much later: deliveries from a stopping node must be renewed before it is gone (`LEAVE_LIMITS.heldMs`).
+   */
+  renewBelowMs: 36_000,
+  /** A client that is silent for this long counts as dead. */
+  clientSilenceMsMax: 30_000,
+  /** A consumer that has held a message for this long is stuck. */
+  totalMsMax: 3 * 60 * 60 * 1_000,
+  /** After a client's termination, time for its last acknowledgements to arrive. */
+  releaseDelayMs: 1_000,
+  /** Renewals per proposal. */
+  renewalsPerProposalMax: 512,
+} as const;
+
+/** Messages whose consumer has vanished with them (group/pop/suspects.ts). */
+export const SUSPECTS = {
+  /** How long a consumer gets nothing else, first to finish its work and then for each suspect. */
+  aloneMsMax: 60_000,
+  /** A poll that waits because of a suspect is planned again this often. */
+  recheckMs: 250,
+  /** A consumer that has not asked for the topic of its suspects for this long is free for its other topics. */
+  claimMs: 1_000,
+  /** Each broker group in turn has this long to start decisive trials, and then as long for them to end. */
+  turnMs: 1_500,
+  /** Deliveries about which the leader remembers something. Without that, they use no attempt. */
+  rememberedMax: 100_000,
+} as const;
+
+/** Bounds for remembering what polls were given, in case an answer is lost. */
+export const LOST_ANSWERS = {
+  /** Cached pairs of consumer group and topic; others are reloaded from derived state. */
+  lanesMax: 1_024,
+  /** Attempts per pair that are always kept, even long after their answer. */
+  attemptsMin: 64,
+  /** Delay before redelivering a single message that its client could never read, unless its invisible time is shorter. */
+  pauseMs: 60_000,
+} as const;
+
+/** Bounds for the subscriptions that the leader tracks. */
+export const SUBSCRIPTIONS = {
+  /** Pairs of consumer group and topic. */
+  watchesMax: 10_000,
+  /** Distinct filters per pair. */
+  filtersMax: 32,
+  /** A member that polls less often is left out of the comparison of filters. */
+  silenceMsMax: 10 * 60 * 1_000,
+  /** Longer than a long poll and the work after it. A gap between polls counts as at most this. */
+  pollGapMsMax: 2 * 60 * 1_000,
+  /** A member may be absent for this long, such as for a deployment and its rollback, and still get its messages. */
+  absenceMsMax: 60 * 60 * 1_000,
+  /** Minimum time between log lines about one consumer group and topic. */
+  tellPeriodMs: 60 * 60 * 1_000,
+} as const;
+
+/** Limits for requests about dead letters. */
+export const DEAD_LETTERS = {
+  perPageMax: 256,
+  /** Offsets that one page reads. Several groups may share a dead-letter topic, so most may belong to others. */
+  readPerPageMax: 4_096,
+  /** One answer, unless its first letter alone is larger. */
+  pageSizeBytesMax: 3 * MIB,
+  perReplayMax: 64,
+  /** Replayed letters counted per topic for its description; more are not counted. */
+  countedReplaysMax: 10_000,
+} as const;
+
+/** Dead letters that one sweep moves; the next one takes the rest. */
+export const DEAD_LETTERS_PER_SWEEP_MAX = 256;
+export const CLIENTS_MAX = 100_000;

@@ -1,0 +1,30 @@
+/** Bounds of retention. */
+
+export const RETENTION = {
+  /** A segment is deleted at most this long after it has expired. */
+  checkPeriodMs: 10_000,
+  /** Queues that lose messages in one entry. Each reads and rewrites a page of the database that may not be cached. */
+  queuesPerEntryMax: 32,
+  /** The pause after such an entry, so that one commit of the database takes the rows of at most 25 of them. */
+  entryPauseMs: 20,
+  /** Queues, topics and consumer groups that the leader looks at in one turn of the event loop. */
+  stepsPerTurnMax: 64,
+  /**
+   * Retention by size copies held messages forward only if they are at most this share of the deleted bytes; otherwise it
+   * would never end.
+   */
+  carriedShareMax: 0.5,
+  /** Held messages whose sizes are summed to find that share; the rest is estimated from them. */
+  weighedHoldsMax: 4_096,
+  /** Unconsumed messages are reported this long before they expire: an operator who looks once a day sees them. */
+  warningMs: 24 * 60 * 60 * 1_000,
+  /** While its group has consumers, a message is not reported before it has waited this share of its lifetime. */
+  usualWaitShare: 0.1,
+  /** Longer than the usual time between two scrapes of the metrics, so that they never wait for a long scan. */
+  outlookOutdatedMsMax: 120_000,
+  /**
+   * Topics and consumer group queues that the outlook reads at once, so that the first refusal of a full disk can
+   * name who holds the space.
+   */
+  outlookFirstStepCount: 256,
+} as const;
