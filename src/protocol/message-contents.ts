@@ -5,7 +5,7 @@
 import { PhysicalOffset, type QueueOffset } from '../base/units.ts';
 import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broker-api.ts';
 import { compressionOf } from './compression/compressed-body.ts';
-import { type DeathInGroup, formatDeath } from './death.ts';
+import { type DeathInGroup, formatDeath } from './dead-letter-origin.ts';
 import {
   FIFO_TYPE,
   joinKeys,

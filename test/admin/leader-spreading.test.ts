@@ -8,7 +8,7 @@ import {
   leaderStandingOf,
   standingOf,
 } from '../../src/broker/group/admin/spread/leader-standing.ts';
-import { viewOf } from '../../src/broker/group/admin/view/view-of.ts';
+import { viewOf } from '../../src/broker/group/admin/view/build-view.ts';
 import { AdminGroup, n } from './admin-group.ts';
 
 const STEP_MS = 1_000;

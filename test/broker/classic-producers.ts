@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import { NodeId, QueueOffset } from '../../src/base/units.ts';
 import type { AnswerTo, BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { startRemotingEndpoint } from '../../src/broker/front/classic/endpoint.ts';
-import { ToldReceipts } from '../../src/broker/front/sessions/told-receipts.ts';
+import { SentReceipts } from '../../src/broker/front/sessions/sent-receipts.ts';
 import { readMessageAt } from '../../src/broker/group/messages/message-reader.ts';
 import { formatProperties } from '../../src/protocol/message/message-properties.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
@@ -22,7 +22,7 @@ export async function openTwoNodes(
   t: TestContext,
   options: Parameters<typeof openClassic>[1] = {},
 ) {
-  const living = new Map<NodeId, ToldReceipts>();
+  const living = new Map<NodeId, SentReceipts>();
   /** They answer nothing, not even that they are gone. */
   const silent = new Set<NodeId>();
   const ask = async <R extends BrokerRequest>(node: NodeId, request: R) => {
@@ -38,7 +38,7 @@ export async function openTwoNodes(
   await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount: QUEUE_IDS.length }, 'topicPut');
   const openNode = async (id: NodeId) => {
     const others = () => [...living.keys()].filter((node) => node !== id);
-    const told = new ToldReceipts({ ask, others }, clock);
+    const told = new SentReceipts({ ask, others }, clock);
     living.set(id, told);
     const port = await startRemotingEndpoint({ ...fixture.portOptions, told, bootId: id });
     t.after(() => port.close());

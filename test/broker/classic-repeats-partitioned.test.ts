@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
 import type { ForwardTransport } from '../../src/broker/common/forward-transport.ts';
 import type { ReceiptHeard } from '../../src/broker/common/front-requests.ts';
-import { ToldReceipts } from '../../src/broker/front/sessions/told-receipts.ts';
+import { SentReceipts } from '../../src/broker/front/sessions/sent-receipts.ts';
 import { GroupNodes } from '../../src/broker/group/leader/group-nodes.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
@@ -33,7 +33,7 @@ async function openScene(t: TestContext, repeats: 'store' | 'drop' = 'drop') {
   }
   const [cutOff, leaderless] = [new Set<string>(), new Set<string>()];
   const leaderAt = (nodeId: NodeId) => (cutOff.has(nodeId) || leaderless.has(nodeId) ? null : N2);
-  const receipts = new Map<string, ToldReceipts>();
+  const receipts = new Map<string, SentReceipts>();
   const ports = new Map<NodeId, () => Promise<ClassicClient>>();
   for (const nodeId of NODES) {
     const call: ForwardTransport['call'] = async (to, { request }) => {
@@ -42,7 +42,7 @@ async function openScene(t: TestContext, repeats: 'store' | 'drop' = 'drop') {
     };
     const status = () => ({ ...a.replica.status(), nodeId, leader: leaderAt(nodeId) });
     const nodes = new GroupNodes(withOverrides(a.replica, { status }), { call, close: () => {} });
-    const told = new ToldReceipts(nodes, clock);
+    const told = new SentReceipts(nodes, clock);
     receipts.set(nodeId, told);
     ports.set(nodeId, await openClassicAt(t, { ...a, sessions: { ...a.sessions, told } }));
   }

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { Term } from '../../src/base/units.ts';
+import { passedOn } from '../../src/broker/cluster/forwarded-sends.ts';
 import { createGateway } from '../../src/broker/cluster/gateway.ts';
-import { passedOn } from '../../src/broker/cluster/passed-sends.ts';
 import {
   ask,
   BrokerError,

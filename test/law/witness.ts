@@ -1,7 +1,7 @@
 /** Follows the log of each broker group, and tells the ledger where each send is stored and what became of that copy. */
 import { PhysicalOffset, type QueueOffset } from '../../src/base/units.ts';
 import { topicOfLiteHome } from '../../src/broker/common/names.ts';
-import { parseDeath } from '../../src/protocol/death.ts';
+import { parseDeath } from '../../src/protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
 import { type StoredMessage, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
 import type { CommittedEntry, RecordResult } from '../../src/store/state/derived-state.ts';

@@ -33,10 +33,10 @@ import {
 import { draftsOf, isOneSend } from '../common/drafts.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { hasNamedHandle, orAtFounder, withIssuers } from './earlier-handles.ts';
+import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
 import type { OtherGroups } from './other-groups.ts';
-import { passedOn, withStoringGroup } from './passed-sends.ts';
 import { orderHomeUnknown } from './placement.ts';
 import { goesByQueue, type QueueRouterOptions, routeByQueue } from './queue-router.ts';
 import { type AskOwn, Router } from './router.ts';

@@ -22,9 +22,9 @@ import type {
 import type { Numbering } from '../common/group-numbers.ts';
 import { CONSUME_LIMITS } from '../common/limits/consume.ts';
 import { type FixedViewOptions, fixedView } from './fixed-views.ts';
+import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
-import { passedOn, withStoringGroup } from './passed-sends.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
 import { type PollOptions, pollHolders } from './polls.ts';
 import { deliverReply } from './replies.ts';

@@ -24,7 +24,7 @@ import { RECENT_SENDS } from './limits/produce.ts';
 export const SENDER_LENGTH = 11;
 /**
  * In a record the sender may be followed by its entry mark: `@GROUP` if it entered at another broker group
- * (cluster/passed-sends.ts), and `/NODE`.
+ * (cluster/forwarded-sends.ts), and `/NODE`.
  */
 export const ENTRY_MARK_LENGTH_MAX = 2 * (1 + 64);
 /** The entry mark in a client id. A leader that does not know the mark sees another sender, which is safe. */

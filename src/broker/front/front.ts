@@ -18,8 +18,8 @@ import { MESSAGE_LIMITS } from '../common/limits/messages.ts';
 import { Meters } from '../common/quota-meters.ts';
 import type { AccessGate } from './access/access-gate.ts';
 import { ProducerStreams } from './sessions/producer-streams.ts';
+import { SentReceipts } from './sessions/sent-receipts.ts';
 import { ConnectedConsumers, Notifier, type Sessions } from './sessions/sessions.ts';
-import { ToldReceipts } from './sessions/told-receipts.ts';
 import type { StateCopy } from './state-copy.ts';
 
 export interface FrontOptions {
@@ -42,7 +42,7 @@ export class Front {
       consumers: new ConnectedConsumers(),
       replyTakers: new Notifier(),
       liteLosses: new Notifier(),
-      told: new ToldReceipts(options.nodes, options.clock),
+      told: new SentReceipts(options.nodes, options.clock),
     };
   }
 

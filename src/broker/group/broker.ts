@@ -72,7 +72,7 @@ import { RetentionOutlook } from './retention/outlook.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
 import { settingHandlers } from './settings/handlers.ts';
 import { spanHandlers } from './spans/handlers.ts';
-import { SubscriptionTeller } from './spans/subscription-teller.ts';
+import { SubscriptionSync } from './spans/subscription-sync.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { accessHandlers } from './users/handlers.ts';
 
@@ -163,7 +163,7 @@ export class Broker {
     const lost = new Declarations(context, () => moves.wake());
     const own = ownTasks(context, options, { renewer, purger, holding: this.#holding, lite });
     const ofCatalogue = options.joinsCatalogue
-      ? [catalogue, ...moves.tasks, ...lost.tasks, new SubscriptionTeller(context)]
+      ? [catalogue, ...moves.tasks, ...lost.tasks, new SubscriptionSync(context)]
       : [];
     this.#tasks = [...own, retries, this.archive, ...ofCatalogue];
 

@@ -20,7 +20,7 @@ import { delay } from '../../io/pause.ts';
 import { decodeMessageRecords, type StoredMessage } from '../../protocol/message/message-record.ts';
 import { RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import { plural } from '../output/text.ts';
-import { keptFor } from './addressed.ts';
+import { keptFor } from './addressed-copies.ts';
 import { type Batch, batchesOf } from './batches.ts';
 import { keyOf, offsetIn, originNoteOf, originOf } from './origin.ts';
 import { destinationOf, type QueueProgress, queueRow, type Unconfirmed } from './progress.ts';

@@ -20,7 +20,7 @@ import { Progress } from '../invocation/progress.ts';
 import { openStoredQueues } from '../invocation/stored-queues.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
-import { AddressedCopies } from './addressed.ts';
+import { AddressedCopies } from './addressed-copies.ts';
 import { type ExportState, phaseOf } from './advice.ts';
 import { outlineOf, showState } from './export-output.ts';
 import { showPlan } from './export-plan.ts';

@@ -5,7 +5,7 @@ import { ConsumerCensus } from '../../client/rocketmq/consumers.ts';
 import { type GroupSurvey, partsByTopic, type QueuePart } from '../../client/stored-queues.ts';
 import type { ExportRow } from '../../protocol/requests/exports.ts';
 import { isSystemGroup, type PlannedQueue } from '../import/plan.ts';
-import { AddressedCopies } from './addressed.ts';
+import { AddressedCopies } from './addressed-copies.ts';
 import type { GroupState } from './advice.ts';
 import { createGroups, groupsHere, surveyThere, type ThereSurvey } from './destinations.ts';
 import { isRewound, Offsets, type Reader } from './offsets.ts';

@@ -36,7 +36,7 @@ export interface QueueProgress {
   readonly thereNext: number;
   /** Offsets that RocketMQ has lost and may have used again. An import may have passed them before that. */
   readonly reused?: { readonly from: number; readonly to: number };
-  /** Offsets here between which copies for one consumer group were left out (addressed.ts). */
+  /** Offsets here between which copies for one consumer group were left out (addressed-copies.ts). */
   readonly addressed?: { readonly from: number; readonly to: number };
   /** These messages are beyond `next`, so they still count as not exported. */
   readonly unconfirmed?: Unconfirmed;

@@ -56,7 +56,7 @@ import { exposureOf, logExposure, openNodeAccess } from './security/node-access.
 import { keepRequirement, openSecurity } from './security/open-security.ts';
 import { startServing } from './serving.ts';
 import { StartStage } from './start-stage.ts';
-import { type DiskCare, startDiskCare } from './storage/disk-care.ts';
+import { type DiskCare, startDiskCare } from './storage/disk-health.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
 import { markIfSuperseded, requireNotSuperseded } from './storage/superseded-note.ts';

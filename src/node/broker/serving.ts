@@ -32,7 +32,7 @@ import { serveHttpPort } from './ports/http-port.ts';
 import { listenForPeers, peerServices } from './ports/peer-port.ts';
 import { processFacts } from './process-facts.ts';
 import type { StartStage } from './start-stage.ts';
-import type { DiskCare } from './storage/disk-care.ts';
+import type { DiskCare } from './storage/disk-health.ts';
 import { startIntegrity } from './storage/integrity.ts';
 import { exitSuperseded } from './storage/superseded-note.ts';
 

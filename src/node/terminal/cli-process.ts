@@ -47,8 +47,8 @@ import { openDevAdmin, openDevClient } from '../dev/dev-client.ts';
 import type { DevWorld } from '../dev/run-dev.ts';
 import { saveCodeCache } from '../process/code-cache.ts';
 import { VERSION } from '../process/version.ts';
+import { startedAs } from './launch-command.ts';
 import { openRocketMqStream } from './rocketmq-stream.ts';
-import { startedAs } from './started-as.ts';
 import { userFiles, userInput } from './user-files.ts';
 
 /** Single key presses from the terminal, for full-screen commands. */

@@ -75,7 +75,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     readonly fields: F;
     /**
      * The rights that the caller needs: constant, or derived from the request's fields. Rights that only the broker
-     * can determine are in broker/front/access/touched.ts.
+     * can determine are in broker/front/access/indirect-needs.ts.
      */
     readonly needs: Needs | ((request: Kinded<Kind, F>) => Needs);
     /** A list if the kind of the answer depends on the outcome. */

@@ -16,7 +16,7 @@ import type { RepairRange } from '../../store/log/repair/repair-source.ts';
 import type { GroupMember } from '../replica.ts';
 import type { SnapshotPort } from '../snapshot/snapshot-port.ts';
 import { REPAIR_PAUSE_MS_MAX, REPAIR_PAUSE_MS_MIN, REPAIR_REMINDER_MS } from './limits.ts';
-import { QuestionsAhead } from './questions-ahead.ts';
+import { QuestionsAhead } from './peer-read-ahead.ts';
 import type { RepairClient } from './repair-client.ts';
 
 export interface RepairLogOptions {

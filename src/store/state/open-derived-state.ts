@@ -17,6 +17,7 @@ import { NewerRecord } from '../../protocol/wire/newer-record.ts';
 import type { ApplyRules } from './apply-rules.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';
+import type { RoomWait } from './disk-full-retry.ts';
 import { COMMANDS } from './features/commands.ts';
 import { DatabaseGuard } from './kv/database-guard.ts';
 import { END_KEY, FIRST_KEY, TABLE } from './kv/key-codec.ts';
@@ -24,7 +25,6 @@ import type { KvStore } from './kv/kv-store.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 import { DERIVED_FORMAT_VERSION } from './limits.ts';
 import { decodeMeta, FRESH_META, type Meta } from './meta-row.ts';
-import type { RoomWait } from './room-wait.ts';
 import { StateMachine } from './state-machine.ts';
 import { DEDUP_WINDOW_BOUNDS, type DedupWindowBounds } from './tables/messages/dedup-window.ts';
 

@@ -19,6 +19,7 @@ import { incarnationOf } from '../../raft/incarnation.ts';
 import { ApplyDigest } from './apply-digest.ts';
 import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
 import type { DerivedState, RecordResult } from './derived-state.ts';
+import { commitWithRoom, type RoomWait } from './disk-full-retry.ts';
 import { noteTouch, touchOf } from './features/catalogue-journal.ts';
 import { COMMANDS, type Command, type CommandResult } from './features/commands.ts';
 import { PullingView } from './features/consumers/pulling-view.ts';
@@ -41,7 +42,6 @@ import {
   HOT_TAILS_MAX,
 } from './limits.ts';
 import { encodeMeta, type Meta } from './meta-row.ts';
-import { commitWithRoom, type RoomWait } from './room-wait.ts';
 import { type StateSnapshot, snapshotOf } from './snapshot/state-snapshot.ts';
 import { StateReader } from './state-reader.ts';
 import type { DedupWindowBounds } from './tables/messages/dedup-window.ts';

@@ -1,6 +1,6 @@
 /** The events of a message that its records prove. */
 import type { TraceEvent } from '../../protocol/broker-api.ts';
-import { parseDeath } from '../../protocol/death.ts';
+import { parseDeath } from '../../protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import { isHeld, type StoredMessage } from '../../protocol/message/message-record.ts';
 import { groupOfRetryTopic } from '../../protocol/reserved-topics.ts';

@@ -31,7 +31,7 @@ export const ORDER_GATE = {
 } as const;
 
 /** A leader tells the other broker groups which consumer groups consume a topic. */
-export const SUBSCRIPTION_TELLING = {
+export const SUBSCRIPTION_SYNC = {
   callMs: 2_000,
   perCallMax: 256,
   /** Consumers that start together share a call. */

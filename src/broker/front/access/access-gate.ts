@@ -39,11 +39,11 @@ import {
 import type { BrokerMachines } from './broker-machines.ts';
 import { CurrentRules, type Purpose, purposeOf } from './current-rules.ts';
 import { Enforcement, type EnforcementOptions, isOperation } from './enforcement.ts';
+import { type Lookup, touchedBy } from './indirect-needs.ts';
 import { Permissions } from './permissions.ts';
 import { type AccessEvent, RefusalLog } from './refusal-log.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
 import { isUnfinished, RepeatedPolls } from './repeated-polls.ts';
-import { type Lookup, touchedBy } from './touched.ts';
 import { whileAuthorized } from './while-authorized.ts';
 
 export type { AccessEvent, Named, Principal };
@@ -405,7 +405,7 @@ export class AccessGate {
   }
 
   /**
-   * Checks the resources that a request reaches indirectly (touched.ts), after its declared permissions were checked.
+   * Checks the resources that a request reaches indirectly (indirect-needs.ts), after its declared permissions were checked.
    * Rejects with BrokerError unauthenticated or forbidden, or with the error of a failed lookup.
    */
   touching<T>(

@@ -8,7 +8,7 @@ import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { AccessGate } from '../access/access-gate.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quota-gate.ts';
-import type { ToldReceipts } from '../sessions/told-receipts.ts';
+import type { SentReceipts } from '../sessions/sent-receipts.ts';
 import type { Answer } from './answer.ts';
 import type { LocalMembers } from './clients/local-members.ts';
 import type { Peer } from './clients/peer.ts';
@@ -36,7 +36,7 @@ export interface Environment {
   readonly version: string;
   readonly counters: BrokerCounters;
   readonly traffic: TrafficMeter;
-  readonly told: ToldReceipts;
+  readonly told: SentReceipts;
   /** An id that changes with each start of the process. */
   readonly bootId: string;
   /** The suffix of client ids, made from `bootId`. */

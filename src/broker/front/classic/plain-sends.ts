@@ -42,7 +42,7 @@ import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { JOINT_CALLS } from '../../common/limits/produce.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { type PlainProperties, plainPropertiesOfClient } from '../../common/plain-properties.ts';
-import { NO_LISTENER, type SendTimes } from '../sessions/told-receipts.ts';
+import { NO_LISTENER, type SendTimes } from '../sessions/sent-receipts.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';

@@ -27,7 +27,7 @@ import {
   type ReceiptUse,
   type Recipient,
   type SendTimes,
-} from '../sessions/told-receipts.ts';
+} from '../sessions/sent-receipts.ts';
 import type { Sight } from './clients/last-sends.ts';
 import type { Environment, Peer } from './environment.ts';
 

@@ -21,7 +21,7 @@ import {
 import { NEVER } from '../../common/call-scope.ts';
 import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
 import { senderOf } from '../../common/message-identity.ts';
-import { NO_LISTENER } from '../sessions/told-receipts.ts';
+import { NO_LISTENER } from '../sessions/sent-receipts.ts';
 import { type Answer, OK } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { incomingMessage, type Origin } from './incoming-message.ts';

@@ -29,7 +29,7 @@ import { signedBy } from '../access/actor.ts';
 import { purposeOf } from '../access/current-rules.ts';
 import { isOperation } from '../access/enforcement.ts';
 import { authorizedReply, principalOfCall, type SignedCall } from '../access/grpc-principal.ts';
-import type { Lookup } from '../access/touched.ts';
+import type { Lookup } from '../access/indirect-needs.ts';
 import { type Within, whileAuthorized } from '../access/while-authorized.ts';
 import { chargedTo } from '../quota-gate.ts';
 

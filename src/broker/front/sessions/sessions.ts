@@ -3,7 +3,7 @@ import type { ConnectedConsumer } from '../../../protocol/requests/activity.ts';
 import type { GroupMembers, LiteLostRequest, ReplyRequest } from '../../common/broker-api.ts';
 import type { ConnectedClient } from '../../common/client-list.ts';
 import type { ProducerStreams } from './producer-streams.ts';
-import type { ToldReceipts } from './told-receipts.ts';
+import type { SentReceipts } from './sent-receipts.ts';
 
 export interface Sessions {
   readonly producers: ProducerStreams;
@@ -12,7 +12,7 @@ export interface Sessions {
   readonly replyTakers: Notifier<ReplyRequest>;
   /** Tells a consumer that another member of its group has taken over a lite topic. */
   readonly liteLosses: Notifier<LiteLostRequest>;
-  readonly told: ToldReceipts;
+  readonly told: SentReceipts;
 }
 
 /** Passes a notice to one client, through the endpoint that it is connected to. */

@@ -11,7 +11,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
-import { type DeathInGroup, parseDeath } from '../../../protocol/death.ts';
+import { type DeathInGroup, parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';

@@ -28,7 +28,7 @@ import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read, type ServeContext } from '../leader/handlers.ts';
 import { MOVES } from '../moves/limits.ts';
 import { askEach } from '../moves/survey.ts';
-import { askOther, standingsOfOthers } from '../rejoin/others.ts';
+import { askOther, standingsOfOthers } from '../rejoin/required-groups.ts';
 import { checkLost, fence } from './fence.ts';
 import { CountsKeeper, knownTopicsOf, readCounts } from './known-counts.ts';
 import { LOST_GROUPS } from './limits.ts';

@@ -17,10 +17,10 @@ import { progressOf } from '../imports/import-messages.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { rejoinWaitText } from '../leader/rejoin-wait.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
+import { unexportedCountOf } from '../metadata/export-backlog.ts';
 import { describeQueues } from '../metadata/group-description.ts';
 import { beganAfterFixing, groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
-import { unexportedCountOf } from '../metadata/unexported.ts';
 import { pendingRetryCount } from '../pull/pending-retries.ts';
 import { unreconciledOf } from '../reconcile/unreconciled.ts';
 import { spansIn } from '../rejoin/handlers.ts';
@@ -226,7 +226,7 @@ async function consumerOf(
   config: GroupConfig,
 ): Promise<Consumer> {
   const [{ state }, { group }] = [context, config];
-  // In doubt, a rejoin has stored again what was left behind unfinished (rejoin/left-behind.ts).
+  // In doubt, a rejoin has stored again what was left behind unfinished (rejoin/abandoned-queues.ts).
   const isLate = !context.awaitsRejoin() && beganAfterFixing(state, group, topic) !== 'no';
   const fixed = isLate ? state.layout(topic)?.queues : undefined;
   const lags = describeQueues(state, config, topic).map(({ lag, queueId }) => {

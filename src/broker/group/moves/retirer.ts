@@ -18,7 +18,7 @@ import { isReservedKind } from '../../common/names.ts';
 import { requireCaller } from '../../common/slices.ts';
 import { inheritAccount } from '../account/inherited.ts';
 import type { GroupContext } from '../context.ts';
-import { leftoversIn, minutesText, word } from './leftovers.ts';
+import { leftoversIn, minutesText, word } from './holdings-text.ts';
 import { MOVES } from './limits.ts';
 import { MoveLog } from './move-log.ts';
 import type { Mover } from './mover.ts';

@@ -11,7 +11,7 @@ import { openPlacement } from '../catalogue/items.ts';
 import type { GroupContext } from '../context.ts';
 import { fixedPlacement } from './create-fixed.ts';
 import { type Outcome, placementWait } from './fixed-steps.ts';
-import { grpcPullersIn, unconsumedIn, word } from './leftovers.ts';
+import { grpcPullersIn, unconsumedIn, word } from './holdings-text.ts';
 import { MOVES } from './limits.ts';
 import type { MoveLog } from './move-log.ts';
 import { homeOf, obstacleOf, queueCountOf } from './plan-move.ts';

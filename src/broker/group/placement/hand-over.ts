@@ -16,7 +16,7 @@ import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { rejoinWaitOf } from '../leader/rejoin-wait.ts';
 import { rewindBeforeAdoption } from '../pull/reused-offsets.ts';
-import { asAdopted } from '../rejoin/adopted.ts';
+import { asAdopted } from '../rejoin/adopted-spans.ts';
 import { shareSubscriptions } from '../spans/subscriptions.ts';
 
 type Context = Pick<

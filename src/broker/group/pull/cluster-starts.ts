@@ -1,6 +1,6 @@
 /**
  * Finds the time from which a reader is owed messages, by asking all broker groups. They tell each other in the background
- * (spans/subscription-teller.ts), so a group that was cut off may have too late a time for the reader, or none.
+ * (spans/subscription-sync.ts), so a group that was cut off may have too late a time for the reader, or none.
  *
  * The others are asked only before a reader starts past messages. While one is silent, that start is refused.
  */

@@ -8,7 +8,7 @@
 
 import { LruCache } from '../../../base/lru-cache.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
-import { parseDeath } from '../../../protocol/death.ts';
+import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {

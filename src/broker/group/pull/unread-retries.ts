@@ -19,7 +19,7 @@ import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
-import { isExporting } from '../metadata/unexported.ts';
+import { isExporting } from '../metadata/export-backlog.ts';
 import type { PullTurns } from './pull-turns.ts';
 import { otherBrokerGroups, type RetryHandOver } from './retry-hand-over.ts';
 import { UNREAD_RETRIES as LIMITS } from './retry-limits.ts';

@@ -30,9 +30,9 @@ import { isPurged } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import { otherBrokerGroups } from '../pull/retry-hand-over.ts';
-import { keptAmong } from './kept.ts';
-import { mendLosses } from './mend-losses.ts';
 import { checkOldMessage, type PutBack, sendingGroupOf, sentContentsOf } from './put-back.ts';
+import { mendLosses } from './recovered-losses.ts';
+import { keptAmong } from './retained-messages.ts';
 import { passOn, requireTopic } from './store-copy.ts';
 import { StoringGroups } from './storing-group.ts';
 

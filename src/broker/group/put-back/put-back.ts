@@ -5,7 +5,7 @@
  */
 
 import type { Term } from '../../../base/units.ts';
-import { parseDeath } from '../../../protocol/death.ts';
+import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';

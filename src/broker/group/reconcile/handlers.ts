@@ -3,8 +3,8 @@
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import type { PutBack } from '../put-back/put-back.ts';
+import { historyOfLost, inOwnLog } from './lost-group-log.ts';
 import { lostRecordsOf } from './lost-records.ts';
-import { historyOfLost, inOwnLog } from './of-lost-group.ts';
 import { hasForeignCopy } from './present-copy.ts';
 import { resendLost } from './resend.ts';
 import { termRunsOf } from './term-history.ts';

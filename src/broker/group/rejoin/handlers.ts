@@ -14,7 +14,7 @@ import { placements } from '../../../store/state/features/placement/placements.t
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
-import { endedHoldsOf, inboundOf, passPageAgain } from './passed-holds.ts';
+import { endedHoldsOf, inboundOf, passPageAgain } from './forwarded-holds.ts';
 
 export function rejoinHandlers(
   context: GroupContext,

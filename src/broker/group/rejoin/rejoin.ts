@@ -5,7 +5,7 @@
  * 1. Every other group records the new history. That shuts out the former nodes, and voids what they have sealed.
  * 2. The catalogue, or this group's copy, is brought up to date. So the catalogue's group rejoins first.
  * 3. The spans of every fixed queue are compared with those of all groups, and mended (span-chain.ts). Held messages
- *    that their receiver lacks are passed on again (passed-holds.ts), as is what a conversion has left (left-behind.ts).
+ *    that their receiver lacks are passed on again (forwarded-holds.ts), as is what a conversion has left (abandoned-queues.ts).
  * 4. The group records its own history.
  */
 
@@ -24,10 +24,10 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { isRestored, rewindPulledQueues } from '../pull/restored-offsets.ts';
+import { passLeftBehind } from './abandoned-queues.ts';
+import { passAgain } from './forwarded-holds.ts';
 import { spansIn } from './handlers.ts';
-import { passLeftBehind } from './left-behind.ts';
-import { askOther, standingsOfOthers } from './others.ts';
-import { passAgain } from './passed-holds.ts';
+import { askOther, standingsOfOthers } from './required-groups.ts';
 import {
   catchUp,
   evidenceOf,

@@ -5,8 +5,8 @@
 import type { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { firstUnreplayed } from '../../../store/state/features/dead-letters/first-unreplayed.ts';
+import { firstUnexported, isExporting } from '../metadata/export-backlog.ts';
 import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
-import { firstUnexported, isExporting } from '../metadata/unexported.ts';
 
 /** For each queue and consumer group, the physical offset of the oldest such message; infinite where there is none. */
 export function* unconsumedOffsets(state: DerivedState): Generator<number> {

@@ -8,7 +8,7 @@ import type { ToldSubscription } from '../../../protocol/requests/span-order.ts'
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { queueBitsOf, readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { ORDER_GATE as LIMITS, SUBSCRIPTION_TELLING } from '../../common/limits/cluster.ts';
+import { ORDER_GATE as LIMITS, SUBSCRIPTION_SYNC } from '../../common/limits/cluster.ts';
 import { METADATA_LIMITS, NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { READERS } from '../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName } from '../../common/names.ts';
@@ -53,7 +53,7 @@ export function reads(state: DerivedState, group: string, topic: string): boolea
 }
 
 /**
- * Takes what another broker group has told (subscription-teller.ts). What this group knows itself stays.
+ * Takes what another broker group has told (subscription-sync.ts). What this group knows itself stays.
  *
  * @returns the positions of the subscriptions to send again, since one of the two copies of the catalogue is behind
  */
@@ -62,8 +62,8 @@ export async function recordSubscriptions(
   subscriptions: readonly ToldSubscription[],
 ): Promise<readonly number[]> {
   const { metadata, proposer } = context;
-  if (subscriptions.length > SUBSCRIPTION_TELLING.perCallMax) {
-    const message = `Tell ${SUBSCRIPTION_TELLING.perCallMax} subscriptions at most.`;
+  if (subscriptions.length > SUBSCRIPTION_SYNC.perCallMax) {
+    const message = `Tell ${SUBSCRIPTION_SYNC.perCallMax} subscriptions at most.`;
     throw new BrokerError('badRequest', message);
   }
   for (const { group, topic } of subscriptions) {
@@ -104,7 +104,7 @@ function checkReaders(subscriptions: readonly ToldSubscription[]): void {
       clientId.length <= NAME_LIMITS.clientIdLengthMax &&
       queueBitsOf(fixedQueues) >> BigInt(METADATA_LIMITS.queueCountMax) === 0n,
   );
-  if (isValid && all.length <= READERS.perGroupMax + SUBSCRIPTION_TELLING.perCallMax) return;
+  if (isValid && all.length <= READERS.perGroupMax + SUBSCRIPTION_SYNC.perCallMax) return;
   throw new BrokerError('badRequest', 'These are too many readers, or not readers of a topic.');
 }
 
@@ -119,8 +119,8 @@ async function recordReaders(
       return readerCommands(state, { group, topic, clientId, sinceMs, ...told }) ?? [];
     }),
   );
-  for (let at = 0; at < commands.length; at += SUBSCRIPTION_TELLING.perCallMax) {
-    const some = commands.slice(at, at + SUBSCRIPTION_TELLING.perCallMax);
+  for (let at = 0; at < commands.length; at += SUBSCRIPTION_SYNC.perCallMax) {
+    const some = commands.slice(at, at + SUBSCRIPTION_SYNC.perCallMax);
     await proposer.propose(proposer.requireTerm(), some.map(commandRecord));
   }
 }

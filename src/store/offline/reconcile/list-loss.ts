@@ -5,7 +5,7 @@
 
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
-import { type DeathInGroup, parseDeath } from '../../../protocol/death.ts';
+import { type DeathInGroup, parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
@@ -16,7 +16,7 @@ import type { KvStore } from '../../state/kv/kv-store.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
 import { BranchNotes, factsOf } from './branch-notes.ts';
-import { handOverOf, retryOf } from './handed-retry.ts';
+import { handOverOf, retryOf } from './handed-over-retry.ts';
 import type { LastState } from './last-state.ts';
 import type { LostBranch } from './lost-branches.ts';
 import { changeOf, type LostEntry, type LostItem, type LostMessage } from './lost-items.ts';

@@ -5,7 +5,7 @@
  */
 import type { Listed } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { parseDeath } from '../../../protocol/death.ts';
+import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Command } from '../../state/features/commands.ts';
@@ -111,7 +111,7 @@ export function groupOfSentBack({ properties, topic }: StoredMessage): string {
   return properties.get(MESSAGE_PROPERTY.death)?.split(' ')[0] ?? '';
 }
 
-/** The cause of a dead letter begins with the delivery that it ended (protocol/death.ts). */
+/** The cause of a dead letter begins with the delivery that it ended (protocol/dead-letter-origin.ts). */
 function isLetterOf(record: LogRecord | undefined, command: Command | null): boolean {
   if (record?.kind !== 'message' || command?.kind !== 'acknowledge') return false;
   const death = record.message.properties.get(MESSAGE_PROPERTY.death) ?? '';

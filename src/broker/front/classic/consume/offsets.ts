@@ -19,7 +19,7 @@ import {
 } from '../../../common/broker-api.ts';
 import { retryTopicOf } from '../../../common/names.ts';
 import { fencedSaveRefusal } from '../../fenced-save.ts';
-import { confirmedStart, owedOffset } from '../../owed-offset.ts';
+import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
 import { type Answer, NoAnswer, OK } from '../answer.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';

@@ -16,7 +16,7 @@ import {
   type PullRequest,
 } from '../../../common/broker-api.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
-import { confirmedStart, owedOffset } from '../../owed-offset.ts';
+import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
 import { type Answer, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';

@@ -31,7 +31,7 @@ import {
 } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { fencedSaveRefusal } from '../../fenced-save.ts';
-import { confirmedStart, owedOffset } from '../../owed-offset.ts';
+import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
 import { pollBudget, remainingMs } from '../budgets.ts';
 import { type Caller, callerOf } from '../caller.ts';
 import { toWireMessage } from '../delivery.ts';

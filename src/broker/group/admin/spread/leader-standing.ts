@@ -10,9 +10,9 @@ import type { AuditEvent } from '../../../../store/state/tables/admin/admin-view
 import type { GroupContext } from '../../context.ts';
 import { type Handlers, read } from '../../leader/handlers.ts';
 import { OWN_ACTOR, SPREADING } from '../limits.ts';
+import { viewOf } from '../view/build-view.ts';
 import { canLead, type GroupView } from '../view/group-view.ts';
 import { priorityOf } from '../view/leader-priority.ts';
-import { viewOf } from '../view/view-of.ts';
 
 /** @param isOn the setting `leader-spreading` */
 export function spreadHandlers(

@@ -10,9 +10,9 @@ import { isJoint } from '../../../../raft/membership.ts';
 import type { Replica, TransferOutcome } from '../../../../replica/replica.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
 import { DRAIN_HEARD_MS_MAX, STEP_MS_MAX, STEP_POLL_MS, UNDER_WAY_MS_MAX } from '../limits.ts';
+import { type Locations, viewOf } from './build-view.ts';
 import { type GroupView, memberOf } from './group-view.ts';
 import { type Answers, type SurveyOptions, surveyMembers } from './survey.ts';
-import { type Locations, viewOf } from './view-of.ts';
 
 /** The departure that is assumed for a live node that did not answer in time. */
 const NOT_HEARD: Departure = { state: 'serving', userCount: 0 };

@@ -10,9 +10,9 @@ import { locationOf } from '../../../../protocol/requests/sites.ts';
 import type { Member, Membership } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import { EVENTS_PER_ANSWER_MAX } from '../limits.ts';
+import { type Locations, zoneOf } from './build-view.ts';
 import { priorityOf } from './leader-priority.ts';
 import type { Answers } from './survey.ts';
-import { type Locations, zoneOf } from './view-of.ts';
 
 export function membersReport(replica: Replica, reported: Locations): MembersReport {
   const status = replica.status();

@@ -13,8 +13,8 @@ import {
   traceTimeField,
 } from '../../tables/consumers/formats.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { countMoved, occasionOf } from '../account/leaving.ts';
 import { actorField, causeField } from '../account/reason.ts';
+import { countMoved, occasionOf } from '../account/unconsumed-removals.ts';
 import { endLetterRun } from '../dead-letters/letter-runs.ts';
 import { type DigestWords, defineCommand } from '../define-command.ts';
 import { raisePullEpoch } from './pull-epochs.ts';

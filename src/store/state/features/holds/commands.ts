@@ -17,8 +17,8 @@ import {
 import { type CommandOf, commandFormat } from '../../tables/command-format.ts';
 import { HOLD_KIND } from '../../tables/holds/hold-table.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { occasionOf, recordHeld } from '../account/leaving.ts';
 import { accountTimeField, actorField, causeField } from '../account/reason.ts';
+import { occasionOf, recordHeld } from '../account/unconsumed-removals.ts';
 import { type CommandPlace, defineCommand } from '../define-command.ts';
 
 const holdFormat = commandFormat(

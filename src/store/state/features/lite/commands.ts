@@ -2,8 +2,8 @@
 import { field, flag, list, queueOffset, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { LITE_QUEUE_ID } from '../../tables/lite/lite-topics.ts';
-import { countMoved, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField, causeField } from '../account/reason.ts';
+import { countMoved, occasionOf } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
 
 const names = list({ liteTopic: field(1, text) });

@@ -10,7 +10,7 @@ import {
 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import type { Tables } from '../../tables/tables.ts';
-import { occasionOf, removeOldest } from '../account/leaving.ts';
+import { occasionOf, removeOldest } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
 import { isAnyKeptBefore } from '../keeping/needs.ts';
 

@@ -14,8 +14,8 @@ import { commandFormat } from '../../tables/command-format.ts';
 import type { QueueFloor } from '../../tables/consumers/queue-floors.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
-import { countMoved, type Occasion, occasionOf } from '../account/leaving.ts';
 import { actorField } from '../account/reason.ts';
+import { countMoved, type Occasion, occasionOf } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
 import { Needs } from '../keeping/needs.ts';
 

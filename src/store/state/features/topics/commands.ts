@@ -9,8 +9,8 @@ import {
   topicRetentionPutFormat,
   topicTypesPutFormat,
 } from '../../tables/topics/formats.ts';
-import { closeTopicAccounts, occasionOf } from '../account/leaving.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
+import { closeTopicAccounts, occasionOf } from '../account/unconsumed-removals.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { defineCommand } from '../define-command.ts';
 

@@ -5,8 +5,8 @@ import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire
 import { commandFormat } from '../../tables/command-format.ts';
 import { traceTimeField } from '../../tables/consumers/formats.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
-import { occasionOf, removeOldest } from '../account/leaving.ts';
 import { actorField, causeField } from '../account/reason.ts';
+import { occasionOf, removeOldest } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
 import { Needs } from '../keeping/needs.ts';
 

@@ -68,7 +68,7 @@ class Chunk {
   offsetMax = -1;
 }
 
-export class ToldReceipts {
+export class SentReceipts {
   readonly #nodes: OtherNodes;
   readonly #clock: Clock;
   /** The chunks, oldest first. */

@@ -12,7 +12,7 @@ import type { ToldReader, ToldSubscription } from '../../../protocol/requests/sp
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { SUBSCRIPTION_TELLING as LIMITS } from '../../common/limits/cluster.ts';
+import { SUBSCRIPTION_SYNC as LIMITS } from '../../common/limits/cluster.ts';
 import { READERS } from '../../common/limits/pull.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { readersToTell } from '../consume/reader-starts.ts';
@@ -40,7 +40,7 @@ interface Run {
   newsAtMs: number;
 }
 
-export class SubscriptionTeller implements LeaderTask {
+export class SubscriptionSync implements LeaderTask {
   readonly #context: GroupContext;
   readonly #rounds: PeriodicTask;
   #run: Run | null = null;

@@ -1,6 +1,6 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startedAs } from './started-as.ts';
+import { startedAs } from './launch-command.ts';
 
 const PATH = '/usr/bin:/usr/local/bin';
 

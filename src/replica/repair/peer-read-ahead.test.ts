@@ -11,7 +11,7 @@ import {
   REPAIR_HANDED_SIZE_BYTES_MAX,
   REPAIR_QUESTIONS_OPEN_MAX,
 } from './limits.ts';
-import { QuestionsAhead } from './questions-ahead.ts';
+import { QuestionsAhead } from './peer-read-ahead.ts';
 import type { AskOutcome } from './repair-client.ts';
 
 const SEGMENT = 1024 * 1024;

@@ -25,7 +25,7 @@ import type { GroupContext } from '../context.ts';
 import { outboundJobOf } from '../leader/outbound-job.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';
-import { askOther } from './others.ts';
+import { askOther } from './required-groups.ts';
 
 /** How far each receiver has taken the messages of a topic, by broker group. */
 type Receivers = ReadonlyMap<string, Pick<TopicSpans, 'inbound'>>;
