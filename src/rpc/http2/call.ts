@@ -1,18 +1,14 @@
 /** One HTTP/2 stream and the gRPC call on it: from DATA to requests, and from answers to DATA and trailers. */
 import type { Allowance } from './allowance.ts';
-import {
-  GRPC_HEADERS,
-  NOT_GRPC_BODY,
-  NOT_GRPC_HEADERS,
-  trailersOf,
-  trailersOnly,
-} from './answer-heads.ts';
+import { GRPC_HEADERS, NOT_GRPC_BODY, NOT_GRPC_HEADERS, trailersOf } from './answer-heads.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { ERROR, FLAG, FRAME, INITIAL_WINDOW_BYTES, NO_BYTES } from './frames.ts';
-import { Inbox, PREFIX_BYTES } from './inbox.ts';
+import { ERROR, FLAG, FRAME, INITIAL_WINDOW_BYTES, invariant, NO_BYTES } from './frames.ts';
+import { Inbox, MESSAGE_FLAG, PREFIX_BYTES } from './inbox.ts';
 import type { Inflation, Inflations } from './inflations.ts';
 import {
   BACKED_UP_BYTES,
+  BYTES_PER_FRAME,
+  FRAMES_PER_MESSAGE,
   METADATA_FREE_BYTES,
   STRANGER_CALL_BYTES,
   TICK_MS,
@@ -21,11 +17,10 @@ import {
 import { type RequestHead, timeoutMsOf } from './request-head.ts';
 import type { Sender, SendingStream } from './sender.ts';
 import {
-  type DuplexCall,
+  type HandledCall,
   type Inflated,
   type Metadata,
   type Method,
-  type RequestCall,
   type Service,
   GRPC_STATUS as STATUS,
 } from './service.ts';
@@ -34,6 +29,8 @@ import type { Upload, Uploads } from './uploads.ts';
 /** A window is renewed when this much of it is used, so any smaller message fits without an admission. */
 const RENEWAL_BYTES = INITIAL_WINDOW_BYTES >> 1;
 const NO_REQUEST = {};
+const END_OF_DATA = { bytes: NO_BYTES, from: 0, to: 0, sizeBytes: 0, endsStream: true };
+type Data = Readonly<typeof END_OF_DATA>;
 
 /** What a call uses of its connection. */
 export interface CallHost {
@@ -50,9 +47,7 @@ export interface CallHost {
   guard(work: () => void): void;
 }
 
-type HandlerView = RequestCall<object, object> & DuplexCall<object, object>;
-
-export class Call implements HandlerView, SendingStream, Upload, Inflation {
+export class Call implements HandledCall, SendingStream, Upload, Inflation {
   readonly id: number;
   readonly metadata: Metadata;
   readonly inbox: Inbox;
@@ -169,14 +164,13 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
     }
   }
 
-  /** @param flowBytes the size of the frame's payload with its padding */
-  receive(bytes: Buffer, from: number, to: number, flowBytes: number, endsStream: boolean): void {
-    this.#receiveWindowBytes -= flowBytes;
+  receive({ bytes, from, to, sizeBytes, endsStream }: Data): void {
+    this.#receiveWindowBytes -= sizeBytes;
     if (this.#hasRequestEnded) this.reset(ERROR.streamClosed);
     else if (this.#receiveWindowBytes < 0) this.reset(ERROR.flowControl);
     else if (this.#account(to - from, endsStream) && !this.#isOver) {
       if (this.#method !== null) {
-        this.#host.allowance.earnForData(to - from);
+        this.#host.allowance.earnFrames((to - from) / BYTES_PER_FRAME);
         this.inbox.append(bytes, from, to);
       }
       this.#advance();
@@ -184,7 +178,7 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
   }
 
   receiveTrailers(areValid: boolean): void {
-    if (areValid || this.#hasRequestEnded) this.receive(NO_BYTES, 0, 0, 0, true);
+    if (areValid || this.#hasRequestEnded) this.receive(END_OF_DATA);
     else this.reset(ERROR.protocol);
   }
 
@@ -320,9 +314,11 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
   }
 
   #readMessage(): void {
-    const { flag } = this.inbox;
-    const encoding = flag === 0 ? 'identity' : this.#encoding;
-    if (flag > 1) this.#refuse(STATUS.internal, `A message has the unknown flag ${flag}`);
+    const { flag, hasMessage } = this.inbox;
+    invariant(hasMessage, 'only a complete message is read');
+    const encoding = flag === MESSAGE_FLAG.plain ? 'identity' : this.#encoding;
+    if (flag > MESSAGE_FLAG.compressed)
+      this.#refuse(STATUS.internal, `A message has the unknown flag ${flag}`);
     else if (encoding === 'identity') this.#deliver(this.#takeMessage());
     else if (encoding === 'gzip' || encoding === 'deflate') {
       this.#isInflating = true;
@@ -343,7 +339,8 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
   }
 
   #deliver(message: Buffer): void {
-    const method = this.#method!;
+    const method = this.#method;
+    invariant(method !== null && !this.#isOver, 'only an open gRPC call gets a request');
     let request: object;
     try {
       request = method.decode(message);
@@ -352,7 +349,7 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
       this.#refuse(STATUS.internal, 'Error deserializing request');
       return;
     }
-    this.#host.allowance.earnForMessage();
+    this.#host.allowance.earnFrames(FRAMES_PER_MESSAGE);
     if (method.kind === 'duplex') this.#pass(request);
     else {
       this.request = request;
@@ -361,7 +358,8 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
   }
 
   #pass(request: object | null): void {
-    const take = this.#take!;
+    const take = this.#take;
+    invariant(take !== null, 'a duplex call gets a request only when it has asked for one');
     this.#take = null;
     take(request);
   }
@@ -379,7 +377,7 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
     const incrementBytes = roomBytes - this.#receiveWindowBytes;
     if (incrementBytes < RENEWAL_BYTES) return;
     this.#receiveWindowBytes = roomBytes;
-    this.#host.output.windowUpdate(this.id, incrementBytes);
+    this.#host.output.word(FRAME.windowUpdate, this.id, incrementBytes);
   }
 
   #sendHeaders(block: Buffer): void {
@@ -388,7 +386,7 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
   }
 
   #answerNotGrpc(): void {
-    this.#host.allowance.spendReset();
+    this.#host.allowance.resetsLeft--;
     this.#trailers = NO_BYTES;
     this.#sendHeaders(NOT_GRPC_HEADERS);
     if (this.#isHead) this.onSent();
@@ -402,7 +400,7 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
 
   #refuse(status: number, why: string): void {
     // Otherwise the RST_STREAM that follows the answer pays.
-    if (this.#hasRequestEnded) this.#host.allowance.spendReset();
+    if (this.#hasRequestEnded) this.#host.allowance.resetsLeft--;
     this.#cancel(status, why);
   }
 
@@ -413,8 +411,7 @@ export class Call implements HandlerView, SendingStream, Upload, Inflation {
 
   #finish(status: number, message: string): void {
     if (this.#isOver) return;
-    const trailers = trailersOf(status, message);
-    this.#trailers = this.#hasSentHeaders ? trailers : trailersOnly(trailers);
+    this.#trailers = trailersOf(status, message, !this.#hasSentHeaders);
     if (this.unsent === null) this.onSent();
   }
 

@@ -5,15 +5,18 @@
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import { Allowance, type PortMemory } from './allowance.ts';
 import { Call, type CallHost } from './call.ts';
-import { type FrameListener, FrameReader, type Payload } from './frame-reader.ts';
+import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import {
+  broken,
   ConnectionError,
   ERROR,
   FLAG,
   FRAME,
   FRAME_PAYLOAD_BYTES_MAX,
   INITIAL_WINDOW_BYTES,
+  invariant,
+  PING_BYTES,
   SETTING,
   SETTING_BYTES,
   U31_MAX,
@@ -34,7 +37,8 @@ import type { Service } from './service.ts';
 import { Uploads } from './uploads.ts';
 
 const FRAME_SIZE_SETTING_MAX = 2 ** 24 - 1;
-const PING_PAYLOAD = Buffer.alloc(8);
+const SETTING_ID_BYTES = 2;
+const PING_PAYLOAD = Buffer.alloc(PING_BYTES);
 /** A change of the initial window visits every call, and so costs one frame for this many of them. */
 const CALLS_PER_FRAME = 16;
 
@@ -60,7 +64,7 @@ export interface Port {
   shed(): void;
 }
 
-export class Connection implements CallHost, FrameListener {
+export class Connection implements CallHost {
   readonly peer: string;
   readonly service: Service;
   readonly allowance: Allowance;
@@ -71,8 +75,7 @@ export class Connection implements CallHost, FrameListener {
   /** Once set, the socket should end after the remaining output. */
   isClosed = false;
   readonly #port: Port;
-  readonly #wake: () => void;
-  readonly #reader = new FrameReader(this);
+  readonly #reader = new FrameReader((frame) => this.#onFrame(frame));
   readonly #hpack = new HpackDecoder();
   readonly #head: RequestHead;
   readonly #calls = new InFlightMap<number, Call>();
@@ -92,20 +95,19 @@ export class Connection implements CallHost, FrameListener {
 
   constructor(port: Port, wire: Wire) {
     this.#port = port;
-    this.#wake = () => wire.wake();
     this.#head = new RequestHead(port.slots, wire.metadata);
     this.peer = wire.peer;
     this.service = port.service;
     this.inflations = port.inflations;
     this.allowance = new Allowance(port.memory);
-    this.output = new FrameWriter(this.#wake);
-    this.sender = new Sender(this.output, this.allowance, this.#wake);
+    this.output = new FrameWriter(() => wire.wake());
+    this.sender = new Sender(this.output, this.allowance);
     this.uploads = new Uploads(this.allowance);
     this.output.settings([
       [SETTING.maxConcurrentStreams, this.allowance.limits.callsMax],
       [SETTING.maxHeaderListSize, HEADERS_SIZE_BYTES_MAX],
     ]);
-    this.output.windowUpdate(0, CONNECTION_WINDOW_BYTES - INITIAL_WINDOW_BYTES);
+    this.output.word(FRAME.windowUpdate, 0, CONNECTION_WINDOW_BYTES - INITIAL_WINDOW_BYTES);
   }
 
   /** Requests alias the chunk, so the caller must not reuse it. */
@@ -137,7 +139,7 @@ export class Connection implements CallHost, FrameListener {
     this.guard(() => {
       this.#sincePongMs += TICK_MS;
       if (!this.#reader.isGreeted && this.#sincePongMs > PREFACE_MS_MAX)
-        throw new ConnectionError(ERROR.protocol, `No preface within ${PREFACE_MS_MAX} ms`);
+        throw broken(`No preface within ${PREFACE_MS_MAX} ms`);
       if (this.#sincePongMs >= KEEPALIVE_TIME_MS + KEEPALIVE_TIMEOUT_MS)
         throw new ConnectionError(ERROR.none, `No answer to a ping in ${KEEPALIVE_TIMEOUT_MS} ms`);
       if (this.#sincePongMs === KEEPALIVE_TIME_MS) this.output.ping(0, PING_PAYLOAD);
@@ -169,7 +171,7 @@ export class Connection implements CallHost, FrameListener {
     for (const call of this.#calls.values().reverse()) call.close();
     this.#countBuffers();
     this.#port.onClosed(this);
-    this.#wake();
+    this.output.wake();
   }
 
   guard(work: () => void): void {
@@ -185,9 +187,9 @@ export class Connection implements CallHost, FrameListener {
   }
 
   resetStream(streamId: number, code: number): void {
-    this.allowance.spendReset();
+    this.allowance.resetsLeft--;
     this.#lastResetId = Math.max(this.#lastResetId, streamId);
-    this.output.reset(streamId, code);
+    this.output.word(FRAME.reset, streamId, code);
   }
 
   forget(streamId: number): void {
@@ -195,16 +197,25 @@ export class Connection implements CallHost, FrameListener {
     if (this.#drainedAtId !== null && this.#calls.size === 0) this.close();
   }
 
-  onFrame(): void {
+  /** Priorities, a client's GOAWAY and frames of unknown types are paid for, and change nothing. */
+  #onFrame(frame: FrameReader): void {
     if (this.isClosed) throw new ConnectionError(ERROR.none, 'The connection is closed');
-    this.allowance.spendFrames(1);
+    this.allowance.framesLeft--;
     this.allowance.check();
+    const { type, streamId, bytes, from, to, isAck } = frame;
+    if (type === FRAME.data) this.#onData(frame);
+    else if (type === FRAME.headers) this.#onHeaders(frame);
+    else if (type === FRAME.reset) this.#onReset(streamId, bytes.readUInt32BE(from));
+    else if (type === FRAME.windowUpdate) this.#widen(streamId, bytes.readUInt32BE(from) & U31_MAX);
+    else if (type === FRAME.settings && !isAck) this.#onSettings(frame);
+    else if (type === FRAME.ping && !isAck) this.output.ping(FLAG.ack, bytes.subarray(from, to));
+    else if (type === FRAME.ping && this.#sincePongMs >= KEEPALIVE_TIME_MS) this.#sincePongMs = 0;
   }
 
-  onHeaders({ streamId, bytes, from, to, endsStream }: Payload): void {
+  #onHeaders({ streamId, bytes, from, to, endsStream }: FrameReader): void {
     // Every block changes the table, also that of a stream that is refused.
     const fields = this.#hpack.decode(bytes, from, to);
-    if (streamId % 2 === 0) throw new ConnectionError(ERROR.protocol, 'A stream id is even');
+    if (streamId % 2 === 0) throw broken('A stream id is even');
     if (streamId <= this.#lastStreamId) {
       const call = this.#calls.get(streamId);
       if (call !== undefined) call.receiveTrailers(endsStream && areValidTrailers(fields));
@@ -236,23 +247,21 @@ export class Connection implements CallHost, FrameListener {
     this.#port.onAuthenticated(this);
   }
 
-  onData({ streamId, bytes, from, to, sizeBytes, endsStream }: Payload): void {
+  #onData(frame: FrameReader): void {
+    const { streamId, sizeBytes } = frame;
     const call = this.#callOf(streamId);
     // The windows of the streams bound the memory. Holding this one back would let one stream stop the others.
     this.#receivedBytes += sizeBytes;
     if (this.#receivedBytes >= CONNECTION_WINDOW_BYTES / 4) {
-      this.output.windowUpdate(0, this.#receivedBytes);
+      this.output.word(FRAME.windowUpdate, 0, this.#receivedBytes);
       this.#receivedBytes = 0;
     }
-    if (call === undefined) {
-      if (streamId > this.#lastResetId) this.resetStream(streamId, ERROR.streamClosed);
-      return;
-    }
-    call.receive(bytes, from, to, sizeBytes, endsStream);
-    if (call.inbox.isBorrowing) this.#borrowers.push(call);
+    if (call !== undefined) call.receive(frame);
+    else if (streamId > this.#lastResetId) this.resetStream(streamId, ERROR.streamClosed);
+    if (call?.inbox.isBorrowing) this.#borrowers.push(call);
   }
 
-  onReset(streamId: number, code: number): void {
+  #onReset(streamId: number, code: number): void {
     const call = this.#callOf(streamId);
     if (call === undefined) {
       // The reset has crossed the end of the answer.
@@ -260,24 +269,24 @@ export class Connection implements CallHost, FrameListener {
       return;
     }
     this.allowance.earnFrames(1);
-    this.allowance.spendReset();
+    this.allowance.resetsLeft--;
     call.close();
   }
 
-  onSettings({ bytes, from, to }: Payload): void {
+  #onSettings({ bytes, from, to }: FrameReader): void {
     let windowBytes = this.sender.initialStreamWindowBytes;
     for (let at = from; at < to; at += SETTING_BYTES) {
       const id = bytes.readUInt16BE(at);
-      const value = bytes.readUInt32BE(at + 2);
+      const value = bytes.readUInt32BE(at + SETTING_ID_BYTES);
       checkSetting(id, value);
       if (id === SETTING.initialWindowSize) windowBytes = value;
     }
-    this.allowance.spendFrames((to - from) / SETTING_BYTES);
+    this.allowance.framesLeft -= (to - from) / SETTING_BYTES;
     this.output.frame(FRAME.settings, FLAG.ack, 0, 0);
     const changeBytes = windowBytes - this.sender.initialStreamWindowBytes;
     if (changeBytes === 0) return;
     this.sender.initialStreamWindowBytes = windowBytes;
-    this.allowance.spendFrames(Math.floor(this.#calls.size / CALLS_PER_FRAME));
+    this.allowance.framesLeft -= Math.floor(this.#calls.size / CALLS_PER_FRAME);
     for (const call of this.#calls.values()) {
       call.sendWindowBytes += changeBytes;
       if (call.sendWindowBytes > U31_MAX) throw windowOverflow();
@@ -285,17 +294,12 @@ export class Connection implements CallHost, FrameListener {
     }
   }
 
-  onPing({ bytes, from, to }: Payload, isAck: boolean): void {
-    if (!isAck) this.output.ping(FLAG.ack, bytes.subarray(from, to));
-    else if (this.#sincePongMs >= KEEPALIVE_TIME_MS) this.#sincePongMs = 0;
-  }
-
-  onWindowUpdate(streamId: number, incrementBytes: number): void {
+  #widen(streamId: number, incrementBytes: number): void {
     if (streamId === 0) {
-      if (incrementBytes === 0) throw new ConnectionError(ERROR.protocol, 'A window grows by 0');
+      if (incrementBytes === 0) throw broken('A window grows by 0');
       this.sender.windowBytes += incrementBytes;
       if (this.sender.windowBytes > U31_MAX) throw windowOverflow();
-      this.#wake();
+      this.output.wake();
       return;
     }
     const call = this.#callOf(streamId);
@@ -309,10 +313,12 @@ export class Connection implements CallHost, FrameListener {
   /** @returns undefined if the stream is closed. @throws ConnectionError if it was never opened */
   #callOf(streamId: number): Call | undefined {
     if (streamId % 2 === 1 && streamId <= this.#lastStreamId) return this.#calls.get(streamId);
-    throw new ConnectionError(ERROR.protocol, `Stream ${streamId} is not open`);
+    throw broken(`Stream ${streamId} is not open`);
   }
 
   #settle(): void {
+    invariant(this.sender.windowBytes >= 0, "answers stay within the connection's window");
+    invariant(this.#calls.size <= this.allowance.limits.callsMax, 'open calls are bounded');
     this.#countBuffers();
     this.allowance.check();
   }
@@ -331,7 +337,7 @@ function checkSetting(id: number, value: number): void {
   if (id === SETTING.initialWindowSize && value > U31_MAX) throw windowOverflow();
   const isFrameSize = value >= FRAME_PAYLOAD_BYTES_MAX && value <= FRAME_SIZE_SETTING_MAX;
   if ((id === SETTING.enablePush && value > 1) || (id === SETTING.maxFrameSize && !isFrameSize))
-    throw new ConnectionError(ERROR.protocol, `Setting ${id} cannot be ${value}`);
+    throw broken(`Setting ${id} cannot be ${value}`);
 }
 
 function windowOverflow(): ConnectionError {

@@ -3,57 +3,53 @@
  * A frame that lies within one chunk is not copied.
  */
 import {
+  broken,
   ConnectionError,
   ERROR,
+  excess,
   FLAG,
   FRAME,
   FRAME_HEAD_BYTES,
   FRAME_PAYLOAD_BYTES_MAX,
+  HEAD_AT,
   NO_BYTES,
+  PING_BYTES,
   PREFACE,
   SETTING_BYTES,
   U31_MAX,
+  WORD_BYTES,
 } from './frames.ts';
 import { CONTINUATIONS_MAX, HEADERS_SIZE_BYTES_MAX } from './limits.ts';
 
 const PRIORITY_BYTES = 5;
-const PING_BYTES = 8;
-const GO_AWAY_BYTES_MIN = 8;
+const LONG_HEADERS = `Headers take more than ${HEADERS_SIZE_BYTES_MAX} bytes or ${CONTINUATIONS_MAX} CONTINUATION frames`;
 
-/** The reader's view of the current frame, without its padding. It is valid only during the callback. */
-export interface Payload {
-  readonly streamId: number;
-  readonly bytes: Buffer;
-  readonly from: number;
-  readonly to: number;
-  /** With padding, as flow control counts it. */
-  readonly sizeBytes: number;
-  readonly endsStream: boolean;
-}
+/** By type: whether the frame belongs to a stream (null: it may), and the sizes that its payload can have. */
+const FORMS: Readonly<Record<number, readonly [boolean | null, (sizeBytes: number) => boolean]>> = {
+  [FRAME.priority]: [true, (sizeBytes) => sizeBytes === PRIORITY_BYTES],
+  [FRAME.reset]: [true, (sizeBytes) => sizeBytes === WORD_BYTES],
+  [FRAME.settings]: [false, (sizeBytes) => sizeBytes % SETTING_BYTES === 0],
+  [FRAME.ping]: [false, (sizeBytes) => sizeBytes === PING_BYTES],
+  [FRAME.goAway]: [false, (sizeBytes) => sizeBytes >= 2 * WORD_BYTES],
+  [FRAME.windowUpdate]: [null, (sizeBytes) => sizeBytes === WORD_BYTES],
+};
 
-/** Each callback may throw a ConnectionError. */
-export interface FrameListener {
-  /** Runs before every frame, also one that is ignored. */
-  onFrame(): void;
-  onData(payload: Payload): void;
-  /** The payload is the whole block. */
-  onHeaders(payload: Payload): void;
-  onReset(streamId: number, code: number): void;
-  onSettings(payload: Payload): void;
-  onPing(payload: Payload, isAck: boolean): void;
-  onWindowUpdate(streamId: number, incrementBytes: number): void;
-}
-
-export class FrameReader implements Payload {
+/** During the callback, its members describe the frame. */
+export class FrameReader {
+  /** A header block is CONTINUATION until it is complete, and then HEADERS with the whole block as its payload. */
+  type = 0;
   streamId = 0;
+  /** The payload, without padding, lies between `from` and `to`. */
   bytes = NO_BYTES;
   from = 0;
   to = 0;
+  /** With padding, as flow control counts it. */
   sizeBytes = 0;
   endsStream = false;
+  isAck = false;
   /** The preface and the first SETTINGS have arrived. */
   isGreeted = false;
-  readonly #listener: FrameListener;
+  readonly #onFrame: (frame: FrameReader) => void;
   #prefaceAt = 0;
   /** A frame that the end of a chunk has cut: first its head, then all of it. */
   #cut = NO_BYTES;
@@ -62,8 +58,8 @@ export class FrameReader implements Payload {
   #fragments: Buffer[] = [];
   #fragmentsBytes = 0;
 
-  constructor(listener: FrameListener) {
-    this.#listener = listener;
+  constructor(onFrame: (frame: FrameReader) => void) {
+    this.#onFrame = onFrame;
   }
 
   get heldBytes(): number {
@@ -77,15 +73,10 @@ export class FrameReader implements Payload {
       if (chunk[at++] !== PREFACE[this.#prefaceAt++]) throw broken('This port speaks HTTP/2');
     }
     while (at < chunk.length) {
-      if (this.#cutBytes === 0 && chunk.length - at >= FRAME_HEAD_BYTES) {
-        const end = at + frameBytesAt(chunk, at);
-        if (end <= chunk.length) {
-          this.#frame(chunk, at, end);
-          at = end;
-          continue;
-        }
-      }
-      at += this.#collect(chunk, at);
+      const hasHead = this.#cutBytes === 0 && chunk.length - at >= FRAME_HEAD_BYTES;
+      const end = hasHead ? at + frameBytesAt(chunk, at) : chunk.length + 1;
+      if (end <= chunk.length) this.#frame(chunk, at, end);
+      at = end <= chunk.length ? end : at + this.#collect(chunk, at);
     }
     this.bytes = NO_BYTES;
   }
@@ -111,16 +102,17 @@ export class FrameReader implements Payload {
   }
 
   #frame(bytes: Buffer, at: number, end: number): void {
-    const type = bytes[at + 3]!;
-    const flags = bytes[at + 4]!;
-    const streamId = bytes.readUInt32BE(at + 5) & U31_MAX;
-    this.#listener.onFrame();
-    if (!this.isGreeted && (type !== FRAME.settings || (flags & FLAG.ack) !== 0))
+    const type = bytes[at + HEAD_AT.type]!;
+    const flags = bytes[at + HEAD_AT.flags]!;
+    const streamId = bytes.readUInt32BE(at + HEAD_AT.streamId) & U31_MAX;
+    this.isAck = (flags & FLAG.ack) !== 0;
+    if (!this.isGreeted && (type !== FRAME.settings || this.isAck))
       throw broken('The first frame must be SETTINGS');
     this.isGreeted = true;
     const isInBlock = this.#fragments.length > 0;
     if (isInBlock !== (type === FRAME.continuation) || (isInBlock && streamId !== this.streamId))
       throw broken('A header block must be one run of HEADERS and CONTINUATION frames');
+    this.type = type;
     this.streamId = streamId;
     this.bytes = bytes;
     this.from = at + FRAME_HEAD_BYTES;
@@ -128,7 +120,8 @@ export class FrameReader implements Payload {
     this.sizeBytes = end - this.from;
     if (type === FRAME.data || type === FRAME.headers) this.#content(type, flags);
     else if (isInBlock) this.#fragment(flags);
-    else this.#control(type, (flags & FLAG.ack) !== 0);
+    else this.#control(type);
+    this.#onFrame(this);
   }
 
   #content(type: number, flags: number): void {
@@ -140,9 +133,7 @@ export class FrameReader implements Payload {
     if (isPadded) this.to -= this.bytes[this.from++]!;
     if (hasPriority) this.#skipPriority();
     if (this.from > this.to) throw broken('The padding is longer than its frame');
-    if (type === FRAME.data) this.#listener.onData(this);
-    else if ((flags & FLAG.endHeaders) !== 0) this.#listener.onHeaders(this);
-    else this.#fragment(flags);
+    if (type === FRAME.headers && (flags & FLAG.endHeaders) === 0) this.#fragment(flags);
   }
 
   #skipPriority(): void {
@@ -153,74 +144,38 @@ export class FrameReader implements Payload {
 
   #fragment(flags: number): void {
     this.#fragmentsBytes += this.to - this.from;
-    if (
-      this.#fragments.length > CONTINUATIONS_MAX ||
-      this.#fragmentsBytes > HEADERS_SIZE_BYTES_MAX
-    ) {
-      const why = `Headers take more than ${HEADERS_SIZE_BYTES_MAX} bytes or ${CONTINUATIONS_MAX} CONTINUATION frames`;
-      throw new ConnectionError(ERROR.enhanceYourCalm, why);
-    }
+    if (this.#fragments.length > CONTINUATIONS_MAX || this.#fragmentsBytes > HEADERS_SIZE_BYTES_MAX)
+      throw excess(LONG_HEADERS);
     const fragment = Buffer.allocUnsafeSlow(this.to - this.from);
     this.bytes.copy(fragment, 0, this.from, this.to);
     this.#fragments.push(fragment);
-    if ((flags & FLAG.endHeaders) === 0) return;
-    this.bytes = Buffer.concat(this.#fragments);
+    this.type = (flags & FLAG.endHeaders) === 0 ? FRAME.continuation : FRAME.headers;
+    if (this.type === FRAME.continuation) return;
+    this.bytes = Buffer.concat(this.#fragments.splice(0));
     this.from = 0;
     this.to = this.bytes.length;
-    this.#fragments = [];
     this.#fragmentsBytes = 0;
-    this.#listener.onHeaders(this);
   }
 
-  /** Priorities, a client's GOAWAY and frames of unknown types change nothing. */
-  #control(type: number, isAck: boolean): void {
-    const { sizeBytes, streamId } = this;
-    switch (type) {
-      case FRAME.priority:
-        checkForm(streamId !== 0, sizeBytes === PRIORITY_BYTES);
-        this.#skipPriority();
-        break;
-      case FRAME.reset:
-        checkForm(streamId !== 0, sizeBytes === 4);
-        this.#listener.onReset(streamId, this.bytes.readUInt32BE(this.from));
-        break;
-      case FRAME.settings:
-        checkForm(streamId === 0, isAck ? sizeBytes === 0 : sizeBytes % SETTING_BYTES === 0);
-        if (!isAck) this.#listener.onSettings(this);
-        break;
-      case FRAME.pushPromise:
-        throw broken('A client cannot push');
-      case FRAME.ping:
-        checkForm(streamId === 0, sizeBytes === PING_BYTES);
-        this.#listener.onPing(this, isAck);
-        break;
-      case FRAME.goAway:
-        checkForm(streamId === 0, sizeBytes >= GO_AWAY_BYTES_MIN);
-        break;
-      case FRAME.windowUpdate:
-        checkForm(true, sizeBytes === 4);
-        this.#listener.onWindowUpdate(streamId, this.bytes.readUInt32BE(this.from) & U31_MAX);
-        break;
-    }
+  #control(type: number): void {
+    if (type === FRAME.pushPromise) throw broken('A client cannot push');
+    if (FORMS[type] === undefined) return;
+    const [needsStream, fits] = FORMS[type];
+    if (needsStream === (this.streamId === 0))
+      throw broken('A frame is on the wrong kind of stream');
+    const mustBeEmpty = type === FRAME.settings && this.isAck;
+    if (mustBeEmpty ? this.sizeBytes > 0 : !fits(this.sizeBytes)) throw wrongSize();
+    if (type === FRAME.priority) this.#skipPriority();
   }
 }
 
 function frameBytesAt(bytes: Buffer, at: number): number {
-  const sizeBytes = bytes.readUInt32BE(at) >>> 8;
+  const sizeBytes = bytes.readUIntBE(at, HEAD_AT.type);
   if (sizeBytes <= FRAME_PAYLOAD_BYTES_MAX) return FRAME_HEAD_BYTES + sizeBytes;
   const why = `A frame has ${sizeBytes} bytes; the most is ${FRAME_PAYLOAD_BYTES_MAX}`;
   throw new ConnectionError(ERROR.frameSize, why);
 }
 
-function checkForm(isOnRightStream: boolean, hasRightSize: boolean): void {
-  if (!isOnRightStream) throw broken('A frame is on the wrong kind of stream');
-  if (!hasRightSize) throw wrongSize();
-}
-
 function wrongSize(): ConnectionError {
   return new ConnectionError(ERROR.frameSize, 'A frame has the wrong size for its type');
-}
-
-function broken(why: string): ConnectionError {
-  return new ConnectionError(ERROR.protocol, why);
 }

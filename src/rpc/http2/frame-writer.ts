@@ -1,5 +1,13 @@
 /** Writes the frames of one connection into one buffer, until the buffer is taken for the socket. */
-import { FLAG, FRAME, FRAME_HEAD_BYTES, NO_BYTES, SETTING_BYTES } from './frames.ts';
+import {
+  FLAG,
+  FRAME,
+  FRAME_HEAD_BYTES,
+  HEAD_AT,
+  NO_BYTES,
+  SETTING_BYTES,
+  WORD_BYTES,
+} from './frames.ts';
 import { NO_TABLE } from './hpack.ts';
 
 /** Small enough to come from Node's pool of buffers. */
@@ -8,17 +16,20 @@ const BUFFER_BYTES_MIN = 1_024;
 export class FrameWriter {
   bytes = NO_BYTES;
   sizeBytes = 0;
-  readonly #wake: () => void;
+  /** Called when the buffer stops being empty. */
+  readonly wake: () => void;
+  /** The size of the last output, which the next one is likely to reach. */
+  #expectedBytes = 0;
   #hasSentHeaders = false;
 
-  /** @param wake called when the buffer stops being empty */
   constructor(wake: () => void) {
-    this.#wake = wake;
+    this.wake = wake;
   }
 
   take(): Buffer | null {
     if (this.sizeBytes === 0) return null;
     const taken = this.bytes.subarray(0, this.sizeBytes);
+    this.#expectedBytes = this.sizeBytes;
     this.bytes = NO_BYTES;
     this.sizeBytes = 0;
     return taken;
@@ -29,15 +40,17 @@ export class FrameWriter {
     const at = this.sizeBytes;
     this.sizeBytes += FRAME_HEAD_BYTES + payloadBytes;
     if (this.sizeBytes > this.bytes.length) {
-      const larger = Buffer.allocUnsafe(Math.max(BUFFER_BYTES_MIN, 2 * this.sizeBytes));
+      const leastBytes = at === 0 ? BUFFER_BYTES_MIN : this.#expectedBytes;
+      const larger = Buffer.allocUnsafe(Math.max(leastBytes, 2 * this.sizeBytes));
       if (at > 0) this.bytes.copy(larger, 0, 0, at);
       this.bytes = larger;
     }
     const { bytes } = this;
-    bytes.writeUInt32BE(payloadBytes * 256 + type, at);
-    bytes[at + 4] = flags;
-    bytes.writeUInt32BE(streamId, at + 5);
-    if (at === 0) this.#wake();
+    bytes.writeUIntBE(payloadBytes, at, HEAD_AT.type);
+    bytes[at + HEAD_AT.type] = type;
+    bytes[at + HEAD_AT.flags] = flags;
+    bytes.writeUInt32BE(streamId, at + HEAD_AT.streamId);
+    if (at === 0) this.wake();
     return at + FRAME_HEAD_BYTES;
   }
 
@@ -51,14 +64,10 @@ export class FrameWriter {
     this.bytes.set(block, at + extraBytes);
   }
 
-  reset(streamId: number, code: number): void {
-    const at = this.frame(FRAME.reset, 0, streamId, 4);
-    this.bytes.writeUInt32BE(code, at);
-  }
-
-  windowUpdate(streamId: number, incrementBytes: number): void {
-    const at = this.frame(FRAME.windowUpdate, 0, streamId, 4);
-    this.bytes.writeUInt32BE(incrementBytes, at);
+  /** RST_STREAM with its code, or WINDOW_UPDATE with its increment. */
+  word(type: number, streamId: number, value: number): void {
+    const at = this.frame(type, 0, streamId, WORD_BYTES);
+    this.bytes.writeUInt32BE(value, at);
   }
 
   settings(entries: readonly (readonly [id: number, value: number])[]): void {
@@ -73,9 +82,9 @@ export class FrameWriter {
   }
 
   goAway(lastStreamId: number, code: number, why: string): void {
-    const at = this.frame(FRAME.goAway, 0, 0, 8 + why.length);
+    const at = this.frame(FRAME.goAway, 0, 0, 2 * WORD_BYTES + why.length);
     this.bytes.writeUInt32BE(lastStreamId, at);
-    this.bytes.writeUInt32BE(code, at + 4);
-    this.bytes.write(why, at + 8, 'latin1');
+    this.bytes.writeUInt32BE(code, at + WORD_BYTES);
+    this.bytes.write(why, at + 2 * WORD_BYTES, 'latin1');
   }
 }

@@ -2,6 +2,10 @@
 
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 export const FRAME_HEAD_BYTES = 9;
+/** The head begins with the size of the payload, which ends where the type is. */
+export const HEAD_AT = { type: 3, flags: 4, streamId: 5 } as const;
+export const WORD_BYTES = 4;
+export const PING_BYTES = 8;
 /** The initial limit, which every peer accepts. We neither raise it nor use a higher one. */
 export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
 export const INITIAL_WINDOW_BYTES = 65_535;
@@ -54,6 +58,14 @@ export class ConnectionError extends Error {
     super(message);
     this.code = code;
   }
+}
+
+export const broken = (why: string) => new ConnectionError(ERROR.protocol, why);
+export const excess = (why: string) => new ConnectionError(ERROR.enhanceYourCalm, why);
+
+/** Asserts the state of one connection. Unlike `assert`, a failure closes only that connection, so use it under its guard. */
+export function invariant(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new Error(`An invariant of the HTTP/2 transport is broken: ${message}`);
 }
 
 export const NO_BYTES: Buffer = Buffer.alloc(0);

@@ -1,5 +1,5 @@
 /** HPACK (RFC 7541): a complete decoder, and the one representation that our answers need. */
-import { ConnectionError, ERROR, NO_BYTES } from './frames.ts';
+import { ConnectionError, ERROR, excess, NO_BYTES } from './frames.ts';
 import { decodeHuffman } from './huffman.ts';
 import { HEADERS_SIZE_BYTES_MAX } from './limits.ts';
 
@@ -7,23 +7,19 @@ const TABLE_BYTES_MAX = 4_096;
 const FIELD_OVERHEAD_BYTES = 32;
 /** Four bytes after the prefix hold more than any valid length or index. */
 const INTEGER_SHIFT_MAX = 21;
+/** The leading bit of a representation's first byte (section 6). The bits below it begin an integer. */
+const KIND = { indexed: 0x80, added: 0x40, tableSize: 0x20, neverAdded: 0x10 } as const;
+/** In the first byte of a string, above the beginning of its length. */
+const HUFFMAN = 0x80;
+/** In the later bytes of an integer, above its next digit. */
+const CONTINUES = 0x80;
+const DIGIT_BITS = 7;
 
-/** A field that the client sends by index is the same object each time. */
-export class Field {
-  readonly name: string;
-  readonly value: string;
-  /** Lets the reader remember its check of this field. */
-  isChecked = false;
+/** A field that the client sends by index is the same object each time, so a reader can remember its check of it. */
+export type Field = { readonly name: string; readonly value: string; isChecked: boolean };
 
-  constructor(name: string, value: string) {
-    this.name = name;
-    this.value = value;
-  }
-
-  get sizeBytes(): number {
-    return this.name.length + this.value.length + FIELD_OVERHEAD_BYTES;
-  }
-}
+const sizeBytesOf = ({ name, value }: Field) => name.length + value.length + FIELD_OVERHEAD_BYTES;
+const isTableSize = (first: number) => first >= KIND.tableSize && first < KIND.added;
 
 /** Appendix A. */
 const STATIC_TABLE = `:authority :method=GET :method=POST :path=/ :path=/index.html :scheme=http
@@ -37,21 +33,17 @@ const STATIC_TABLE = `:authority :method=GET :method=POST :path=/ :path=/index.h
   strict-transport-security transfer-encoding user-agent vary via www-authenticate`
   .split(/\s+/)
   .map((entry) => entry.replace('_', ' ').split('='))
-  .map(([name = '', value = '']) => new Field(name, value));
+  .map(([name = '', value = '']): Field => ({ name, value, isChecked: false }));
 
 /** The decoding state of one connection. After an error it is unusable. */
 export class HpackDecoder {
+  tableBytes = 0;
   /** Oldest first. */
   readonly #table: Field[] = [];
-  #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
   #bytes = NO_BYTES;
   #at = 0;
   #end = 0;
-
-  get tableBytes(): number {
-    return this.#tableBytes;
-  }
 
   /** Decodes one whole block. @throws ConnectionError */
   decode(bytes: Buffer, from: number, to: number): readonly Field[] {
@@ -59,8 +51,8 @@ export class HpackDecoder {
     this.#at = from;
     this.#end = to;
     // A block may begin with the lowest size since the last block, and then the final one (section 4.2).
-    for (let count = 0; count < 2 && this.#at < to && bytes[this.#at]! >> 5 === 1; count++) {
-      this.#tableBytesMax = this.#integer(5);
+    for (let count = 0; count < 2 && this.#at < to && isTableSize(bytes[this.#at]!); count++) {
+      this.#tableBytesMax = this.#integer(KIND.tableSize);
       if (this.#tableBytesMax > TABLE_BYTES_MAX) throw malformed('The header table is too large');
       this.#evict();
     }
@@ -68,11 +60,9 @@ export class HpackDecoder {
     let sizeBytes = 0;
     while (this.#at < to) {
       const field = this.#field();
-      sizeBytes += field.sizeBytes;
-      if (sizeBytes > HEADERS_SIZE_BYTES_MAX) {
-        const why = `Headers expand to more than ${HEADERS_SIZE_BYTES_MAX} bytes`;
-        throw new ConnectionError(ERROR.enhanceYourCalm, why);
-      }
+      sizeBytes += sizeBytesOf(field);
+      if (sizeBytes > HEADERS_SIZE_BYTES_MAX)
+        throw excess(`Headers expand to more than ${HEADERS_SIZE_BYTES_MAX} bytes`);
       fields.push(field);
     }
     this.#bytes = NO_BYTES;
@@ -81,14 +71,14 @@ export class HpackDecoder {
 
   #field(): Field {
     const first = this.#bytes[this.#at]!;
-    if (first >= 128) return this.#entry(this.#integer(7));
-    if (first >> 5 === 1) throw malformed('A table size update is out of place');
-    const isIndexed = first >= 64;
-    const index = this.#integer(isIndexed ? 6 : 4);
-    const field = new Field(index === 0 ? this.#string() : this.#entry(index).name, this.#string());
-    if (isIndexed) {
+    if (first >= KIND.indexed) return this.#entry(this.#integer(KIND.indexed));
+    if (isTableSize(first)) throw malformed('A table size update is out of place');
+    const index = this.#integer(first >= KIND.added ? KIND.added : KIND.neverAdded);
+    const name = index === 0 ? this.#string() : this.#entry(index).name;
+    const field = { name, value: this.#string(), isChecked: false };
+    if (first >= KIND.added) {
       this.#table.push(field);
-      this.#tableBytes += field.sizeBytes;
+      this.tableBytes += sizeBytesOf(field);
       this.#evict();
     }
     return field;
@@ -104,8 +94,8 @@ export class HpackDecoder {
   }
 
   #evict(): void {
-    while (this.#tableBytes > this.#tableBytesMax)
-      this.#tableBytes -= this.#table.shift()!.sizeBytes;
+    while (this.tableBytes > this.#tableBytesMax)
+      this.tableBytes -= sizeBytesOf(this.#table.shift()!);
   }
 
   #byte(): number {
@@ -113,59 +103,59 @@ export class HpackDecoder {
     return this.#bytes[this.#at++]!;
   }
 
-  #integer(prefixBits: number): number {
-    const prefixMax = (1 << prefixBits) - 1;
+  #integer(leadingBit: number): number {
+    const prefixMax = leadingBit - 1;
     let value = this.#byte() & prefixMax;
     if (value < prefixMax) return value;
-    for (let shift = 0; shift <= INTEGER_SHIFT_MAX; shift += 7) {
+    for (let shift = 0; shift <= INTEGER_SHIFT_MAX; shift += DIGIT_BITS) {
       const next = this.#byte();
-      value += (next & 127) << shift;
-      if (next < 128) return value;
+      value += (next & ~CONTINUES) << shift;
+      if (next < CONTINUES) return value;
     }
     throw malformed('An integer in a header block is too long');
   }
 
   #string(): string {
     const firstAt = this.#at;
-    const sizeBytes = this.#integer(7);
+    const sizeBytes = this.#integer(HUFFMAN);
     const from = this.#at;
     if (sizeBytes > this.#end - from) throw malformed('A header block ends within a string');
     this.#at += sizeBytes;
-    return this.#bytes[firstAt]! >= 128
+    return this.#bytes[firstAt]! >= HUFFMAN
       ? decodeHuffman(this.#bytes, from, this.#at)
       : this.#bytes.toString('latin1', from, this.#at);
   }
 }
 
-function malformed(why: string): ConnectionError {
-  return new ConnectionError(ERROR.compression, why);
-}
+const malformed = (why: string) => new ConnectionError(ERROR.compression, why);
 
 /** Sets the size of the peer's table to 0. Sent once, it satisfies every later SETTINGS_HEADER_TABLE_SIZE. */
-export const NO_TABLE = 0x20;
+export const NO_TABLE = KIND.tableSize;
 
 /** Uses only the static table, so the block is valid on every connection at any time. */
 export function encodeFields(fields: readonly (readonly [name: string, value: string])[]): Buffer {
   return Buffer.from(
     fields.flatMap(([name, value]) => {
       const exact = STATIC_TABLE.findIndex((each) => each.name === name && each.value === value);
-      if (exact >= 0) return integerBytes(exact + 1, 7, 128);
+      if (exact >= 0) return [KIND.indexed | (exact + 1)];
       const index = STATIC_TABLE.findIndex((each) => each.name === name) + 1;
       const literals = index === 0 ? [name, value] : [value];
-      return [...integerBytes(index, 4, 0), ...literals.flatMap(stringBytes)];
+      return [...integerBytes(index, KIND.neverAdded), ...literals.flatMap(stringBytes)];
     }),
   );
 }
 
 function stringBytes(text: string): readonly number[] {
-  return [...integerBytes(text.length, 7, 0), ...Buffer.from(text, 'latin1')];
+  return [...integerBytes(text.length, HUFFMAN), ...Buffer.from(text, 'latin1')];
 }
 
-function integerBytes(value: number, prefixBits: number, flags: number): readonly number[] {
-  const prefixMax = (1 << prefixBits) - 1;
-  if (value < prefixMax) return [flags | value];
-  const bytes = [flags | prefixMax];
-  let rest = value - prefixMax;
-  for (; rest >= 128; rest >>= 7) bytes.push(128 | (rest & 127));
-  return [...bytes, rest];
+/** Leaves the leading bit clear. */
+function integerBytes(value: number, leadingBit: number): readonly number[] {
+  const prefixMax = leadingBit - 1;
+  return value < prefixMax ? [value] : [prefixMax, ...digitsOf(value - prefixMax)];
+}
+
+function digitsOf(rest: number): readonly number[] {
+  if (rest < CONTINUES) return [rest];
+  return [CONTINUES | (rest % CONTINUES), ...digitsOf(rest >> DIGIT_BITS)];
 }

@@ -1,4 +1,4 @@
-/** Decodes the Huffman code of HPACK (RFC 7541, section 5.2), four bits at a time. */
+/** Decodes the Huffman code of HPACK (RFC 7541, section 5.2). */
 import { ConnectionError, ERROR } from './frames.ts';
 
 /** Bits of each byte's code, and last of EOS (appendix B). The code is canonical, so the lengths define it. */
@@ -17,45 +17,13 @@ const CODE_BITS = `
   .map(Number);
 const EOS = 256;
 const PADDING_BITS_MAX = 7;
-const NO_SYMBOL = 511;
+const FIRST_BIT = 0x80;
 
-/** Two entries for each inner node: the number of a child, or the complement of a symbol. */
-function buildTree(): readonly number[] {
-  const tree = [0, 0];
-  const symbols = [...CODE_BITS.keys()].sort((a, b) => CODE_BITS[a]! - CODE_BITS[b]! || a - b);
-  let [code, previousBits] = [-1, 0];
-  for (const symbol of symbols) {
-    const bits = CODE_BITS[symbol]!;
-    code = (code + 1) << (bits - previousBits);
-    previousBits = bits;
-    let node = 0;
-    for (let bit = bits - 1; bit > 0; bit--) {
-      const branch = 2 * node + ((code >> bit) & 1);
-      if (tree[branch] === 0) tree[branch] = tree.push(0, 0) / 2 - 1;
-      node = tree[branch]!;
-    }
-    tree[2 * node + (code & 1)] = ~symbol;
-  }
-  return tree;
-}
-
-const TREE = buildTree();
-
-/** By node and four bits: the symbol that they complete, times 256, plus the next node. No code is shorter than five bits. */
-const STEPS = Uint32Array.from({ length: 8 * TREE.length }, (_, index) => {
-  let [node, symbol] = [index >> 4, NO_SYMBOL];
-  for (let bit = 3; bit >= 0; bit--) {
-    node = TREE[2 * node + ((index >> bit) & 1)]!;
-    if (node < 0) [node, symbol] = [0, ~node];
-  }
-  return (symbol << 8) | node;
-});
-
-/** A string may end only at the nodes that the first bits of EOS lead to. */
-const MAY_END = new Uint8Array(TREE.length / 2);
-for (let bits = 0, node = 0; bits <= PADDING_BITS_MAX; bits++, node = TREE[2 * node + 1]!) {
-  MAY_END[node] = 1;
-}
+/** In the order of their codes. */
+const SYMBOLS = [...CODE_BITS.keys()].sort((a, b) => CODE_BITS[a]! - CODE_BITS[b]! || a - b);
+/** By length in bits. The codes of one length are consecutive numbers, and come before the beginnings of longer ones. */
+const CODE_COUNTS = new Uint8Array(CODE_BITS[EOS]! + 1);
+for (const bits of CODE_BITS) CODE_COUNTS[bits]!++;
 
 const scratch = Buffer.alloc(1_024);
 
@@ -63,17 +31,22 @@ const scratch = Buffer.alloc(1_024);
 export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
   const sizeBytesMax = 2 * (to - from);
   const text = sizeBytesMax <= scratch.length ? scratch : Buffer.allocUnsafe(sizeBytesMax);
-  let length = 0;
-  let node = 0;
+  // The bits read of the current code, their distance from the first code of that length, and the number of shorter codes.
+  let [length, bits, rank, shorterCount] = [0, 0, 0, 0];
   for (let at = from; at < to; at++) {
-    for (let shift = 4; shift >= 0; shift -= 4) {
-      const step = STEPS[(node << 4) | ((bytes[at]! >> shift) & 15)]!;
-      const symbol = step >> 8;
-      node = step & 255;
-      if (symbol < EOS) text[length++] = symbol;
-      else if (symbol === EOS) throw new ConnectionError(ERROR.compression, 'A string holds EOS');
+    for (let bit = FIRST_BIT; bit > 0; bit >>= 1) {
+      shorterCount += CODE_COUNTS[bits]!;
+      rank = 2 * (rank - CODE_COUNTS[bits++]!) + ((bytes[at]! & bit) === 0 ? 0 : 1);
+      if (rank >= CODE_COUNTS[bits]!) continue;
+      const symbol = SYMBOLS[shorterCount + rank]!;
+      if (symbol === EOS) throw new ConnectionError(ERROR.compression, 'A string holds EOS');
+      text[length++] = symbol;
+      bits = rank = shorterCount = 0;
     }
   }
-  if (MAY_END[node] === 0) throw new ConnectionError(ERROR.compression, 'A string is badly padded');
+  // The padding is the beginning of EOS, whose bits are all set.
+  const padding = (1 << bits) - 1;
+  if (bits > PADDING_BITS_MAX || (bytes[to - 1]! & padding) !== padding)
+    throw new ConnectionError(ERROR.compression, 'A string is badly padded');
   return text.toString('latin1', 0, length);
 }

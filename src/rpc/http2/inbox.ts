@@ -6,6 +6,7 @@ import type { Allowance } from './allowance.ts';
 import { NO_BYTES } from './frames.ts';
 
 export const PREFIX_BYTES = 5;
+export const MESSAGE_FLAG = { plain: 0, compressed: 1 } as const;
 
 export class Inbox {
   readonly #allowance: Allowance;

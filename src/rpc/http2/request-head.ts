@@ -14,14 +14,7 @@ const SINGLE_VALUED = new Set(['authorization', 'content-type', 'host', 'user-ag
 
 /** gRPC allows eight digits. A longer number is still unambiguous. */
 const TIMEOUT = /^\d{1,15}\s*[HMSmun]$/;
-const UNIT_MS: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1_000,
-  m: 1,
-  u: 0.001,
-  n: 0.000_001,
-};
+const UNIT_MS = new Map(Object.entries({ H: 3.6e6, M: 6e4, S: 1e3, m: 1, u: 1e-3, n: 1e-6 }));
 
 /** The headers that are kept, each in its slot. The service's follow, and metadata begins at `:scheme`. */
 const OWN_NAMES = [
@@ -50,6 +43,13 @@ export class RequestHead {
   metadata: Metadata = { get: () => [] };
   /** 0 if `metadata` is that of the request before. */
   newMetadataBytes = 0;
+  path = '';
+  isHead = false;
+  isGrpc = false;
+  encoding = '';
+  /** NaN without the header. */
+  contentLength = Number.NaN;
+  timeout: string | undefined;
   readonly #slots: Slots;
   readonly #fixed: ReadonlyMap<string, string>;
   readonly #values: Values;
@@ -67,35 +67,11 @@ export class RequestHead {
     return Math.max(0, lengthOf(this.#values) + lengthOf(this.#known) - 2 * METADATA_FREE_BYTES);
   }
 
-  get path(): string {
-    return this.#values[PATH] ?? '';
-  }
-
-  get isHead(): boolean {
-    return this.#values[METHOD] === 'HEAD';
-  }
-
-  get isGrpc(): boolean {
-    return this.#values[CONTENT_TYPE]?.startsWith('application/grpc') === true;
-  }
-
-  get encoding(): string {
-    const encoding = this.#values[ENCODING] ?? 'identity';
-    return encoding.length <= ENCODING_LENGTH_MAX ? encoding : 'unknown';
-  }
-
-  /** NaN without the header. */
-  get contentLength(): number {
-    return Number(this.#values[CONTENT_LENGTH]);
-  }
-
-  get timeout(): string | undefined {
-    return this.#values[GRPC_TIMEOUT];
-  }
-
   /** @returns false if the request is malformed */
   read(fields: readonly Field[]): boolean {
     const values = this.#values.fill(undefined);
+    // Otherwise a malformed request would leave these in memory, uncounted.
+    this.path = this.timeout = '';
     let isPastPseudo = false;
     for (const field of fields) {
       if (!isValid(field)) return false;
@@ -112,6 +88,13 @@ export class RequestHead {
     const length = values[CONTENT_LENGTH];
     if (length !== undefined && !/^\d{1,15}$/.test(length)) return false;
     values[AUTHORITY] ??= values[HOST];
+    const encoding = values[ENCODING] ?? 'identity';
+    this.path = values[PATH];
+    this.isHead = values[METHOD] === 'HEAD';
+    this.isGrpc = values[CONTENT_TYPE]?.startsWith('application/grpc') === true;
+    this.encoding = encoding.length <= ENCODING_LENGTH_MAX ? encoding : 'unknown';
+    this.contentLength = Number(length);
+    this.timeout = values[GRPC_TIMEOUT];
     this.#recognise();
     return true;
   }
@@ -145,9 +128,8 @@ function metadataOf(slots: Slots, values: Values, fixed: ReadonlyMap<string, str
 }
 
 function isValid(field: Field): boolean {
-  if (field.isChecked) return true;
   const { name, value } = field;
-  field.isChecked =
+  field.isChecked ||=
     NAME.test(name) &&
     !FORBIDDEN_IN_VALUE.test(value) &&
     !CONNECTION_SPECIFIC.test(name) &&
@@ -163,5 +145,5 @@ export function areValidTrailers(fields: readonly Field[]): boolean {
 export function timeoutMsOf(text: string | undefined): number {
   if (text === undefined) return Number.POSITIVE_INFINITY;
   if (!TIMEOUT.test(text)) return Number.NaN;
-  return Math.floor(Number.parseInt(text, 10) * UNIT_MS[text.charAt(text.length - 1)]!);
+  return Math.floor(Number.parseInt(text, 10) * UNIT_MS.get(text.charAt(text.length - 1))!);
 }

@@ -4,9 +4,15 @@
  */
 import type { Allowance } from './allowance.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { FRAME, FRAME_PAYLOAD_BYTES_MAX, INITIAL_WINDOW_BYTES } from './frames.ts';
-import { PREFIX_BYTES } from './inbox.ts';
-import { OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX } from './limits.ts';
+import { FRAME, FRAME_PAYLOAD_BYTES_MAX, INITIAL_WINDOW_BYTES, invariant } from './frames.ts';
+import { MESSAGE_FLAG, PREFIX_BYTES } from './inbox.ts';
+import {
+  BYTES_PER_FRAME,
+  FRAMES_PER_MESSAGE,
+  OUTPUT_BYTES_MAX,
+  UNSENT_BYTES_MAX,
+} from './limits.ts';
+import { COPIED_BYTES_MAX } from './service.ts';
 
 export interface SendingStream {
   readonly id: number;
@@ -25,15 +31,13 @@ export class Sender {
   initialStreamWindowBytes = INITIAL_WINDOW_BYTES;
   readonly #output: FrameWriter;
   readonly #allowance: Allowance;
-  readonly #wake: () => void;
   /** Streams with unsent bytes, except those that are known to wait for their own window. */
   readonly #ready = new Set<SendingStream>();
   #queuedBytes = 0;
 
-  constructor(output: FrameWriter, allowance: Allowance, wake: () => void) {
+  constructor(output: FrameWriter, allowance: Allowance) {
     this.#output = output;
     this.#allowance = allowance;
-    this.#wake = wake;
   }
 
   get isFarBehind(): boolean {
@@ -42,12 +46,12 @@ export class Sender {
   }
 
   sendMessage(stream: SendingStream, message: Uint8Array): void {
-    this.#allowance.earnForMessage();
+    this.#allowance.earnFrames(FRAMES_PER_MESSAGE);
     const sizeBytes = PREFIX_BYTES + message.length;
     if (stream.unsent === null && sizeBytes <= this.#roomFor(stream)) {
       const at = this.#beginFrame(stream, sizeBytes);
       const { bytes } = this.#output;
-      bytes[at] = 0;
+      bytes[at] = MESSAGE_FLAG.plain;
       bytes.set(message, bytes.writeUInt32BE(message.length, at + 1));
       return;
     }
@@ -60,7 +64,8 @@ export class Sender {
   enqueue(stream: SendingStream, bytes: Uint8Array): void {
     stream.unsent ??= [];
     // A part of Node's pool of buffers would keep the whole pool alive.
-    stream.unsent.push(bytes.length < Buffer.poolSize ? new Uint8Array(bytes) : bytes);
+    const isBorrowed = bytes.length <= COPIED_BYTES_MAX || bytes.length < Buffer.poolSize;
+    stream.unsent.push(isBorrowed ? new Uint8Array(bytes) : bytes);
     stream.unsentBytes += bytes.length;
     this.#count(stream, bytes.length);
     this.resume(stream);
@@ -70,7 +75,7 @@ export class Sender {
   resume(stream: SendingStream): void {
     if (stream.unsent === null) return;
     this.#ready.add(stream);
-    this.#wake();
+    this.#output.wake();
   }
 
   drop(stream: SendingStream): void {
@@ -98,7 +103,8 @@ export class Sender {
   }
 
   #sendFrame(stream: SendingStream, sizeBytes: number): void {
-    const unsent = stream.unsent!;
+    const { unsent } = stream;
+    invariant(unsent !== null && sizeBytes > 0, 'a stream that takes its turn has bytes and room');
     let at = this.#beginFrame(stream, sizeBytes);
     for (const end = at + sizeBytes; at < end; ) {
       const piece = unsent[0]!;
@@ -119,7 +125,7 @@ export class Sender {
   #beginFrame(stream: SendingStream, sizeBytes: number): number {
     this.windowBytes -= sizeBytes;
     stream.sendWindowBytes -= sizeBytes;
-    this.#allowance.earnForData(sizeBytes);
+    this.#allowance.earnFrames(sizeBytes / BYTES_PER_FRAME);
     return this.#output.frame(FRAME.data, 0, stream.id, sizeBytes);
   }
 

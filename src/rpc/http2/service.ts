@@ -9,6 +9,9 @@ export const GRPC_STATUS = {
   internal: 13,
 } as const;
 
+/** An answer up to this size is copied when it is written, so `encode` may reuse its buffer. */
+export const COPIED_BYTES_MAX = 16_384;
+
 /** Successive calls of a connection share one object while their headers are equal, so it can key a cache. */
 export interface Metadata {
   /** No value or one: repeated headers are joined with ", ". */
@@ -48,13 +51,15 @@ export interface DuplexCall<Request, Response> extends ServerCall<Response> {
   read(take: (request: Request | null) => void): void;
 }
 
+export type HandledCall = RequestCall<object, object> & DuplexCall<object, object>;
+
 export interface Method {
   readonly kind: 'unary' | 'serverStream' | 'duplex';
   /** The result may alias the bytes. @throws Error if they are malformed */
   decode(bytes: Buffer): object;
   encode(response: object): Uint8Array;
   /** Runs when the request is complete; for a duplex call, when it opens. */
-  serve(call: RequestCall<object, object> & DuplexCall<object, object>): void;
+  serve(call: HandledCall): void;
 }
 
 export type Inflated = Buffer | 'tooLarge' | 'malformed';

@@ -107,7 +107,7 @@ function serviceOf(environment: Environment, handlers: Handlers): Service {
     onUnread: (peer, callId) => held.onUnread(callKeyOf(peer, callId)),
     inflate: inflateMessage,
     onBug: (error) => {
-      // The transport asserts nothing, so this is about the broker's state.
+      // The transport's own invariants throw plain errors, so this is about the broker's state.
       if (error instanceof InvariantError) throw error;
       counters.unexpectedErrors++;
       logger.error({ event: 'grpc.unexpected', err: error }, 'A call failed on a bug');
