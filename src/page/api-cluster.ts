@@ -7,6 +7,7 @@ import type { AccessRuleDescription } from '../protocol/requests/access.ts';
 import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { SettingDescription, SettingPlan } from '../protocol/requests/settings.ts';
 import type { ListedClient } from '../protocol/requests/watching.ts';
+import type { TopicSettings } from '../protocol/topic-settings.ts';
 
 /** Numbers are strings, because they are URL parameters. */
 export interface ListQuery {
@@ -104,7 +105,7 @@ export interface ClusterChanges {
 export type GroupPurgePlan = PurgePlan & { readonly brokerGroup: string };
 
 /** Omitted fields stay as they are, and so do the types if none is given. */
-export interface TopicEdit {
+export interface TopicEdit extends TopicSettings {
   readonly topic: string;
   readonly messageTypes: readonly number[];
   readonly queueCount?: number;
@@ -113,7 +114,7 @@ export interface TopicEdit {
   readonly maxRetentionMs?: number;
 }
 
-export interface NewTopic {
+export interface NewTopic extends TopicSettings {
   readonly topic: string;
   readonly queueCount: number;
   /** Empty: every type. */

@@ -51,6 +51,8 @@ export const LEVEL_OF = {
   letterRuns: 5,
   /** A broker group can be declared lost, and others keep its counts for that. */
   lostGroups: 5,
+  /** A topic can store each key once within a period. */
+  once: 5,
   overrides: 5,
   /** A classic POP handle names its delivery, and not only the attempt. */
   markedDeliveries: 5,

@@ -8,6 +8,7 @@ import {
   type TopicChangeRequest,
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
+import { mapTopicSettings } from '../../protocol/topic-settings.ts';
 import { parseDelays } from '../group/group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
@@ -164,6 +165,9 @@ function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): T
     ...(maxRetention !== undefined && { maxRetentionMs: durationMsOf(maxRetention) }),
     ...(liteExpiry !== undefined && { liteExpiryMs: durationMsOf(liteExpiry) }),
     ...(entry.keepUnconsumed !== undefined && { keepsUnconsumed: entry.keepUnconsumed }),
+    ...mapTopicSettings('name', ({ option }) =>
+      entry[option] === undefined ? undefined : durationMsOf(entry[option]),
+    ),
   };
 }
 

@@ -66,6 +66,7 @@ test('an export, applied to an empty cluster, exports the same', async () => {
     minRetention: '90m',
     maxRetention: '2d',
     keepUnconsumed: true,
+    once: 'none',
     liteExpiry: 'none',
   });
   doesNotMatch(yaml, /secret/);

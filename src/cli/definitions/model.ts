@@ -14,6 +14,7 @@ import {
   type QuotaMeasure,
 } from '../../protocol/quota.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
+import { mapTopicSettings } from '../../protocol/topic-settings.ts';
 import { permissionText } from '../topic/topic-output.ts';
 
 export const SECTIONS = ['topics', 'groups', 'users', 'quotas'] as const;
@@ -54,6 +55,7 @@ export function topicEntry(topic: TopicDescription) {
     maxRetention: durationValue(topic.maxRetentionMs ?? 0),
     liteExpiry: durationValue(topic.liteExpiryMs ?? 0),
     keepUnconsumed: topic.keepsUnconsumed === true,
+    ...mapTopicSettings('option', ({ name }) => durationValue(topic[name] ?? 0)),
   };
 }
 

@@ -11,6 +11,7 @@ import {
 import type { QuotaMeasure } from '../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
 import { parseAddressRange } from '../../protocol/security/address-range.ts';
+import { mapTopicSettings } from '../../protocol/topic-settings.ts';
 import { parseDelays } from '../group/group.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
@@ -107,6 +108,7 @@ const topic = mapOf({
   maxRetention: duration.exactOptional(),
   liteExpiry: duration.exactOptional(),
   keepUnconsumed: flag.exactOptional(),
+  ...mapTopicSettings('option', () => duration.exactOptional()),
 });
 
 const group = mapOf({

@@ -1,4 +1,6 @@
 /** Compares a definitions file with a cluster. Pure. */
+
+import { TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
 import { type Current, isBrokerTopic } from './current.ts';
 import {
   type Definitions,
@@ -151,6 +153,14 @@ export function lossOf(step: Step): string | null {
   if (step.section !== 'topics' || step.before === null) return null;
   const { before } = step;
   const after = { ...before, ...step.after };
+  const lowered = TOPIC_SETTING_LIST.filter(
+    ({ option }) => durationMsOf(after[option]) < durationMsOf(before[option]),
+  );
+  const losses = [messageLossOf(before, after) ?? [], ...lowered.map(({ loss }) => loss)];
+  return losses.flat().join(' and ') || null;
+}
+
+function messageLossOf(before: Entry<'topics'>, after: Entry<'topics'>): string | null {
   if (before.keepUnconsumed === true && after.keepUnconsumed === false)
     return 'older unconsumed messages';
   const isShorter = (field: 'maxRetention' | 'liteExpiry'): boolean =>

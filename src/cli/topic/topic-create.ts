@@ -6,8 +6,15 @@ import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { plural } from '../output/text.ts';
-import { KEEP_OPTION, NO_KEEP_OPTION, QUEUE_COUNT_MAX, typeOption } from './topic-options.ts';
-import { keepingText, topicJson, typesText } from './topic-output.ts';
+import {
+  addSettingOptions,
+  KEEP_OPTION,
+  NO_KEEP_OPTION,
+  QUEUE_COUNT_MAX,
+  type SettingOptions,
+  typeOption,
+} from './topic-options.ts';
+import { declaredText, keepingText, topicJson, typesText } from './topic-output.ts';
 import { settingsOf, settingsText } from './topic-settings.ts';
 
 /** RocketMQ's default queue count for a topic that is created by hand. */
@@ -23,7 +30,7 @@ Examples:
   mq-raft topic create reminders --type delay,normal`;
 
 export function addTopicCreate(topic: Command, run: Run): void {
-  topic
+  const create = topic
     .command('create')
     .description('create a topic, or add queues to an existing one')
     .argument('<name>', 'name of the topic')
@@ -38,7 +45,9 @@ export function addTopicCreate(topic: Command, run: Run): void {
     )
     .addOption(typeOption())
     .option(...KEEP_OPTION)
-    .option(...NO_KEEP_OPTION)
+    .option(...NO_KEEP_OPTION);
+  addSettingOptions(create);
+  create
     .option(...DRY_RUN_OPTION)
     .addHelpText('after', CREATE_HELP)
     .action((name: string, options: Partial<CreateOptions>, command: Command) =>
@@ -77,32 +86,26 @@ async function presentQueueCount({ client, signal }: Invocation, topic: string):
 async function createTopic(
   invocation: Invocation,
   name: string,
-  { queues: queueCount, type: messageTypes, fixed, keepUnconsumed }: CreateOptions,
+  { queues: queueCount, fixed, ...options }: CreateOptions,
 ): Promise<CliExit> {
+  const settings = { ...settingsOf(options), ...(fixed && { isFixed: true }) };
   const { signal, output } = invocation;
   const client = invocation.client();
   const { created, topic } =
-    messageTypes === undefined && fixed === undefined && keepUnconsumed === undefined
+    Object.keys(settings).length === 0
       ? {
           // The sequence of requests that 0.1.0 understands.
           created: await client.topicPut(name, queueCount, { signal }),
           topic: await client.topicDescribe(name, { signal }),
         }
       : await client.topicChange(
-          {
-            topic: name,
-            mayCreate: true,
-            queueCount,
-            messageTypes: messageTypes ?? [],
-            ...(fixed && { isFixed: true }),
-            ...(keepUnconsumed !== undefined && { keepsUnconsumed: keepUnconsumed }),
-          },
+          { topic: name, mayCreate: true, queueCount, messageTypes: [], ...settings },
           { signal },
         );
   const verb = created ? 'created' : 'exists already';
-  const accepts = messageTypes === undefined ? '' : `, accepts ${typesText(topic)}`;
+  const accepts = options.type === undefined ? '' : `, accepts ${typesText(topic)}`;
   const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
-  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${keeps}\n`;
+  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${keeps}${declaredText(topic)}\n`;
   invocation.print(output === 'json' ? topicJson(topic, created) : text);
   return CLI_EXIT.ok;
 }
@@ -149,7 +152,7 @@ async function previewCreation(
   return printDryRun(invocation, [...steps].join('; ') || null);
 }
 
-interface CreateOptions extends DryRunFlag {
+interface CreateOptions extends DryRunFlag, SettingOptions {
   readonly queues: number;
   readonly fixed?: true;
   readonly keepUnconsumed?: boolean;

@@ -1,7 +1,8 @@
 /** The options of `topic create` and `topic set`, and how their values are read. */
-import { Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+import { TOPIC_SETTING_LIST, type TopicSettingOption } from '../../protocol/topic-settings.ts';
 import { usageError } from '../invocation/cli-error.ts';
 
 export const QUEUE_COUNT_MAX = 1024;
@@ -71,4 +72,12 @@ export function parseKeptMs(option: string): (text: string) => number {
       ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
     );
   };
+}
+
+/** The values of the options that {@link addSettingOptions} adds. */
+export type SettingOptions = { readonly [Name in TopicSettingOption]?: number };
+
+export function addSettingOptions(command: Command): void {
+  for (const { option, help } of TOPIC_SETTING_LIST)
+    command.option(`--${option} <duration>`, help, parseKeptMs(`--${option}`));
 }

@@ -5,6 +5,7 @@ import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { messageCountIn } from '../../protocol/requests/fixed-queues.ts';
 import { messageCountOf } from '../../protocol/requests/metadata.ts';
+import { TOPIC_SETTING_LIST, type TopicSetting } from '../../protocol/topic-settings.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -81,7 +82,7 @@ export function topicText(topic: TopicDescription, paint: Paint): string {
   const expiry = topic.liteExpiryMs === undefined ? '' : `, ${liteExpiryText(topic)}`;
   const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
   const created = paint(
-    `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${keeps}`,
+    `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${keeps}${declaredText(topic)}`,
     'dim',
   );
   const activity = [ratesText(topic), waitingText(topic)].filter((line) => line !== null);
@@ -133,6 +134,17 @@ function ageText(ageMs: number): string {
     1,
   ];
   return plural(ageMs / unitMs, unit);
+}
+
+export function settingText(topic: TopicDescription, setting: TopicSetting): string {
+  const valueMs = topic[setting.name];
+  return valueMs === undefined ? setting.offText : setting.onText(ageText(valueMs));
+}
+
+/** The declared settings that are on, each after a comma. */
+export function declaredText(topic: TopicDescription): string {
+  const enabled = TOPIC_SETTING_LIST.filter(({ name }) => topic[name] !== undefined);
+  return enabled.map((setting) => `, ${settingText(topic, setting)}`).join('');
 }
 
 export function keepingText({ keepsUnconsumed }: TopicDescription): string {
@@ -196,6 +208,7 @@ export function topicPreviewJson(preview: {
 const OPTIONAL_NUMBERS = [
   'maxRetentionMs',
   'liteExpiryMs',
+  ...TOPIC_SETTING_LIST.map(({ name }) => name),
   'sizeBytes',
   'storedPerMinute',
   'storedBytesPerMinute',

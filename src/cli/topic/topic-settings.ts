@@ -1,15 +1,18 @@
 /** The settings that `topic create` and `topic set` were given. */
 import type { TopicDescription } from '../../protocol/broker-api.ts';
+import { mapTopicSettings, TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
 import { plural } from '../output/text.ts';
+import type { SettingOptions } from './topic-options.ts';
 import {
   keepingText,
   liteExpiryText,
   permissionText,
   retentionText,
+  settingText,
   typesText,
 } from './topic-output.ts';
 
-export interface SetOptions {
+export interface SetOptions extends SettingOptions {
   readonly permission?: number;
   readonly queues?: number;
   readonly retention?: number;
@@ -35,6 +38,7 @@ export function settingsOf(options: SetOptions) {
     ...(liteExpiry !== undefined && { liteExpiryMs: liteExpiry }),
     ...(type !== undefined && { messageTypes: type }),
     ...(keepUnconsumed !== undefined && { keepsUnconsumed: keepUnconsumed }),
+    ...mapTopicSettings('name', ({ option }) => options[option]),
   };
 }
 
@@ -50,5 +54,8 @@ export function settingsText(topic: TopicDescription, given: Settings): string {
     ...('messageTypes' in given ? [`accepts ${typesText(topic)}`] : []),
     ...('liteExpiryMs' in given ? [liteExpiryText(topic)] : []),
     ...('keepsUnconsumed' in given || isOverruled ? [keepingText(topic)] : []),
+    ...TOPIC_SETTING_LIST.filter(({ name }) => name in given).map((each) =>
+      settingText(topic, each),
+    ),
   ].join(', ');
 }

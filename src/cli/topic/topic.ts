@@ -14,6 +14,7 @@ import { plural } from '../output/text.ts';
 import { addTopicCreate } from './topic-create.ts';
 import { addTopicMove } from './topic-move.ts';
 import {
+  addSettingOptions,
   KEEP_OPTION,
   NO_KEEP_OPTION,
   PERMISSION_CHOICES,
@@ -69,7 +70,7 @@ export function addTopicCommand(program: Command, run: Run): Command {
 }
 
 function addTopicSet(topic: Command, run: Run): void {
-  topic
+  const set = topic
     .command('set')
     .description('change the settings of a topic')
     .argument('<name>', 'name of the topic')
@@ -104,7 +105,9 @@ function addTopicSet(topic: Command, run: Run): void {
     )
     .addOption(typeOption())
     .option(...KEEP_OPTION)
-    .option(...NO_KEEP_OPTION)
+    .option(...NO_KEEP_OPTION);
+  addSettingOptions(set);
+  set
     .option(...DRY_RUN_OPTION)
     .addHelpText('after', SET_HELP)
     .action((name: string, options: SetOptions, command: Command) =>
@@ -152,6 +155,7 @@ Examples:
   mq-raft topic set prices --retention 6h --dry-run
   mq-raft topic set orders --min-retention 30d
   mq-raft topic set payments --keep-unconsumed
+  mq-raft topic set payments --once 7d
   mq-raft topic set chats --lite-expiry 24h
   mq-raft topic set orders --type fifo,delay
   mq-raft topic set orders --type mixed        # every type`;
@@ -167,7 +171,7 @@ async function setTopic(
   if (givenCount === 0) {
     throw usageError(
       'There is nothing to set',
-      'give --permission, --queues, --retention, --max-retention, --type, --min-retention, --keep-unconsumed or --lite-expiry',
+      'give --permission, --queues, --retention or another option that --help lists',
     );
   }
   if (options.dryRun === true) return previewSettings(invocation, name, settings);

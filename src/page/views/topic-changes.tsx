@@ -12,8 +12,8 @@ import { CheckField, ChoiceField, TextField } from '../fields.tsx';
 import { useWords } from '../language.ts';
 import { Answered, Foreign } from '../parts.tsx';
 import { linkTo } from '../place.ts';
-
-const HOUR_MS = 3_600_000;
+import type { Words } from '../words.ts';
+import { HOUR_MS, hoursOf, useTopicSettings } from './topic-settings.tsx';
 
 interface Props {
   readonly topic: TopicDescription;
@@ -24,7 +24,7 @@ interface Props {
 export function EditTopic({ topic: current, onClose }: Props): VNode {
   const { common, topics } = useWords();
   const act = useAct();
-  const hoursOf = (ms = 0): string => (ms === 0 ? '' : String(ms / HOUR_MS));
+  const { edited, fields, warning } = useTopicSettings(current);
   const [before] = useState({
     queues: '',
     type: '',
@@ -41,6 +41,7 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
   const keepsLess =
     (Number(draft.max) || Infinity) < (Number(before.max) || Infinity) ||
     Number(draft.min) < Number(before.min);
+  const warnings = keepsLess ? `${topics.keepsLess} ${warning}` : warning;
   const save = async (): Promise<void> => {
     const order = {
       topic: current.topic,
@@ -52,27 +53,22 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
       ...(isEdited('min') && { minRetentionMs: Math.round(Number(draft.min) * HOUR_MS) }),
       ...(isEdited('max') && { maxRetentionMs: Math.round(Number(draft.max) * HOUR_MS) }),
     };
-    if ((await act.make('topicEdit', order)) !== null) onClose();
+    if ((await act.make('topicEdit', { ...order, ...edited })) !== null) onClose();
   };
   return (
     <Confirmation
       title={`${topics.edit}: ${current.topic}`}
       act={act}
       run={common.save}
-      isDanger={keepsLess}
-      word={keepsLess || isEdited('queues') ? current.topic : null}
+      isDanger={warnings !== ''}
+      word={warnings !== '' || isEdited('queues') ? current.topic : null}
       onRun={() => void save()}
       onClose={onClose}
     >
       <div class="fields">
         <ChoiceField<string>
           label={topics.permission}
-          choices={{
-            6: topics.readAndWrite,
-            4: topics.readOnly,
-            2: topics.writeOnly,
-            0: topics.closed,
-          }}
+          choices={permissionChoices(topics)}
           {...field('permission')}
         />
         <ChoiceField<string>
@@ -85,11 +81,16 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
         {!current.isFixed && (
           <TextField label={topics.optional(topics.raiseQueues)} isWide {...field('queues')} />
         )}
+        {fields}
       </div>
       {isEdited('queues') && <p class="notice warn">{topics.keysMove}</p>}
-      {keepsLess && <p class="notice warn">{topics.keepsLess}</p>}
+      {warnings !== '' && <p class="notice warn">{warnings}</p>}
     </Confirmation>
   );
+}
+
+function permissionChoices(topics: Words['topics']) {
+  return { 6: topics.readAndWrite, 4: topics.readOnly, 2: topics.writeOnly, 0: topics.closed };
 }
 
 type Plan = Pick<Live<readonly GroupPurgePlan[]>, 'answer' | 'error'> & WithIds;

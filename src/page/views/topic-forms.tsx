@@ -8,6 +8,7 @@ import { CheckField, ChoiceField, CountField, TextField, wordsIn } from '../fiel
 import { newId } from '../format.ts';
 import { useWords } from '../language.ts';
 import { linkTo } from '../place.ts';
+import { useTopicSettings } from './topic-settings.tsx';
 
 /** The number of broker groups hardly changes while a form is open. */
 const PERIOD_MS = 60_000;
@@ -20,12 +21,13 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
   const [queues, setQueues] = useState('8');
   const [type, setType] = useState('');
   const [isFixed, setFixed] = useState(false);
+  const { edited, fields } = useTopicSettings({});
   const create = async (): Promise<void> => {
     const topic = name.trim();
     const messageTypes = Object.entries(MESSAGE_TYPES).flatMap(([each, number]) =>
       each === type ? number : [],
     );
-    const order = { topic, queueCount: Number(queues), messageTypes, isFixed };
+    const order = { topic, queueCount: Number(queues), messageTypes, isFixed, ...edited };
     if ((await act.make('topicCreate', order)) !== null) location.hash = linkTo('topics', topic);
   };
   return (
@@ -49,6 +51,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
           value={type}
           onChange={setType}
         />
+        {fields}
         {isSeveral && <CheckField label={topics.isFixed} value={isFixed} onChange={setFixed} />}
       </div>
     </Confirmation>

@@ -1,5 +1,6 @@
 /** One topic, with its traffic, its consumers and its queues. */
 import type { VNode } from 'preact';
+import { TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
 import { Action } from '../act.tsx';
 import type { TopicView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
@@ -83,6 +84,7 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
           [topics.accepts, acceptsText(topic, words)],
           [topics.retention, retention.join(', ') || topics.keptAsGroup],
           [words.accounting.unconsumed, <Keeping key="keeping" topic={topic} />],
+          ...settingFacts(topic, words),
           [topics.created, <Time key="created" atMs={topic.createdAtMs} />],
           ...(nextDeliveryAtMs === undefined
             ? []
@@ -119,6 +121,15 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
       </section>
     </>
   );
+}
+
+function settingFacts(topic: TopicView['topic'], words: Words) {
+  return TOPIC_SETTING_LIST.flatMap((setting) => {
+    const ms = topic[setting.name];
+    return ms === undefined
+      ? []
+      : [[words.topics.setting(setting).label, durationText(ms, words)] as const];
+  });
 }
 
 function Keeping({ topic }: Pick<TopicView, 'topic'>): VNode {

@@ -1,4 +1,6 @@
 /** Texts for topics, in both languages. */
+
+import type { TopicSetting } from '../../protocol/topic-settings.ts';
 import { number, plural } from './counts.ts';
 
 export const topicsEn = {
@@ -60,6 +62,8 @@ export const topicsEn = {
     permission: 'Permission',
     readAndWrite: 'read and write',
     unchanged: 'as it is',
+    setting: ({ page }: TopicSetting): { label: string; warning: string } => page.en,
+    inHours: (label: string) => `${label}, in hours`,
     minHours: 'Keep at least, in hours',
     maxHours: 'Keep at most, in hours',
     raiseQueues: 'Raise the queues of each broker group to',
@@ -134,6 +138,8 @@ export const topicsZh: typeof topicsEn = {
     permission: '权限',
     readAndWrite: '读写',
     unchanged: '保持不变',
+    setting: ({ page }) => page.zh,
+    inHours: (label) => `${label}的小时数`,
     minHours: '至少保留的小时数',
     maxHours: '最多保留的小时数',
     raiseQueues: '将每个 Broker 组的队列数增加到',

@@ -2,6 +2,7 @@
 
 import { LEVEL_OF } from '../level-of.ts';
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
+import { mapTopicSettings } from '../topic-settings.ts';
 import {
   FIRST_LEVEL,
   type FieldType,
@@ -30,6 +31,15 @@ import {
 import { followerOption } from './follower-reads.ts';
 import { itemIds } from './item-ids.ts';
 import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
+
+/** 0 needs no feature level: an older broker that ignores it does what was asked. */
+const declaredSettings = mapTopicSettings('name', ({ fieldNumber, since }) =>
+  field<number | undefined>(fieldNumber, {
+    ...optional(u64),
+    levelMax: since,
+    levelOf: (value = 0) => (value > 0 ? since : FIRST_LEVEL),
+  }),
+);
 
 export const topic = {
   topic: field(1, text),
@@ -84,6 +94,8 @@ export const topic = {
   isUnused: field(52, optional(flag)),
   /** The messages of the queues that a list leaves out. */
   unlistedCount: field(53, optional(u64)),
+  // A setting that is off is absent.
+  ...declaredSettings,
 };
 
 export function messageCountOf({ queues, unlistedCount = 0 }: TopicDescription): number {
@@ -267,6 +279,7 @@ export const topicChange = defineRequest('topicChange', 42, {
     /** A new topic has `queueCount` queues in the whole cluster. An existing one must be fixed already. */
     isFixed: field(17, optional(flag), { since: 3 }),
     keepsUnconsumed: field(25, keepChoice),
+    ...declaredSettings,
     isForThisGroup,
   },
   answer: answer('topicChanged', 42, {

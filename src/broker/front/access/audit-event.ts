@@ -2,6 +2,7 @@
 
 import { AdminError } from '../../../protocol/admin/admin.ts';
 import { verbatim, type Worded, withReason } from '../../../protocol/failures/reasons.ts';
+import { TOPIC_SETTINGS } from '../../../protocol/topic-settings.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
@@ -37,6 +38,7 @@ const TOLD = [
   'minRetentionMs',
   'maxRetentionMs',
   'keepsUnconsumed',
+  ...Object.keys(TOPIC_SETTINGS),
   'beforeOffset',
   'quotas',
   'isDryRun',

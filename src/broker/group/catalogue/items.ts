@@ -5,6 +5,7 @@ import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES, type QuotaKey } from '../../../protocol/quota.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
+import { isTopicSettingName, mapTopicSettings } from '../../../protocol/topic-settings.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { overridesTextOf } from '../../../store/state/features/catalogue/overrides.ts';
 import { catalogueItems, splitKey } from '../../../store/state/features/catalogue/tables.ts';
@@ -16,6 +17,7 @@ import { placementOf } from '../../../store/state/features/placement/placements.
 import { OF_CLUSTER, settingRows } from '../../../store/state/features/settings/settings.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { keepsUnconsumed } from '../metadata/keep-default.ts';
+import { topicSettingCommands } from '../metadata/topic-settings.ts';
 import { isClassicExempt } from '../produce/message-type.ts';
 
 type Contents = Omit<CatalogueItem, 'key' | 'id'>;
@@ -204,9 +206,11 @@ function topicCommands(
   const pairsOf = (text?: string) => text?.split(' ').map((pair) => pair.split('=')) ?? [];
   const puts = [...pairsOf(had?.settings).map(([key]) => [key]), ...pairsOf(wanted.settings)];
   for (const [key = '', value = ''] of puts) {
-    commands.push({ kind: 'settingPut', topic, key, value });
+    if (!isTopicSettingName(key)) commands.push({ kind: 'settingPut', topic, key, value });
   }
-  return commands;
+  const texts = Object.fromEntries(pairsOf(wanted.settings));
+  const declared = mapTopicSettings('name', ({ name }) => Number(texts[name] ?? 0));
+  return [...commands, ...topicSettingCommands(state, topic, declared)];
 }
 
 function userCommands(

@@ -6,15 +6,19 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
 import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/metadata.ts';
+import { TOPIC_SETTING_LIST } from '../../../protocol/topic-settings.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
+import { readingOf } from '../../../store/state/features/placement/lost-groups.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, TopicChangeRequest, TopicDescription } from '../../common/broker-api.ts';
 import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
+import { CATALOGUE } from '../catalogue/limits.ts';
+import { activeMembers } from '../catalogue/topic-shares.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { timeAndActor } from '../leader/reasons.ts';
@@ -24,6 +28,11 @@ import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { shownQueues } from '../metadata/shown-queues.ts';
 import { topicRoleOf } from '../metadata/topic-role.ts';
+import {
+  checkTopicSettings,
+  topicSettingCommands,
+  topicSettingsOf,
+} from '../metadata/topic-settings.ts';
 import { checkFixedCreation, fixedPlacement, ownersOfNew } from '../moves/create-fixed.ts';
 import { chosenTypes, isClassicExempt } from '../produce/message-type.ts';
 
@@ -55,6 +64,7 @@ export class Topics {
     checkTopicName(topic);
     const mayFix = change.isFixed === true && change.mayCreate;
     if (mayFix) await catalogue.requireHere();
+    if (TOPIC_SETTING_LIST.some(({ name }) => change[name])) await this.#checkOtherLevels(change);
     return this.#serialized(topic, async () => {
       const isNewFixed = mayFix && state.topic(topic) === null;
       const owners = isNewFixed ? await ownersOfNew(this.#context, topic) : null;
@@ -91,6 +101,7 @@ export class Topics {
       keepsUnconsumed: keepsNow = false,
       ...now
     } = this.describe(change.topic);
+    for (const { name } of TOPIC_SETTING_LIST) delete now[name];
     const { permission = now.permission, minRetentionMs = now.minRetentionMs } = change;
     const { liteExpiryMs = expiryNowMs ?? 0, maxRetentionMs = maxNowMs ?? 0 } = change;
     const chosen =
@@ -105,7 +116,22 @@ export class Topics {
       ...(liteExpiryMs > 0 && { liteExpiryMs }),
       ...(maxRetentionMs > 0 && { maxRetentionMs }),
       ...((change.keepsUnconsumed ?? keepsNow) && { keepsUnconsumed: true }),
+      ...topicSettingsOf(this.#context.state, change.topic, change),
     };
+  }
+
+  /** A broker group at a lower feature level would copy a setting without enforcing it. */
+  async #checkOtherLevels(change: TopicChangeRequest): Promise<void> {
+    const { groupId, state } = this.#context;
+    const check = async (name: string): Promise<void> => {
+      const knownLevel = readingOf(state.tables, name)?.featureLevel ?? 0;
+      if (name === groupId || knownLevel >= state.featureLevel) return;
+      const { featureLevel } = await this.#context
+        .brokerGroups()
+        .ask(name, { kind: 'catalogueStanding', withDifferences: false }, CATALOGUE.questionMs);
+      checkTopicSettings(change, name, featureLevel);
+    };
+    await Promise.all(activeMembers(this.#context).map(check));
   }
 
   /** A change must see the previous one: `topicPut` includes the permission, and the retention limits bound each other. */
@@ -126,7 +152,9 @@ export class Topics {
     if (change.permission !== undefined) checkPermission(change.permission);
     const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
     const keeping = this.#context.metadata.keepDefault.commandsFor(topic, change.keepsUnconsumed);
-    const commands = [...(put === null ? [] : [put]), ...keeping];
+    checkTopicSettings(change, this.#context.groupId, this.#context.state.featureLevel);
+    const declared = topicSettingCommands(this.#context.state, topic, change);
+    const commands = [...(put === null ? [] : [put]), ...keeping, ...declared];
     if (minRetentionMs !== undefined && minRetentionMs !== (before?.minRetentionMs ?? 0)) {
       commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
     }
@@ -295,7 +323,12 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
     ...(keepsUnconsumed(state, config.topic) && { keepsUnconsumed: true }),
   };
   const hasOrder = hasOrderHere(state, config.topic);
-  const more = { ...waiting, ...expiry, ...(hasOrder && { hasOrder }) };
+  const more = {
+    ...waiting,
+    ...expiry,
+    ...topicSettingsOf(state, config.topic),
+    ...(hasOrder && { hasOrder }),
+  };
   const isExempt = config.messageTypes.length > 0 && isClassicExempt(state, config.topic);
   const types = { messageTypes: acceptedTypes(config), ...(isExempt && { isClassicExempt: true }) };
   return { ...config, ...types, queues, ...more, ...topicRoleOf(state, groupId, config.topic) };

@@ -16,6 +16,7 @@ import type {
   SettingPlan,
   SettingPutRequest,
 } from '../../../protocol/requests/settings.ts';
+import { isTopicSettingName } from '../../../protocol/topic-settings.ts';
 import { OF_CLUSTER, settingRows } from '../../../store/state/features/settings/settings.ts';
 import { detailsOf } from '../../../store/state/tables/admin/formats.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -103,7 +104,9 @@ function list({ groupId: brokerGroup, settings, state }: GroupContext): SettingD
   });
   const ofTopics = [...state.rows(settingRows).rows()].flatMap(({ topicNumber, key, value }) => {
     const topic = state.tables.topics.byNumber(topicNumber)?.config.topic;
-    return topic === undefined ? [] : [{ key, value, brokerGroup, isRecorded: true, topic }];
+    return topic === undefined || isTopicSettingName(key)
+      ? []
+      : [{ key, value, brokerGroup, isRecorded: true, topic }];
   });
   return [...ofCluster, ...ofTopics];
 }

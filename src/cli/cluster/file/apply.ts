@@ -199,6 +199,9 @@ function flagsOf(
       return [...allowed, '--yes'];
     case 'retirement':
       return ['--yes', ...(options.wait === false ? [] : ['--wait', `${WAIT_COPY_MS}ms`])];
+    case 'topic':
+    case 'topicLoss':
+      return [];
     case 'setting':
       // A shorter retention shows what it deletes, and asks for its own confirmation.
       return options.yes || founding.isNew ? ['--yes'] : [];
@@ -247,7 +250,7 @@ async function confirm(
   { yes }: ApplyOptions,
 ): Promise<void> {
   const isWeighty = ({ kind }: Step) =>
-    kind === 'removal' || kind === 'retirement' || (kind === 'rule' && !founding.isNew);
+    ['removal', 'retirement', 'topicLoss'].includes(kind) || (kind === 'rule' && !founding.isNew);
   if (!steps.some(isWeighty)) return;
   const destruction = {
     what: 'cluster apply',

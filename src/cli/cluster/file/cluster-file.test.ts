@@ -66,6 +66,7 @@ function running(
       caughtUp,
       nameServers: [file.nameServers],
       settings: file.settings.map((row) => ({ ...row, isRecorded: true })),
+      topics: file.topics,
       hasJoined: true,
     } as unknown as RunningGroup;
   });
@@ -235,4 +236,26 @@ test('the recorded name servers bind neither a restored copy nor a node that has
   deepEqual(inForce(['c:1'], 'drill'), ['c:1']);
   deepEqual(inForce([], 'payments'), []);
   deepEqual(inForce(['b:1', 'c:1'], 'payments.2'), ['a:1', 'b:1', 'c:1']);
+});
+
+test('a listed topic is created or changed, and exported with its settings', () => {
+  const withPeriod = (once: string) => `${FILE}topics:\n  pay: { once: ${once} }\n`;
+  const seen = running(withPeriod('7d'));
+  deepEqual(stepsOf(withPeriod('168h'), running(FILE)), ['topic create pay --once 7d']);
+  deepEqual(stepsOf(withPeriod('off'), seen), ['topic set pay --once 0']);
+  const kindsOf = (text: string) =>
+    driftOf(read(text), seen, [], true).steps.map(({ kind }) => kind);
+  deepEqual([FILE, ...['7d', '8d', '6d'].map(withPeriod)].map(kindsOf), [
+    [],
+    [],
+    ['topic'],
+    ['topicLoss'],
+  ]);
+  deepEqual(
+    [...read(clusterFileText(describe(seen.groups, []))).topics],
+    [['pay', { onceMs: 604_800_000 }]],
+  );
+  deepEqual(problemsOf(withPeriod('7')), [
+    "14: once must be a duration from 1s to 3660d, or off, not '7'",
+  ]);
 });

@@ -2,6 +2,7 @@
 import type { SettingKey } from '../../../protocol/cluster-settings.ts';
 import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { Location, PolicyChange } from '../../../protocol/requests/sites.ts';
+import type { TopicSettings } from '../../../protocol/topic-settings.ts';
 
 export const RAFT_PORT = 10_912;
 export const NAME_SERVER_PORT = 9_876;
@@ -33,6 +34,8 @@ export interface ClusterFile {
   readonly archiver?: { readonly host: string; readonly url: string } | undefined;
   /** Values have the form that the log stores. */
   readonly settings: readonly { readonly key: SettingKey; readonly value: string }[];
+  /** By topic name; omitted topics and settings stay as they are. */
+  readonly topics: ReadonlyMap<string, TopicSettings>;
 }
 
 /** An IPv6 address keeps its brackets. */

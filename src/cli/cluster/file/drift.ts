@@ -11,6 +11,7 @@ import { ARCHIVE_LAG_MS_MAX } from '../../../protocol/requests/archive.ts';
 import type { ClusterFile, FileGroup } from './cluster-file.ts';
 import { addStep, type Changes, compareGroup, sitesSteps } from './member-steps.ts';
 import type { RunningGroup, Survey } from './survey.ts';
+import { topicSteps } from './topics.ts';
 
 export interface Drift extends Changes {
   /** Broker groups of the file that do not serve. */
@@ -70,6 +71,7 @@ export function driftOf(
     const words = ['cluster', 'settings', 'set', key, value];
     if (!serving.every(isSet)) changes.steps.push({ words, awaits: awaitsGroups, kind: 'setting' });
   }
+  changes.steps.push(...topicSteps(file.topics, serving, awaitsGroups));
   const known = [...survey.groups.map(({ name }) => name), ...survey.silent.keys()];
   for (const name of known.filter((each) => file.groups.every((group) => group.name !== each))) {
     const awaits =

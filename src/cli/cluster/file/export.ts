@@ -12,6 +12,7 @@ import type { ClusterFile, FileGroup } from './cluster-file.ts';
 import { clusterFileText } from './file-text.ts';
 import { FILE_SETTING_KEYS } from './parse.ts';
 import { type RunningGroup, survey } from './survey.ts';
+import { exportedTopics } from './topics.ts';
 
 const FILE_MODE = 0o644;
 
@@ -93,6 +94,7 @@ export function describe(
     ],
     groups: groups.map(describeGroup),
     settings,
+    topics: exportedTopics(groups),
   };
 }
 

@@ -14,6 +14,7 @@ import {
   NAME_SERVER_PORT,
   RAFT_PORT,
 } from './cluster-file.ts';
+import { topicsValue } from './topics.ts';
 
 const HEAD = `# Edit this file, then run: mq-raft cluster apply FILE (docs/operations/cluster-file.md)\n`;
 const NO_DATA_DIR = `# data-dir: ${STATE_DIRECTORY}\n`;
@@ -33,6 +34,7 @@ export function clusterFileText(file: Omit<ClusterFile, 'dataDir'>, dataDirLine 
       ...(file.settings.length > 0 && {
         settings: new Map(file.settings.map(({ key, value }) => [key, value])),
       }),
+      ...(file.topics.size > 0 && { topics: topicsValue(file.topics) }),
     },
     { schema: 'failsafe', aliasDuplicateObjects: false },
   );

@@ -10,8 +10,8 @@ export interface Step {
   readonly words: readonly string[];
   /** What must happen first; null if the step can run now. */
   readonly awaits: string | null;
-  /** A `change` step takes the options of a membership change. `removal` and `rule` also need confirmation. */
-  readonly kind: 'change' | 'removal' | 'rule' | 'retirement' | 'setting';
+  /** A `change` step takes the options of a membership change. `removal`, `rule` and `topicLoss` need confirmation. */
+  readonly kind: 'change' | 'removal' | 'rule' | 'retirement' | 'setting' | 'topic' | 'topicLoss';
   /** The node for which the step writes a folder. */
   readonly adds?: FileNode;
 }

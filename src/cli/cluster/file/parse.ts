@@ -24,6 +24,7 @@ import {
   RAFT_PORT,
 } from './cluster-file.ts';
 import { Part } from './file-reader.ts';
+import { parseTopics } from './topics.ts';
 
 /** This limit is far above the file size of the largest cluster. */
 const SIZE_CHARACTERS_MAX = 256 * 1024;
@@ -38,6 +39,7 @@ const KEYS = [
   'broker-groups',
   'sites',
   'settings',
+  'topics',
   'archiver',
 ] as const;
 
@@ -76,6 +78,7 @@ function fileOf(top: Part): ClusterFile {
     nameServers: nameServersOf(parts['name-servers'], machines, taken),
     groups,
     settings,
+    topics: parseTopics(parts.topics),
     archiver: archiverOf(parts.archiver, settings),
   };
 }

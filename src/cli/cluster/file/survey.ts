@@ -11,6 +11,7 @@ import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SettingDescription } from '../../../protocol/requests/settings.ts';
 import type { SitesReport } from '../../../protocol/requests/sites.ts';
+import type { TopicSettings } from '../../../protocol/topic-settings.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 
 export interface RunningGroup {
@@ -23,6 +24,7 @@ export interface RunningGroup {
   readonly nameServers: readonly (readonly NameServerPlace[])[];
   /** Empty below the feature level of settings. */
   readonly settings: readonly SettingDescription[];
+  readonly topics: ReadonlyMap<string, TopicSettings>;
   /** The broker group has the catalogue, or follows it, or is the only broker group. */
   readonly hasJoined: boolean;
   readonly archive?: ArchiveLag | undefined;
@@ -102,6 +104,12 @@ async function surveyGroup(
   const catalogue = isAsked
     ? await client.askGroup(name, { kind: 'catalogueState' }, { signal })
     : null;
+  const hasJoined =
+    catalogue === null || catalogue.phase === 'home' || catalogue.phase === 'following';
+  // A new broker group lists no topics until it has copied the catalogue.
+  const { topics } = hasJoined
+    ? await client.askGroup(name, { kind: 'topicList', withoutQueues: true }, { signal })
+    : { topics: [] };
   return {
     name,
     report,
@@ -114,6 +122,7 @@ async function surveyGroup(
       each instanceof AdminError || !each.nameServers ? [] : [each.nameServers.all],
     ),
     settings: listed?.settings.filter(({ topic }) => topic === '') ?? [],
-    hasJoined: catalogue === null || catalogue.phase === 'home' || catalogue.phase === 'following',
+    topics: new Map(topics.map((each) => [each.topic, each])),
+    hasJoined,
   };
 }

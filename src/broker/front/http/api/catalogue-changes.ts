@@ -12,6 +12,7 @@ import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../../../protocol/security/access.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/security/access-token.ts';
+import { mapTopicSettings } from '../../../../protocol/topic-settings.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type AnyChange, change, idsForm } from './change.ts';
@@ -23,6 +24,7 @@ const onResource = {
   resource: z.enum(RESOURCE_KINDS),
   pattern: z.string(),
 };
+const topicSettings = mapTopicSettings('name', () => z.int().min(0).optional());
 
 const FORMS = {
   topicCreate: z.object({
@@ -30,6 +32,7 @@ const FORMS = {
     queueCount: z.uint32(),
     messageTypes: z.array(z.uint32()),
     isFixed: z.boolean(),
+    ...topicSettings,
   }),
   topicKeep: z.object({ topic: z.string(), keepsUnconsumed: z.boolean() }),
   topicEdit: z.object({
@@ -39,6 +42,7 @@ const FORMS = {
     permission: z.uint32().optional(),
     minRetentionMs: z.int().min(0).optional(),
     maxRetentionMs: z.int().min(0).optional(),
+    ...topicSettings,
   }),
   topicPurge: z.object({
     topic: z.string(),

@@ -3,9 +3,15 @@
 import { NO_ARCHIVE } from '../../../../protocol/archive-url.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { settingRow } from '../../../../protocol/requests/settings.ts';
+import {
+  isTopicSettingName,
+  type TopicSettingName,
+  type TopicSettings,
+} from '../../../../protocol/topic-settings.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
+import type { Tables } from '../../tables/tables.ts';
 import { archiveMark } from '../archive/archive-mark.ts';
 import { defineCommand } from '../define-command.ts';
 
@@ -20,6 +26,24 @@ export const settingRows = defineTable({
   keyColumns: { topicNumber: u32Column, key: textColumn },
   valueColumns: { value: textColumn },
 });
+
+const caches = new WeakMap<Tables, { version: number; byTopic: Map<number, TopicSettings> }>();
+
+/** 0 if the setting is off. Cheap enough for each send. */
+export function topicSetting(tables: Tables, topicNumber: number, name: TopicSettingName): number {
+  const table = tables.of(settingRows);
+  let cache = caches.get(tables);
+  if (cache?.version !== table.version) {
+    const byTopic = new Map<number, TopicSettings>();
+    for (const { topicNumber: number, key, value } of table.rows()) {
+      if (isTopicSettingName(key))
+        byTopic.set(number, { ...byTopic.get(number), [key]: Number(value) });
+    }
+    cache = { version: table.version, byTopic };
+    caches.set(tables, cache);
+  }
+  return cache.byTopic.get(topicNumber)?.[name] ?? 0;
+}
 
 const settingPutFormat = commandFormat(
   'settingPut',
