@@ -49,7 +49,7 @@ export function judgeDuplicates(ledger: Ledger): void {
     );
     const spares = lostSparesOf(ledger, send, send.copies);
     const lostTwice = spares.length > 0 ? 'firstCopyRemoved' : null;
-    const late = all.filter((each) => isOvertakenTry(send, each));
+    const late = lateTriesOf(send, all);
     const overtaken = late.length > 0 ? 'tryOvertaken' : null;
     const isUnproven = all.some((a) => all.some((b) => isUnprovenRepeat(send, a, b)));
     const unproven = isUnproven ? 'repeatUnproven' : null;
@@ -126,14 +126,25 @@ function lostMsOf({ events }: Copy): number {
   return events.find(({ kind }) => kind === 'siteLoss')?.atMs ?? Infinity;
 }
 
+/** The first overtaken try passes for a deliberate repeat, so the tries that follow it are stored too. */
+function lateTriesOf(send: Send, all: readonly Stored[]): readonly Stored[] {
+  const at = all.findIndex((each) => isOvertakenTry(send, each));
+  return at < 0 ? [] : all.slice(at);
+}
+
 /**
  * It follows an OK on a connection that works, as an object does that is sent again on purpose. The OK of a recognised
- * retry counts from its claim of the receipt, which the client does not see.
+ * retry counts from its claim of the receipt, which the client does not see. Nor does it see an OK that is lost on its way.
  */
 function isOvertakenTry(send: Send, { first }: Stored): boolean {
   const { copies, lastTryMs, okMs, triedMs } = send;
   const isEarlier = ({ bornMs }: Copy) => triedMs.get(bornMs)! < lastTryMs;
-  if (!isClassic(send) || okMs === null || !isEarlier(first)) return false;
+  if (!isClassic(send) || !isEarlier(first)) return false;
+  const hasOvertaken = ({ bornMs, role, storedMs }: Copy) =>
+    role === 'original' && bornMs > first.bornMs && storedMs < first.storedMs;
+  const isResent = copies.some((copy) => lostMsOf(copy) <= first.storedMs);
+  if (!isResent && copies.some(hasOvertaken)) return true;
+  if (okMs === null) return false;
   const isClaimed = first !== copies[0] && copies.every(isEarlier);
   return first.storedMs >= (isClaimed ? lastTryMs : okMs);
 }
@@ -198,15 +209,16 @@ function groupCountMax(ledger: Ledger, send: Send): number {
   const { asked, firstTryMs, isLite, key, topic } = send;
   if (!ledger.hasSeveral || key?.by === 'messageGroup' || isLite) return 1;
   const untilMs = storedUntilMs(send);
-  if (ledger.fixingOf(topic, firstTryMs, untilMs) !== undefined) {
-    // A classic retry names its own queue, and is stored again if another broker group owns that.
-    return isClassic(send) && key === null ? asked.length : 1;
-  }
+  const isFixed = ledger.fixingOf(topic, firstTryMs, untilMs) !== undefined;
+  // A classic retry names its own queue, and is stored again if another broker group owns that.
+  const changesQueue = isClassic(send) && key === null;
+  if (isFixed) return changesQueue ? asked.length : 1;
   // In a spread topic, each broker group recognises the retries that its own nodes get.
   const isOpened = ledger.openings.some(
     (each) => each.topic === topic && each.untilMs >= firstTryMs && each.fromMs <= untilMs,
   );
   if (isOpened) return asked.length + 1;
+  if (changesQueue && send.hasMetFixedTopic) return asked.length;
   return Math.min(asked.length, new Set(asked).size + send.passedOnCount);
 }
 

@@ -41,6 +41,8 @@ export interface Send extends Contents {
   readonly asked: string[];
   /** Tries at a node that lacked the topic or had it closed for a while, and passed them to any broker group with the topic and a leader. */
   passedOnCount: number;
+  /** A node that was asked had the topic as a fixed one, although its deletion may have begun. */
+  hasMetFixedTopic?: true;
   /** The nodes that were asked. */
   readonly nodes: Set<string>;
   readonly failures: Failure[];

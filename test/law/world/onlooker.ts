@@ -1,5 +1,6 @@
 /** Adds what only the brokers know to what clients tell the ledger. It returns nothing, so no client can act on it. */
 import type { NodeId } from '../../../src/base/units.ts';
+import { isFixed } from '../../../src/protocol/topic-layout.ts';
 import type { Interval, Poll, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import type { Cluster } from './cluster.ts';
@@ -49,6 +50,8 @@ export class Onlooker {
     if (isClosed) this.#triedWhileClosed.add(key);
     const isReopened = !isClosed && this.#triedWhileClosed.delete(key);
     if (isLacking || isReopened) send.passedOnCount++;
+    if ([node.view, log].some(({ state }) => isFixed(state.layout(send.topic))))
+      send.hasMetFixedTopic = true;
   }
 
   /** After the answer to a send with a priority or a lite topic, which a fixed topic refuses. */

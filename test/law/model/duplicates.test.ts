@@ -1,0 +1,36 @@
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { judgeDuplicates } from './duplicates.ts';
+import { Story } from './test-story.ts';
+
+/** A classic send whose tries were all made at broker-a, and stored in these broker groups. */
+function storedIn(...brokerGroups: readonly string[]) {
+  const story = new Story([], true);
+  story.ledger.classicRepeats = 'drop';
+  const send = story.begin();
+  Object.assign(send, { port: 'classic', key: null });
+  const copies = brokerGroups.map((name, at) => story.store(send, at, name));
+  send.asked.fill('broker-a');
+  return { copies, send, story };
+}
+
+test('a try that a later one has overtaken is stored, also if the OK of that was lost', () => {
+  const verdictOf = (firstStoredMs: number) => {
+    const { copies, story } = storedIn('broker-a', 'broker-a', 'broker-a');
+    Object.assign(copies[0]!, { storedMs: firstStoredMs });
+    return story.verdictOf(judgeDuplicates);
+  };
+  // The second try is stored at 2 s.
+  deepEqual([verdictOf(1_500), verdictOf(2_500)], [['twice', 'twice'], []]);
+});
+
+test('tries at one broker group reach two only in a fixed topic', () => {
+  const verdictOf = (isFixed: boolean, second: string) => {
+    const { send, story } = storedIn('broker-a', second);
+    if (isFixed) send.hasMetFixedTopic = true;
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual(verdictOf(true, 'broker-b'), []);
+  deepEqual(verdictOf(false, 'broker-b'), ['twice']);
+  deepEqual(verdictOf(true, 'broker-a'), ['twice']);
+});
