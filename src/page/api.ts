@@ -40,7 +40,14 @@ import type {
   ListQuery,
   Paged,
 } from './api-cluster.ts';
-import type { MessageQuery, WholeMessage } from './api-files.ts';
+import type {
+  BodyView,
+  MessageQuery,
+  RowQuery,
+  SearchQuery,
+  SearchStep,
+  WholeMessage,
+} from './api-messages.ts';
 
 /** The URL parameters and the answer of each query, by name. */
 export interface Questions extends ClusterQuestions {
@@ -55,7 +62,7 @@ export interface Questions extends ClusterQuestions {
   find: { asks: { readonly id: string; readonly topic?: string }; answer: MessagePage };
   message: { asks: MessageQuery; answer: WholeMessage };
   trace: { asks: TraceQuery; answer: MessageTrace };
-  browse: { asks: BrowseQuery; answer: MessagePage };
+  row: { asks: RowQuery; answer: FoundView };
   search: { asks: SearchQuery; answer: SearchStep };
   letters: { asks: LetterQuery; answer: LetterPage };
   waiting: { asks: Nothing; answer: Waiting };
@@ -255,14 +262,6 @@ export interface GroupView extends Incomplete {
   readonly group: GroupDescription;
 }
 
-/** The decompressed body as text, truncated if long; null for a binary body. */
-export interface BodyView {
-  readonly text: string | null;
-  readonly hex: string | null;
-  readonly sizeBytes: number;
-  readonly isCut: boolean;
-}
-
 export type MessageView = Omit<FoundMessage['message'], 'body' | 'bodyEncoding' | 'handle'> & {
   readonly body: BodyView;
 };
@@ -271,25 +270,8 @@ export type FoundView = Located<Omit<FoundMessage, 'message'>> & { readonly mess
 
 export interface MessagePage extends Incomplete {
   readonly messages: readonly FoundView[];
-  /** Queues with messages in the range that were not read. */
-  readonly unreadQueueCount?: number;
-}
-
-export interface SearchQuery extends BrowseQuery {
-  /** The text to find in the body, the keys, the tag and the values of properties. Case matters. */
-  readonly text: string;
-  /** The cursor from the previous step. */
-  readonly cursor?: string;
-}
-
-/** Messages and bytes are those of this step; queues count from the first step. */
-export interface SearchStep extends MessagePage {
-  readonly readCount: number;
-  readonly readBytes: number;
-  readonly doneQueueCount: number;
-  readonly queueCount: number;
-  /** null: the search is complete. */
-  readonly cursor: string | null;
+  /** The look-up stopped at a limit. */
+  readonly mayHaveMore: boolean;
 }
 
 /** The browser chooses id and time, so that a repeated request is recognised as a retry. */
@@ -311,12 +293,6 @@ export interface TraceQuery {
   readonly bornHost: string;
   readonly bornAtMs: string;
   readonly brokerGroup?: string;
-}
-
-export interface BrowseQuery {
-  readonly topic: string;
-  /** ms since 1970; left out: the latest messages. */
-  readonly atMs?: string;
 }
 
 export interface LetterQuery {

@@ -1,7 +1,7 @@
 /** A button that saves a file in the browser. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { FoundView } from './api.ts';
+import type { MessageQuery } from './api-messages.ts';
 import { AskFailed, ask } from './ask.ts';
 import { errorText } from './format.ts';
 import { useWords } from './language.ts';
@@ -55,28 +55,18 @@ export function Download({
 }
 
 /** Saves messages as JSON lines, with whole bodies. */
-export function DownloadMessages({ found }: { readonly found: readonly FoundView[] }): VNode {
+export function DownloadMessages({
+  queries,
+}: {
+  readonly queries: readonly MessageQuery[];
+}): VNode {
   const { common } = useWords();
   const read = async (): Promise<readonly string[]> => {
     const lines: string[] = [];
-    for (const { brokerGroup, message } of found) {
-      const { topic, messageId: id, storeTimestampMs, queueOffset } = message;
-      const place = { storedMs: String(storeTimestampMs), queueOffset: String(queueOffset) };
-      const whole = await ask('message', {
-        topic,
-        id,
-        ...place,
-        ...(brokerGroup && { brokerGroup }),
-      });
-      lines.push(`${JSON.stringify(whole)}\n`);
-    }
+    for (const query of queries) lines.push(`${JSON.stringify(await ask('message', query))}\n`);
     return lines;
   };
   return (
-    <Download
-      text={common.download}
-      name={`${found[0]?.message.topic}-messages.jsonl`}
-      read={read}
-    />
+    <Download text={common.download} name={`${queries[0]?.topic}-messages.jsonl`} read={read} />
   );
 }

@@ -7,13 +7,27 @@ interface Field<Value> {
   readonly onChange: (value: Value) => void;
 }
 
+interface TextProps extends Field<string> {
+  readonly isRequired?: boolean;
+  readonly isWide?: boolean;
+  /** Shown while the field is empty. */
+  readonly example?: string;
+  /** Unless it is empty, the browser shows this instead of submitting the form. */
+  readonly problem?: string;
+  /** The id of a list of suggestions. */
+  readonly list?: string;
+}
+
 export function TextField({
+  example,
+  list,
+  problem = '',
   isRequired = false,
   isWide = false,
   label,
   onChange,
   value,
-}: Field<string> & { readonly isRequired?: boolean; readonly isWide?: boolean }): VNode {
+}: TextProps): VNode {
   return (
     <label class={isWide ? 'wide' : ''}>
       {label}
@@ -23,6 +37,9 @@ export function TextField({
         autocapitalize="none"
         spellcheck={false}
         required={isRequired}
+        placeholder={example}
+        list={list}
+        ref={(input) => input?.setCustomValidity(problem)}
         value={value}
         onInput={(event) => onChange(event.currentTarget.value)}
       />

@@ -42,6 +42,11 @@ export function timeText(atMs: number): string {
   return `${day} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
 }
 
+/** `2026-12-23 19:44:06.250` */
+export function preciseTimeText(atMs: number): string {
+  return `${timeText(atMs)}.${String(atMs % 1_000).padStart(3, '0')}`;
+}
+
 /** Translates a failure by its reason, or else by its wording. */
 export function failureText({ message, reason }: Worded, words: Words): string {
   return (reason && words.reason(reason, message)) ?? words.said(message);

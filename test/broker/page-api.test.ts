@@ -23,9 +23,8 @@ test('lists come with their counts, and messages as the text that they are', asy
     messages.map(({ message }) => message.body),
     [{ text: '<script>', hex: null, sizeBytes: 8, isCut: false }],
   );
-  const latest = await ask('browse', { topic: TOPIC });
-  const binary = latest.messages.find(({ message }) => message.messageId === 'M2');
-  deepEqual(binary?.message.body, { text: null, hex: '00ff', sizeBytes: 2, isCut: false });
+  const [binary] = (await ask('search', { topic: TOPIC })).rows;
+  deepEqual(binary?.body, { text: null, hex: '00ff', sizeBytes: 2, isCut: false });
   equal((await ask('session', {})).token, TOKEN);
 });
 
@@ -128,7 +127,7 @@ test('what is no question or no change gets a sentence that says why', async (t)
   const cases: readonly (readonly [string, RequestInit | undefined, number, RegExp])[] = [
     ['nothing', undefined, 404, /no question nothing/],
     ['nothing', posted({}), 404, /no change nothing/],
-    [`browse?topic=${TOPIC}&atMs=soon`, undefined, 400, /"soon" is no whole number/],
+    [`search?topic=${TOPIC}&fromMs=soon`, undefined, 400, /"soon" is no whole number/],
     ['topic?name=absent', undefined, 404, /absent/],
     ['replay', posted('{'), 400, /object in JSON/],
     ['replay', posted('"x"'.padEnd(70_000)), 400, /object in JSON/],

@@ -300,7 +300,7 @@ type NotByQueue = Listed<`
   failOverFinish failOverForce failOverSurvey firstReceipts formerQueues frontRelays groupChange groupDelete
   groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut groupTransactionCheck
   groupUsages groupsOfTopic historyPut identify idsKnown importMessages importOffsets importProgress lagHistory
-  leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse messageFind messageTrace
+  leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse messageFind messageSearch messageTrace
   moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers orderConcede outboundPass popMode
   pullPermit putBack queueAdopt queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard renew reply
   resetOffset retentionOutlook retryReaders retryRedeliver send sendDrafts sendEach settingList settingPut

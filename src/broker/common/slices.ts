@@ -9,6 +9,29 @@ export function requireCaller(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw brokerError('callerGaveUp');
 }
 
+export class Slices {
+  readonly #clock: Clock;
+  readonly #signal: AbortSignal | undefined;
+  #startMs: number;
+
+  constructor(clock: Clock, signal?: AbortSignal) {
+    this.#clock = clock;
+    this.#signal = signal;
+    this.#startMs = clock.monotonicMs();
+  }
+
+  get isOver(): boolean {
+    return this.#clock.monotonicMs() - this.#startMs >= METADATA_LIMITS.sliceMsMax;
+  }
+
+  /** @throws BrokerError as `requireCaller` */
+  async pause(): Promise<void> {
+    await new Promise<void>((resolve) => void this.#clock.setTimer(0, resolve));
+    requireCaller(this.#signal);
+    this.#startMs = this.#clock.monotonicMs();
+  }
+}
+
 /** Derived state may change between two items. @throws BrokerError as `requireCaller` */
 export async function forEachInSlices<T>(
   clock: Clock,
@@ -16,12 +39,9 @@ export async function forEachInSlices<T>(
   visit: (item: T) => void,
   signal?: AbortSignal,
 ): Promise<void> {
-  let sliceAtMs = clock.monotonicMs();
+  const slices = new Slices(clock, signal);
   for (const item of items) {
     visit(item);
-    if (clock.monotonicMs() - sliceAtMs < METADATA_LIMITS.sliceMsMax) continue;
-    await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
-    requireCaller(signal);
-    sliceAtMs = clock.monotonicMs();
+    if (slices.isOver) await slices.pause();
   }
 }

@@ -2,11 +2,12 @@
 
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { BodyView, FoundView } from '../api.ts';
+import type { FoundView } from '../api.ts';
+import type { BodyView } from '../api-messages.ts';
 import { plainText, sizeText } from '../format.ts';
 import { formattedJson, type JsonPiece } from '../json-text.ts';
 import { useWords } from '../language.ts';
-import { Facts, Foreign, Time } from '../parts.tsx';
+import { Facts, Foreign } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Trace } from './message-trace.tsx';
 
@@ -64,29 +65,6 @@ function Json({ pieces }: { readonly pieces: readonly JsonPiece[] }): VNode {
         ),
       )}
     </bdi>
-  );
-}
-
-/** One row of a result list; it links to the message's details. */
-export function Entry({ found }: { readonly found: FoundView }): VNode {
-  const { body, keys, messageId, queueId, queueOffset, storeTimestampMs, tag } = found.message;
-  const { messages } = useWords();
-  return (
-    <article>
-      <header>
-        <h2>
-          <a href={linkTo('messages', '', { id: messageId })}>
-            <Foreign text={keys.length === 0 ? messageId : keys.join(' ')} />
-          </a>{' '}
-          <span class="quiet">
-            {tag !== null && <Foreign text={`${tag} · `} />}
-            {messages.placeOf(queueId, queueOffset)}
-          </span>
-        </h2>
-        <Time atMs={storeTimestampMs} />
-      </header>
-      <Body body={body} isCompact />
-    </article>
   );
 }
 

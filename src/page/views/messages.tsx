@@ -1,14 +1,16 @@
-/** Messages by id, key or time. Viewing a message does not consume it. */
+/** Messages by id or key, or as the table of a topic. Viewing a message does not consume it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { BrowseQuery, FoundView, MessagePage } from '../api.ts';
-import { type Live, useAnswer } from '../ask.ts';
+import type { FoundView } from '../api.ts';
+import type { FoundQuery } from '../api-messages.ts';
+import { useAnswer } from '../ask.ts';
 import { DownloadMessages } from '../download.tsx';
 import { useWords } from '../language.ts';
-import { Answered, Empty } from '../parts.tsx';
-import { linkTo, type Place } from '../place.ts';
-import { Entry, MessageCard, placeOf } from './message-card.tsx';
+import { Answered, Dialog, Empty, Head } from '../parts.tsx';
+import { linkTo, type Place, stayWith } from '../place.ts';
+import { MessageCard, placeOf } from './message-card.tsx';
 import { Search } from './search.tsx';
+import { filtersOf, queryOf, SearchForm } from './search-form.tsx';
 
 /** The messages rarely change, but their delivery state does. */
 const PERIOD_MS = 5_000;
@@ -16,29 +18,40 @@ const PERIOD_MS = 5_000;
 const TRACED_MAX = 2;
 
 export function Messages({ place }: { readonly place: Place }): VNode {
-  const { messages } = useWords();
-  const { at = '', id = '', text = '', topic = '' } = place.asks;
-  const chosen = JSON.stringify([topic, at, text]);
-  const atMs = Date.parse(at);
-  const range = Number.isNaN(atMs) ? { topic } : { topic, atMs: String(atMs) };
-  const isBrowsing = id === '' && topic !== '';
+  const { common, messages } = useWords();
+  const { id = '', live = '', open = '', topic = '' } = place.asks;
+  // Submitting the same search again repeats it.
+  const [runCount, setRunCount] = useState(0);
+  const filters = filtersOf(place);
+  const query = queryOf(place);
+  const search = (asks: Place['asks']): void => {
+    history.pushState(null, '', linkTo('messages', '', { ...asks, live }));
+    dispatchEvent(new HashChangeEvent('hashchange'));
+    setRunCount(runCount + 1);
+  };
+  const isSearch = id === '' && topic !== '';
   return (
     <>
-      <h1 tabIndex={-1}>{messages.title}</h1>
-      <p class="intro">{messages.intro}</p>
-      <div class="beside forms">
-        <FindForm key={`find ${id}`} id={id} />
-        <BrowseForm key={`browse ${chosen}`} at={at} text={text} topic={topic} />
-      </div>
-      {id !== '' && <Found key={id} id={id} />}
-      {isBrowsing && text === '' && <Browsed key={chosen} range={range} />}
-      {isBrowsing && text !== '' && <Search key={chosen} query={{ ...range, text }} />}
+      <Head title={messages.title}>
+        <FindForm key={id} id={id} />
+      </Head>
+      {id === '' ? (
+        <SearchForm key={JSON.stringify(filters)} filters={filters} onSearch={search} />
+      ) : (
+        <Found key={id} id={id} />
+      )}
+      {id === '' && topic === '' && <Empty>{messages.intro}</Empty>}
+      {isSearch && query === null && <p class="notice bad">{common.timeForms}</p>}
+      {isSearch && query !== null && (
+        <Search key={JSON.stringify([query, live, runCount])} place={place} query={query} />
+      )}
+      {isSearch && open !== '' && (
+        <Dialog key={open} title={messages.one} onClose={() => stayWith(place, { open: '' })}>
+          <Opened topic={topic} at={open} />
+        </Dialog>
+      )}
     </>
   );
-}
-
-function go(asks: Readonly<Record<string, string>>): void {
-  location.hash = linkTo('messages', '', asks);
 }
 
 function FindForm({ id: before }: { readonly id: string }): VNode {
@@ -46,76 +59,33 @@ function FindForm({ id: before }: { readonly id: string }): VNode {
   const [id, setId] = useState(before);
   const submit = (event: Event): void => {
     event.preventDefault();
-    if (id.trim() !== '') go({ id: id.trim() });
+    location.hash = linkTo('messages', '', { id: id.trim() });
   };
   return (
-    <form class="card" onSubmit={submit}>
-      <label class="grow">
-        {messages.findLabel}
-        <input
-          type="search"
-          value={id}
-          required
-          onInput={(event) => setId(event.currentTarget.value)}
-        />
-      </label>
-      <button type="submit" class="primary">
-        {messages.findButton}
-      </button>
+    <form class="find" onSubmit={submit}>
+      <input
+        type="search"
+        aria-label={messages.findLabel}
+        placeholder={messages.findLabel}
+        value={id}
+        onInput={(event) => setId(event.currentTarget.value)}
+      />
+      <button type="submit">{messages.findButton}</button>
     </form>
   );
 }
 
-function BrowseForm({
-  at: timeBefore,
-  text: textBefore,
-  topic: before,
-}: {
-  readonly at: string;
-  readonly text: string;
-  readonly topic: string;
-}) {
-  const { messages } = useWords();
-  const [topic, setTopic] = useState(before);
-  const [at, setAt] = useState(timeBefore);
-  const [text, setText] = useState(textBefore);
-  const live = useAnswer('topics', { find: topic }, PERIOD_MS);
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    if (topic.trim() !== '') go({ topic: topic.trim(), at, text });
-  };
+function Opened({ at, topic }: { readonly topic: string; readonly at: string }): VNode {
+  const live = useAnswer('row', { topic, at }, PERIOD_MS);
   return (
-    <form class="card" onSubmit={submit}>
-      <label class="grow">
-        {messages.browseLabel}
-        <input
-          type="text"
-          list="topic-names"
-          value={topic}
-          required
-          onInput={(event) => setTopic(event.currentTarget.value)}
-        />
-        <datalist id="topic-names">
-          {live.answer?.rows.slice(0, 20).map((row) => (
-            <option key={row.topic} value={row.topic} />
-          ))}
-        </datalist>
-      </label>
-      <label class="grow">
-        {messages.contains}
-        <input type="search" value={text} onInput={(event) => setText(event.currentTarget.value)} />
-      </label>
-      <label>
-        {messages.from}
-        <input
-          type="datetime-local"
-          step="1"
-          value={at}
-          onInput={(event) => setAt(event.currentTarget.value)}
-        />
-      </label>
-      <button type="submit">{messages.browseButton}</button>
-    </form>
+    <Answered live={live}>
+      {(found) => (
+        <>
+          <MessageCard found={found} isOpen />
+          <DownloadMessages queries={[{ topic, at }]} />
+        </>
+      )}
+    </Answered>
   );
 }
 
@@ -123,54 +93,28 @@ function Found({ id }: { readonly id: string }): VNode {
   const { messages } = useWords();
   const live = useAnswer('find', { id }, PERIOD_MS);
   return (
-    <Cards live={live} none={messages.none}>
-      {(found, index) => (
-        <MessageCard key={placeOf(found)} found={found} isOpen={index < TRACED_MAX} />
-      )}
-    </Cards>
-  );
-}
-
-function Browsed({ range }: { readonly range: BrowseQuery }): VNode {
-  const { messages } = useWords();
-  const live = useAnswer('browse', range, PERIOD_MS);
-  return (
-    <Cards live={live} none={messages.noneThere} look="card entries">
-      {(found) => <Entry key={placeOf(found)} found={found} />}
-    </Cards>
-  );
-}
-
-function Cards({
-  children,
-  live,
-  look = '',
-  none,
-}: {
-  readonly live: Live<MessagePage>;
-  readonly none: string;
-  readonly look?: string;
-  readonly children: (found: FoundView, index: number) => VNode;
-}): VNode {
-  const { messages } = useWords();
-  return (
     <Answered live={live} silent={live.answer?.silent ?? []}>
-      {(page) =>
-        page.messages.length === 0 ? (
-          <Empty>{none}</Empty>
+      {({ mayHaveMore, messages: all, silent }) =>
+        all.length === 0 ? (
+          <Empty>{silent.length === 0 && !mayHaveMore ? messages.none : messages.unknown}</Empty>
         ) : (
           <>
-            {Boolean(page.unreadQueueCount) && (
-              <p class="notice warn">{messages.unread(page.unreadQueueCount ?? 0)}</p>
-            )}
-            <div class="head">
-              <p class="quiet">{messages.count(page.messages.length)}</p>
-              <DownloadMessages found={page.messages} />
+            <div class="results">
+              <p>{(mayHaveMore ? messages.firstOnly : messages.count)(all.length)}</p>
+              <DownloadMessages queries={all.map(foundQueryOf)} />
             </div>
-            <div class={look}>{page.messages.map(children)}</div>
+            {all.map((found, index) => (
+              <MessageCard key={placeOf(found)} found={found} isOpen={index < TRACED_MAX} />
+            ))}
           </>
         )
       }
     </Answered>
   );
+}
+
+function foundQueryOf({ brokerGroup, message }: FoundView): FoundQuery {
+  const { topic, messageId: id, storeTimestampMs, queueOffset } = message;
+  const place = { storedMs: String(storeTimestampMs), queueOffset: String(queueOffset) };
+  return { topic, id, ...place, ...(brokerGroup && { brokerGroup }) };
 }

@@ -1,90 +1,189 @@
-/** A search by content. It takes one bounded step at a time, and says how far it got. */
+/** The message table of a topic, newest first. It always says how much of the topic was searched. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { SearchQuery, SearchStep } from '../api.ts';
+import type { MessageRow, SearchQuery, SearchStep } from '../api-messages.ts';
 import { AskFailed, ask } from '../ask.ts';
 import { DownloadMessages } from '../download.tsx';
-import { sizeText } from '../format.ts';
+import { preciseTimeText, sizeText, timeText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered } from '../parts.tsx';
-import { Entry, placeOf } from './message-card.tsx';
+import { Answered, type Column, Foreign, Table } from '../parts.tsx';
+import { linkTo, type Place } from '../place.ts';
+import { type AskStep, coverageOf, fillPage, isFilled, tail } from '../search-pages.ts';
+import type { Words } from '../words.ts';
 
-const SHOWN_MAX = 100;
+const TAIL_PERIOD_MS = 1_000;
 
-/** The sums of all steps. */
-interface Searched extends SearchStep {
-  readonly foundCount: number;
+interface Props {
+  readonly place: Place;
+  readonly query: SearchQuery;
 }
 
-export function Search({ query }: { readonly query: SearchQuery }): VNode {
-  const { search } = useWords().messages;
-  const [answer, setAnswer] = useState<Searched | null>(null);
+/** A hidden tab asks nothing. */
+async function pause(): Promise<void> {
+  do await new Promise((resolve) => setTimeout(resolve, TAIL_PERIOD_MS));
+  while (document.hidden);
+}
+
+function useSearch(query: SearchQuery, isLive: boolean) {
+  const [answer, setAnswer] = useState<SearchStep | null>(null);
   const [error, setError] = useState<AskFailed | null>(null);
-  const [isBusy, setBusy] = useState(false);
-  const step = async (): Promise<void> => {
-    setBusy(true);
-    try {
-      setAnswer(added(answer, await ask('search', { ...query, cursor: answer?.cursor ?? '' })));
-      setError(null);
-    } catch (error) {
-      if (!(error instanceof AskFailed)) throw error;
-      setError(error);
-    } finally {
-      setBusy(false);
-    }
-  };
-  useEffect(() => void step(), []);
+  const [isRunning, setRunning] = useState(true);
+  useEffect(() => {
+    if (!isRunning) return undefined;
+    const leaving = new AbortController();
+    // The live tail outlasts an election, and continues where it was.
+    const step: AskStep = async (asks) => {
+      for (; ; await pause()) {
+        try {
+          return await ask('search', asks, leaving.signal);
+        } catch (failure) {
+          if (!(failure instanceof AskFailed) || leaving.signal.aborted) throw failure;
+          setError(failure);
+          if (!isLive) throw failure;
+        }
+      }
+    };
+    const run = async (): Promise<void> => {
+      try {
+        for await (const page of isLive
+          ? tail(step, query, pause)
+          : fillPage(step, query, answer)) {
+          setAnswer(page);
+          setError(null);
+        }
+      } catch (failure) {
+        if (leaving.signal.aborted) return;
+        if (!(failure instanceof AskFailed)) throw failure;
+      }
+      setRunning(false);
+    };
+    void run();
+    return () => leaving.abort();
+  }, [isRunning]);
+  return { answer, error, isRunning, toggle: () => setRunning(!isRunning) };
+}
+
+function linkWith({ asks }: Place, more: Place['asks']): string {
+  return linkTo('messages', '', { ...asks, ...more });
+}
+
+export function Search({ place, query }: Props): VNode {
+  const words = useWords();
+  const { search } = words.messages;
+  const isLive = Boolean(place.asks['live']);
+  const live = useSearch(query, isLive);
   const further = (
-    <button type="button" disabled={isBusy} onClick={() => void step()}>
-      {search.further}
+    <button type="button" onClick={live.toggle}>
+      {live.isRunning ? search.stop : search.further}
+    </button>
+  );
+  const opened = ({ at }: MessageRow) => linkWith(place, { open: at });
+  return (
+    <Answered live={live} silent={live.answer?.silent ?? []}>
+      {(page) => {
+        const rows = query.towards === 'newer' && !isLive ? page.rows.toReversed() : page.rows;
+        const tailed = isLive ? { live: '', cursor: page.start } : { live: 'on', cursor: '' };
+        return (
+          <>
+            <div class="results">
+              <p role="status">
+                {isLive && <span class="lamp" aria-hidden="true" />}
+                {isLive ? search.following : summaryOf(query, page, words)}
+              </p>
+              {!isLive && !isFilled(page) && further}
+              <a class="button" href={linkWith(place, { ...tailed, towards: '' })}>
+                {isLive ? search.pause : search.live}
+              </a>
+              {rows.length > 0 && (
+                <DownloadMessages queries={rows.map(({ at }) => ({ topic: query.topic, at }))} />
+              )}
+            </div>
+            {rows.length > 0 && (
+              <div class="card message-rows">
+                <Table
+                  label={words.messages.title}
+                  columns={columnsOf(words, opened, page.start.includes(','))}
+                  rows={rows}
+                  keyOf={({ at }) => at}
+                />
+              </div>
+            )}
+            {!isLive && <Pages page={page} place={place} query={query} />}
+            <p class="note">{search.scope}</p>
+          </>
+        );
+      }}
+    </Answered>
+  );
+}
+
+function summaryOf(query: SearchQuery, page: SearchStep, { messages: { search } }: Words): string {
+  const coverage = coverageOf(query, page);
+  const reached = search.reached[query.towards ?? 'older'];
+  const rest =
+    coverage === 'part' ? reached(timeText(page.reachedMs ?? 0)) : search.covered[coverage];
+  return search.found(page.rows.length, page.readCount) + rest;
+}
+
+function Pages({ page, place, query }: Props & { readonly page: SearchStep }): VNode | null {
+  const { search } = useWords().messages;
+  const ahead = page.reachedMs === null ? null : page.next;
+  const behind = query.cursor ? page.start : null;
+  if (ahead === null && behind === null) return null;
+  const [newer, older] = query.towards === 'newer' ? [ahead, behind] : [behind, ahead];
+  const turn = (text: string, towards: string, cursor: string | null) => (
+    <button
+      type="button"
+      disabled={cursor === null}
+      onClick={() => location.assign(linkWith(place, { towards, cursor: cursor ?? '' }))}
+    >
+      {text}
     </button>
   );
   return (
-    <>
-      <Answered live={{ answer, error }} silent={answer?.silent ?? []}>
-        {({ cursor, doneQueueCount, foundCount, messages, queueCount, readBytes, readCount }) => (
-          <>
-            <div class="card head">
-              <div role="status">
-                {search.read(readCount, sizeText(readBytes))}
-                {cursor === null
-                  ? search.complete(foundCount)
-                  : search.partial(foundCount, doneQueueCount, queueCount)}
-                {foundCount > SHOWN_MAX && ` ${search.lastOnly(SHOWN_MAX)}`}
-                <span class="detail">{search.scope}</span>
-              </div>
-              <div class="buttons start">
-                {messages.length > 0 && <DownloadMessages found={messages} />}
-                {cursor !== null && further}
-              </div>
-            </div>
-            {messages.length > 0 && (
-              <div class="card entries">
-                {messages
-                  .toSorted((a, b) => b.message.storeTimestampMs - a.message.storeTimestampMs)
-                  .map((found) => (
-                    <Entry key={placeOf(found)} found={found} />
-                  ))}
-              </div>
-            )}
-          </>
-        )}
-      </Answered>
-      {answer === null && error !== null && <div>{further}</div>}
-    </>
+    <nav class="pager turns" aria-label={search.pages}>
+      {turn(search.newest, '', newer && '')}
+      {turn(search.newer, 'newer', newer)}
+      {turn(search.older, '', older)}
+      {turn(search.oldest, 'newer', older && '')}
+    </nav>
   );
 }
 
-/** A broker group that was silent in any step may have been passed over. */
-function added(before: Searched | null, step: SearchStep): Searched {
-  if (before === null) return { ...step, foundCount: step.messages.length };
-  const silent = new Map([...before.silent, ...step.silent].map((each) => [each.group, each]));
-  return {
-    ...step,
-    silent: [...silent.values()],
-    messages: [...before.messages, ...step.messages].slice(-SHOWN_MAX),
-    foundCount: before.foundCount + step.messages.length,
-    readCount: before.readCount + step.readCount,
-    readBytes: before.readBytes + step.readBytes,
-  };
+function columnsOf(
+  { messages }: Words,
+  linkOf: (row: MessageRow) => string,
+  hasBrokerGroups: boolean,
+): readonly Column<MessageRow>[] {
+  return [
+    {
+      title: messages.stored,
+      cell: (row) => <a href={linkOf(row)}>{preciseTimeText(row.storeTimestampMs)}</a>,
+    },
+    { title: messages.keys, cell: ({ keys }) => <Foreign text={keys.join(' ')} /> },
+    { title: messages.tag, cell: ({ tag }) => <Foreign text={tag ?? ''} /> },
+    {
+      title: messages.body,
+      cell: ({ body: { sizeBytes, text } }) =>
+        text === null ? (
+          <span class="quiet">{messages.noText(sizeText(sizeBytes))}</span>
+        ) : (
+          <code>
+            <Foreign text={text} />
+          </code>
+        ),
+    },
+    {
+      title: messages.queue,
+      isNumber: true,
+      isExtra: true,
+      cell: ({ brokerGroup, queueId }) => (hasBrokerGroups ? `${brokerGroup}/${queueId}` : queueId),
+    },
+    {
+      title: messages.offset,
+      isNumber: true,
+      isExtra: true,
+      cell: ({ queueOffset }) => queueOffset,
+    },
+  ];
 }

@@ -4,15 +4,26 @@ import { number, plural } from './counts.ts';
 export const messagesEn = {
   messages: {
     title: 'Messages',
-    findLabel: 'Message id or key',
+    findLabel: 'Message id or key, in any topic',
     findButton: 'Find',
-    browseLabel: 'Or browse a topic',
-    from: 'From',
-    latest: 'The latest',
-    browseButton: 'Browse',
-    intro: 'Find a message by its id or one of its keys, or browse a topic. This consumes nothing.',
+    one: 'Message',
+    filters: {
+      topic: 'Topic',
+      from: 'Start time',
+      to: 'End time',
+      key: 'Key',
+      tag: 'Tag',
+      text: 'Contains text',
+      sql: 'SQL92 filter',
+    },
+    now: 'now',
+    endsEarly: 'The end time must not be before the start time.',
+    intro:
+      'Choose a topic, or find a message by its id or key. Viewing a message does not consume it.',
     none: 'No message has this id or key. It was never stored, is older than the log, or has another key.',
-    noneThere: 'No messages in this range.',
+    unknown: 'The message may exist: only part of the cluster could be searched.',
+    firstOnly: (count: number) =>
+      `Showing ${plural(count, 'message')}; there may be more. To see all, search a topic by this key.`,
     count: (count: number) => plural(count, 'message'),
     body: 'Body',
     noText: (size: string) => `${size} of binary data`,
@@ -21,7 +32,9 @@ export const messagesEn = {
     id: 'Id',
     keys: 'Keys',
     tag: 'Tag',
-    place: 'Place',
+    stored: 'Stored',
+    queue: 'Queue',
+    offset: 'Offset',
     placeOf: (queue: number, offset: number) => `queue ${queue}, offset ${offset}`,
     properties: 'Properties',
     messageGroup: 'Message group',
@@ -38,9 +51,6 @@ export const messagesEn = {
     deadLetterOf: (topic: string) => `Dead letter of a message in ${topic}`,
     asStored: 'As stored',
     formatted: 'Formatted',
-    contains: 'Containing',
-    unread: (count: number) =>
-      `${plural(count, 'queue')} with messages in this range could not be read as well. Search by content to cover all queues.`,
     fates: {
       acknowledged: 'acknowledged',
       filtered: 'skipped by the filter',
@@ -48,14 +58,33 @@ export const messagesEn = {
       passed: 'its offset has moved past it',
     },
     search: {
-      read: (count: number, size: string) => `Searched ${plural(count, 'message')} (${size})`,
-      complete: (found: number) => `, to the end of every queue: ${number(found)} found.`,
-      partial: (found: number, done: number, all: number) =>
-        `: ${number(found)} found so far. ${number(done)} of ${plural(all, 'queue')} searched to the end.`,
+      button: 'Search',
+      found: (count: number, read: number) =>
+        count === read
+          ? `${plural(count, 'message')}. `
+          : `${plural(count, 'match', 'matches')} in ${plural(read, 'message')}. `,
+      reached: {
+        older: (time: string) => `Searched back to ${time}; older messages remain.`,
+        newer: (time: string) => `Searched up to ${time}; newer messages remain.`,
+      },
+      covered: {
+        all: 'The search is complete.',
+        older: 'There are no older matches.',
+        newer: 'There are no newer matches.',
+        silent: 'The search is incomplete: a broker group did not answer.',
+      },
       scope:
-        'The text is looked for in bodies, keys, tags and property values; case matters. Delayed and undecided messages are not searched.',
+        'Filters are case-sensitive. Text is matched in bodies, keys, tags and property values. To see a delayed or uncommitted message, use Find.',
       further: 'Search further',
-      lastOnly: (count: number) => `Only the last ${count} that were found are shown.`,
+      stop: 'Stop',
+      live: 'Live tail',
+      pause: 'Pause',
+      following: 'Live: new matches appear at the top.',
+      pages: 'Pages',
+      newest: 'Newest',
+      newer: 'Newer',
+      older: 'Older',
+      oldest: 'Oldest',
     },
   },
 };
@@ -63,15 +92,25 @@ export const messagesEn = {
 export const messagesZh: typeof messagesEn = {
   messages: {
     title: '消息',
-    findLabel: '消息 ID 或 Key',
+    findLabel: '消息 ID 或 Key（所有主题）',
     findButton: '查找',
-    browseLabel: '或者浏览一个主题',
-    from: '起始',
-    latest: '最新消息',
-    browseButton: '浏览',
+    one: '消息',
+    filters: {
+      topic: '主题',
+      from: '开始时间',
+      to: '结束时间',
+      key: 'Key',
+      tag: 'Tag',
+      text: '包含文本',
+      sql: 'SQL92 过滤',
+    },
+    now: '现在',
+    endsEarly: '结束时间不能早于开始时间。',
     intro: '按消息 ID 或 Key 查找，或浏览一个主题。查看不会消费任何消息。',
     none: '没有消息具有该 ID 或 Key。它可能从未存储、早于日志的起点，或使用了其他 Key。',
-    noneThere: '从该位置起没有消息。',
+    unknown: '该消息可能存在：只搜索了集群的一部分。',
+    firstOnly: (count) =>
+      `显示 ${number(count)} 条消息，可能还有更多。在主题中按该 Key 搜索可查看全部。`,
     count: (count) => `${number(count)} 条消息`,
     body: '消息体',
     noText: (size) => `${size}，不是文本`,
@@ -80,7 +119,9 @@ export const messagesZh: typeof messagesEn = {
     id: 'ID',
     keys: 'Key',
     tag: 'Tag',
-    place: '位置',
+    stored: '存储时间',
+    queue: '队列',
+    offset: '位点',
     placeOf: (queue, offset) => `队列 ${queue}，位点 ${offset}`,
     properties: '属性',
     messageGroup: '顺序组',
@@ -96,9 +137,6 @@ export const messagesZh: typeof messagesEn = {
     deadLetterOf: (topic) => `${topic} 中某条消息的死信`,
     asStored: '显示原文',
     formatted: '格式化',
-    contains: '包含内容',
-    unread: (count) =>
-      `另有 ${number(count)} 个队列在该范围内有消息，但未被读取。按内容搜索可覆盖所有队列。`,
     fates: {
       acknowledged: '已确认',
       filtered: '已被过滤',
@@ -106,13 +144,33 @@ export const messagesZh: typeof messagesEn = {
       passed: '消费位点已越过该消息',
     },
     search: {
-      read: (count, size) => `已搜索 ${number(count)} 条消息（${size}）`,
-      complete: (found) => `，所有队列均已搜索完毕：找到 ${number(found)} 条。`,
-      partial: (found, done, all) =>
-        `：目前找到 ${number(found)} 条。${number(all)} 个队列中有 ${number(done)} 个已搜索完毕。`,
-      scope: '在消息体、Key、Tag 和属性值中查找，区分大小写。不搜索定时消息和未裁决的消息。',
+      button: '搜索',
+      found: (count, read) =>
+        count === read
+          ? `${number(count)} 条消息。`
+          : `${number(read)} 条消息中有 ${number(count)} 条匹配。`,
+      reached: {
+        older: (time) => `已搜索到 ${time}，还有更早的消息。`,
+        newer: (time) => `已搜索到 ${time}，还有更新的消息。`,
+      },
+      covered: {
+        all: '搜索已完成。',
+        older: '没有更早的匹配。',
+        newer: '没有更新的匹配。',
+        silent: '搜索不完整：有 Broker 组未响应。',
+      },
+      scope:
+        '过滤条件区分大小写。文本在消息体、Key、Tag 和属性值中匹配。定时消息和未提交的消息请使用“查找”。',
       further: '继续搜索',
-      lastOnly: (count) => `仅显示最后找到的 ${count} 条。`,
+      stop: '停止',
+      live: '实时跟踪',
+      pause: '暂停',
+      following: '实时：新的匹配显示在最上方。',
+      pages: '分页',
+      newest: '最新',
+      newer: '较新',
+      older: '较早',
+      oldest: '最早',
     },
   },
 };

@@ -54,6 +54,7 @@ import { groupLags, lagHistory } from './lag.ts';
 import { liteLost, liteSync } from './lite.ts';
 import { LOST_GROUP_REQUESTS } from './lost-groups.ts';
 import { frontRelays, leaderStanding } from './machines.ts';
+import { messageSearch } from './message-search.ts';
 import { messageTrace } from './message-trace.ts';
 import { messageBrowse, messageFind } from './message-views.ts';
 import {
@@ -211,6 +212,7 @@ const REQUESTS = [
   topicRoute,
   messageFind,
   messageBrowse,
+  messageSearch,
   messageTrace,
   quotaPut,
   quotaList,

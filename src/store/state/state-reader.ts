@@ -2,6 +2,7 @@
 
 import { firstWhere } from '../../base/first-where.ts';
 import type { LocalOffset, PhysicalOffset, Term } from '../../base/units.ts';
+import { advance } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../raft/incarnation.ts';
@@ -88,6 +89,13 @@ export abstract class StateReader {
    */
   storeTimeFrom(offset: PhysicalOffset): number | null {
     return this.tables.messageList.storeTimeFrom(offset);
+  }
+
+  /** An offset above those of all stored messages, and not above that of any future one. */
+  get messagesEnd(): PhysicalOffset {
+    const { logStart, messageList } = this.tables;
+    if (messageList.first === messageList.next) return logStart.offset;
+    return advance(messageList.physicalOffset(messageList.next - 1), 1);
   }
 
   /** The offset of the first message that was stored after this time; null if none was. */

@@ -34,7 +34,14 @@ import {
 } from './constants.ts';
 import { count, type Section, size, time } from './page.ts';
 
-const { DEAD_LETTERS, FOUND, IMPORT_LIMITS: IMPORT, LAG_WATCH, USER_LIMITS: USER } = common;
+const {
+  DEAD_LETTERS,
+  FOUND,
+  SEARCH_LIMITS: SEARCH,
+  IMPORT_LIMITS: IMPORT,
+  LAG_WATCH,
+  USER_LIMITS: USER,
+} = common;
 const { ACCESS_LIMITS: ACCESS } = access;
 const { ACCOUNT_LIMITS: ACCOUNT } = account;
 const { API_LIMITS: API, SESSION_LIMITS: SESSION } = http;
@@ -268,7 +275,7 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
       ],
       [
         'Body shown on the page',
-        `${size(API.shownBodyBytesMax)} of text, ${size(API.shownHexBytesMax)} of binary data`,
+        `${size(API.shownBodyBytesMax)} of text, ${size(API.shownHexBytesMax)} of binary data, ${size(API.rowBodyBytesMax)} in a table row`,
         'cut',
       ],
       [
@@ -313,8 +320,8 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'the filter finds the rest',
       ],
       [
-        'One step of a search by content on the page',
-        `${count(API.searchedMessagesMax)} messages, ${size(API.searchedBytesMax)} or ${time(API.searchMsMax)}; ${count(API.searchesMax)} searches at once`,
+        'One step of a search on the page',
+        `${count(API.matchesMax)} matches; in each broker group ${count(SEARCH.readCountMax)} messages, ${size(SEARCH.readBytesMax)} or ${time(SEARCH.stepMsMax)}; ${count(API.searchesMax)} steps at once on a node`,
         'it says how far it got, and goes on when asked',
       ],
       ['Test message from the page', `${count(API.sentBodyLengthMax)} characters`, 'refused'],

@@ -155,13 +155,24 @@ async function changeSettings({ fill, open, page, press, see }: Scene): Promise<
   await page.getByRole('row', { name: /retention-hours.* 70 / }).waitFor();
 }
 
-async function search({ open, press, see }: Scene): Promise<void> {
+async function search({ client, open, page, press, see }: Scene): Promise<void> {
   await open('messages?topic=orders&text=osaka');
-  for (const count of [20, 40, 60]) {
-    await see(`${count} found so far`);
-    await press('Search further');
-  }
-  await see(/Searched 240 messages.*80 found/);
+  await see(/50 matches in 148 messages.*older messages remain/);
+  await press('Older');
+  await see('30 matches in 92 messages. There are no older matches.');
+  await page.getByLabel('Start time').fill('2h');
+  await page.getByLabel('SQL92 filter').fill("KEYS = 'order-10002'");
+  await press('Search');
+  await see('1 match in 240 messages. The search is complete.');
+  await page.getByRole('row', { name: /order-10002/ }).click();
+  await page.reload();
+  await page.getByRole('dialog').getByText('warehouse: acknowledged', { exact: true }).waitFor();
+  await open('messages?topic=reminders&tag=due');
+  await see('0 messages.');
+  await page.getByRole('link', { name: 'Live tail' }).click();
+  await see('Live:');
+  await client.send([aMessage('reminders', 'just now', { tag: 'due' })]);
+  await see('just now');
 }
 
 async function manageUsers({ client, fill, open, page, press, see }: Scene): Promise<void> {

@@ -25,6 +25,7 @@ const NAMES = [
   'groups/billing',
   'letters/mailing',
   'messages?id=order-10000',
+  'messages?topic=orders',
 ] as const;
 
 const axeSource = readFileSync(

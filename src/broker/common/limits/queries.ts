@@ -51,3 +51,16 @@ export const CLIENT_LIST = {
   topicsMax: 3,
   textLengthMax: 255,
 } as const;
+
+/** Limits of a search through a topic's messages. */
+export const SEARCH_LIMITS = {
+  /** A step ends when it reaches any of these three limits. */
+  readCountMax: 20_000,
+  readBytesMax: 32 * MIB,
+  stepMsMax: 1_000,
+  /** A key with more messages than this is searched for in the queues. */
+  keyPlacesMax: 2_000,
+  /** Messages that are read from the log together. */
+  batchCountMax: 64,
+  batchBytesMax: MIB / 2,
+} as const;

@@ -104,7 +104,7 @@ type WithoutHiddenNeeds = Listed<`
   firstReceipts formerQueues frontRelays groupDelete groupDescribe groupDetails groupLags groupList
   groupProducers groupPrune groupPut groupTransactionCheck groupUsages groupsOfTopic historyPut identify idsKnown
   importMessages importOffsets importProgress lagHistory leaderStanding liteLost liteSync lostCopies
-  lostResend membersReport messageBrowse messageFind messageTrace moveBegin moveCancel moveFinish movePlan
+  lostResend membersReport messageBrowse messageFind messageSearch messageTrace moveBegin moveCancel moveFinish movePlan
   moveProgress nodeConsumers offsetAtTime offsetGet offsetPut orderConcede outboundPass pull pullPermit putBack
   queueAdopt queueLock queueProgress queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard
   receive renew reply retentionOutlook retryReaders retryRedeliver send sendDrafts sendEach settingList settingPut

@@ -25,7 +25,7 @@ const PUBLIC = new Set([
 
 /** These paths show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(
-  ['find', 'message', 'trace', 'browse', 'search', 'letters', 'waiting', 'audit', 'users'].map(
+  ['find', 'message', 'trace', 'row', 'search', 'letters', 'waiting', 'audit', 'users'].map(
     (name) => `/api/${name}`,
   ),
 );
@@ -55,7 +55,7 @@ export function needsOfMessages({ pathname, searchParams }: URL): Needs | null {
     return [onCluster('get'), onGroup(searchParams.getAll('group').at(-1) ?? '', 'sub')];
   // These two look in all topics, and their handlers leave out what the user may not read.
   if (name === 'waiting' || (name === 'find' && topic === '')) return [onCluster('get')];
-  const isOfTopic = ['find', 'message', 'trace', 'browse', 'search'].includes(name);
+  const isOfTopic = ['find', 'message', 'trace', 'row', 'search'].includes(name);
   return isOfTopic ? [onCluster('get'), onTopic(topic, 'sub')] : null;
 }
 

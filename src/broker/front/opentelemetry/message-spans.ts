@@ -244,7 +244,7 @@ type Untraced = Listed<`
   groupDelete groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut
   groupTransactionCheck groupUsages groupsOfTopic historyPut identify idsKnown importMessages importOffsets
   importProgress lagHistory leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse
-  messageFind messageTrace moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers offsetAtTime
+  messageFind messageSearch messageTrace moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers offsetAtTime
   offsetGet offsetPut orderConcede outboundPass popMode pullPermit putBack queueAdopt queueLock queueProgress
   queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard renew reply resetOffset retentionOutlook
   retryReaders retryRedeliver sendBack sendDrafts sendEach settingList settingPut skipsAccept spanList

@@ -49,12 +49,15 @@ export class Matchers {
     const key = JSON.stringify([group, topic, filter]);
     const known = this.#matchers.get(key);
     if (known !== undefined) return known;
-    const condition =
-      'sql' in filter ? new SqlCondition(parseSqlFilter(filter.sql)) : new TagCondition(filter);
-    const matcher = new GroupMatcher(group, condition);
+    const matcher = new GroupMatcher(group, conditionOf(filter));
     this.#matchers.set(key, matcher);
     return matcher;
   }
+}
+
+/** @throws BrokerError when the filter cannot be used */
+export function conditionOf(filter: ReceiveRequest['filter']): TagCondition | SqlCondition {
+  return 'sql' in filter ? new SqlCondition(parseSqlFilter(filter.sql)) : new TagCondition(filter);
 }
 
 class TagCondition implements Condition {

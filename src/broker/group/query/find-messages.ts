@@ -25,6 +25,7 @@ import { topicNotFound } from '../metadata/metadata.ts';
 import { placesOfKey } from './key-places.ts';
 import { messageAt } from './message-at.ts';
 import { messageViewHandlers } from './message-views.ts';
+import { searchMessages } from './search-messages.ts';
 
 interface Asked {
   readonly node: string;
@@ -66,7 +67,13 @@ type Source = Pick<Replica, 'log' | 'state'>;
 export function findHandlers(
   context: GroupContext,
 ): Handlers<
-  'findByKey' | 'findByPlace' | 'groupsOfTopic' | 'queueProgress' | 'messageFind' | 'messageBrowse'
+  | 'findByKey'
+  | 'findByPlace'
+  | 'groupsOfTopic'
+  | 'queueProgress'
+  | 'messageFind'
+  | 'messageBrowse'
+  | 'messageSearch'
 > {
   const { clock, replica, storeHost, time } = context;
   const sameQuestions = new SameQuestions();
@@ -78,6 +85,7 @@ export function findHandlers(
     );
   return {
     ...messageViewHandlers({ clock, replica }),
+    messageSearch: read((request, { signal }) => searchMessages(context, request, signal)),
     findByKey: read(async (request, { signal }) => {
       const isAnswered = sameQuestions.isAnsweredElsewhere(request, time.nowMs());
       const found = isAnswered ? [] : await findByKey(clock, replica, request, signal);

@@ -11,6 +11,8 @@ export interface KeyQuery {
   /** Range of the store time, inclusive. */
   readonly fromMs: number;
   readonly toMs: number;
+  /** Only places below this one. */
+  readonly before?: PhysicalOffset | null;
 }
 
 /**
@@ -20,10 +22,11 @@ export interface KeyQuery {
 export async function* placesOfKey(
   clock: Clock,
   state: DerivedState,
-  { topics, key, fromMs, toMs }: KeyQuery,
+  { topics, key, fromMs, toMs, before: end = null }: KeyQuery,
   signal: AbortSignal,
 ): AsyncGenerator<PhysicalOffset> {
   let before = state.offsetStoredAfter(toMs);
+  if (end !== null && (before === null || end < before)) before = end;
   for (let left = topics; left.length > 0; ) {
     const places: PhysicalOffset[] = [];
     const having: string[] = [];

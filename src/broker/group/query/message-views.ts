@@ -32,7 +32,7 @@ import { placesOfKey } from './key-places.ts';
 type Source = Pick<Replica, 'log' | 'state'>;
 
 /** Fields of a delivery for a message that is only shown. */
-const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
+export const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 const NOT_HELD = { attempt: 0, clientId: '', visibleAtMs: 0 };
 
 export function messageViewHandlers({

@@ -1,21 +1,27 @@
-/** Message queries of the page: search, browsing, dead letters and waiting messages. None of them consumes anything. */
+/** Message queries of the page: look-ups, dead letters and waiting messages. None of them consumes anything. */
 
 import { QueueOffset } from '../../../../base/units.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
-import type { LetterPage, LetterView, MessagePage, TopicRow } from '../../../../page/api.ts';
+import type { LetterPage, LetterView, TopicRow } from '../../../../page/api.ts';
 import { offsetBefore } from '../../../../protocol/fork-offsets.ts';
-import type { DeadLetter } from '../../../common/broker-api.ts';
+import type { DeadLetter, MessageContents } from '../../../common/broker-api.ts';
+import { FOUND } from '../../../common/limits/queries.ts';
 import { API_LIMITS } from '../limits.ts';
-import { allSilent, askEach } from './lists.ts';
-import { bodyView, filledQueues, numberOf, wholeMessage, withViews } from './message-views.ts';
+import { allSilent, askEach, sumOf } from './lists.ts';
+import {
+  bodyView,
+  messageAt,
+  messageView,
+  numberOf,
+  wholeMessage,
+  withViews,
+} from './message-views.ts';
 import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
 
-type Kind = 'find' | 'message' | 'trace' | 'browse' | 'letters' | 'waiting';
+type Kind = 'find' | 'message' | 'trace' | 'row' | 'letters' | 'waiting';
 
 const { callMs, lettersMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
-/** For the latest messages of a topic, only this many of its most recently written queues are read. */
-const BROWSED_QUEUES_MAX = 32;
 
 export function messageQuestions(
   sources: PageSources,
@@ -25,8 +31,14 @@ export function messageQuestions(
   return {
     find: async ({ id = '', topic = '' }, { mayRead }) => {
       const ask = (within: string) => findIn(sources, within, id);
-      const { rows, silent } = await readable(topics, topic, messagesMax, mayRead, ask);
-      return { messages: await withViews(sources, rows), silent };
+      const { mayHaveMore, rows, silent } = await readable(
+        topics,
+        topic,
+        messagesMax,
+        mayRead,
+        ask,
+      );
+      return { messages: await withViews(sources, rows), mayHaveMore, silent };
     },
     message: (asks) => wholeMessage(sources, asks),
     trace: ({
@@ -49,7 +61,10 @@ export function messageQuestions(
         budget,
       );
     },
-    browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
+    row: async (asks) => {
+      const { message, ...found } = await messageAt(sources, asks, true);
+      return { ...found, heldUntilMs: null, message: await messageView(sources, message) };
+    },
     letters: ({ group, brokerGroup = '', before = '' }) =>
       letterPage(sources, String(group), brokerGroup, before),
     waiting: async (_asks, { mayRead }) => {
@@ -59,7 +74,8 @@ export function messageQuestions(
           { kind: 'transactionList', ...asked },
           callMs,
         );
-        return { ...answer, rows: answer.transactions, silent };
+        const rows = answer.transactions;
+        return { ...answer, rows, mayHaveMore: isFull(rows, transactionsMax), silent };
       };
       const [{ rows, silent }, open] = await Promise.all([
         topics(),
@@ -88,11 +104,19 @@ export function messageQuestions(
 async function findIn({ cluster }: PageSources, topic: string, id: string) {
   const request = { kind: 'messageFind', topic, id, countMax: messagesMax } as const;
   const { answer, silent } = await cluster.askAll(request, callMs);
-  return { rows: answer.messages, silent };
+  return { rows: answer.messages, mayHaveMore: isFull(answer.messages, messagesMax), silent };
+}
+
+/** Whether a broker group may have stopped at one of its limits. */
+function isFull(rows: Listed['rows'], countMax: number): boolean {
+  return (
+    rows.length >= countMax || sumOf(rows, (row) => row.message.body.length) > FOUND.sizeBytesMax
+  );
 }
 
 interface Listed {
-  readonly rows: readonly { readonly message: { readonly topic: string } }[];
+  readonly rows: readonly { readonly message: MessageContents }[];
+  readonly mayHaveMore: boolean;
   readonly silent: readonly SilentGroup[];
 }
 
@@ -109,7 +133,7 @@ async function readable<Answer extends Listed>(
 ): Promise<Answer> {
   const all = await ask(topic);
   const rows = all.rows.filter(({ message }) => topic !== '' || mayRead(message.topic));
-  if (rows.length === all.rows.length || all.rows.length < countMax)
+  if (rows.length === all.rows.length || !all.mayHaveMore)
     return { ...all, rows: rows.slice(0, countMax) };
   const parts: Answer[] = [];
   for (const { topic: each } of (await topics()).rows) {
@@ -117,48 +141,8 @@ async function readable<Answer extends Listed>(
     if (mayRead(each)) parts.push(await ask(each));
   }
   const silent = allSilent(all.silent, ...parts.map((part) => part.silent));
-  return { ...all, rows: parts.flatMap((part) => part.rows).slice(0, countMax), silent };
-}
-
-/** Messages from a given time, or the latest; newest first. */
-async function browse(
-  sources: PageSources,
-  topic: string,
-  atMs: number | null,
-): Promise<MessagePage> {
-  const { cluster } = sources;
-  const { queues, silent } = await filledQueues(sources, topic);
-  const recent = queues.filter(({ lastStoredMs }) => lastStoredMs >= (atMs ?? 0));
-  const chosen = recent
-    .sort((a, b) => b.lastStoredMs - a.lastStoredMs)
-    .slice(0, BROWSED_QUEUES_MAX);
-  const pages = await Promise.all(
-    chosen.map(async ({ brokerGroup, minOffset, nextOffset, queueId }) => {
-      const place = { topic, queueId };
-      const back = (queueOffset: QueueOffset, backCount: number) =>
-        cluster.ask(
-          brokerGroup,
-          { kind: 'messageBrowse', ...place, queueOffset, backCount, countMax: 0 },
-          callMs,
-        );
-      const from =
-        atMs === null
-          ? Math.max(minOffset, await offsetBefore(nextOffset, messagesMax, back))
-          : (await cluster.ask(brokerGroup, { kind: 'offsetAtTime', ...place, atMs }, callMs))
-              .queueOffset;
-      const page = { ...place, queueOffset: QueueOffset(from), countMax: messagesMax };
-      const found = await cluster.ask(brokerGroup, { kind: 'messageBrowse', ...page }, callMs);
-      return found.messages.map((message) => ({ brokerGroup, message }));
-    }),
-  );
-  const byTime = pages
-    .flat()
-    .sort((a, b) => a.message.storeTimestampMs - b.message.storeTimestampMs);
-  const shown = atMs === null ? byTime.slice(-messagesMax).reverse() : byTime.slice(0, messagesMax);
-  const found = shown.map((each) => ({ ...each, heldUntilMs: null, groups: [] }));
-  // The latest messages are all in the queues that were written last.
-  const unreadQueueCount = atMs === null ? 0 : recent.length - chosen.length;
-  return { messages: await withViews(sources, found), unreadQueueCount, silent };
+  const found = parts.flatMap((part) => part.rows);
+  return { ...all, rows: found.slice(0, countMax), mayHaveMore: isFull(found, countMax), silent };
 }
 
 /** @param brokerGroup empty: all */

@@ -1,24 +1,24 @@
-/** Messages as the page shows them, and the queues in which it looks for them. */
-import type { BodyView, MessageView } from '../../../../page/api.ts';
-import type { MessageQuery, WholeMessage } from '../../../../page/api-files.ts';
+/** Messages as the page shows them. */
+import type { MessageView } from '../../../../page/api.ts';
+import type {
+  BodyView,
+  FoundQuery,
+  MessageQuery,
+  RowQuery,
+  WholeMessage,
+} from '../../../../page/api-messages.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
 import type { DeliveredMessage, MessageContents } from '../../../common/broker-api.ts';
 import { FOUND } from '../../../common/limits/queries.ts';
 import { checkTopicName } from '../../../common/names.ts';
 import { API_LIMITS } from '../limits.ts';
-import { askEach } from './lists.ts';
 import type { PageSources } from './page-sources.ts';
 
-/** The queues of a topic that have messages, by broker group and id. A fixed queue appears once for each holder. */
-export async function filledQueues({ cluster }: PageSources, topic: string) {
-  const request = { kind: 'queueProgress', topic, group: null } as const;
-  const { parts, silent } = await askEach(cluster, async (brokerGroup) => {
-    const { queues } = await cluster.ask(brokerGroup, request, API_LIMITS.callMs);
-    return queues.map((queue) => ({ ...queue, brokerGroup }));
-  });
-  const queues = parts.flat().filter(({ minOffset, nextOffset }) => nextOffset > minOffset);
-  return { queues, silent };
+/** Reads `broker-a:4096`. @throws BrokerError */
+export function positionOf(text: string): readonly [brokerGroup: string, position: number] {
+  const at = text.lastIndexOf(':');
+  return [text.slice(0, at), numberOf(text.slice(at + 1)) ?? 0];
 }
 
 /** null: not given. @throws BrokerError */
@@ -36,17 +36,35 @@ export async function withViews<Row extends { readonly message: DeliveredMessage
 ): Promise<(Omit<Row, 'message'> & { readonly message: MessageView })[]> {
   const views = [];
   for (const { message, ...row } of rows) {
-    const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
-    views.push({ ...row, message: { ...shown, body: await bodyView(sources, message) } });
+    views.push({ ...row, message: await messageView(sources, message) });
   }
   return views;
 }
 
-/** A message with its whole body, for a download. It is found by id and store time, since held messages have no place. */
-export async function wholeMessage(
+export async function messageView(
   sources: PageSources,
-  asks: MessageQuery,
-): Promise<WholeMessage> {
+  message: DeliveredMessage,
+): Promise<MessageView> {
+  const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
+  return { ...shown, body: await bodyView(sources, message) };
+}
+
+/** The message of a row of the table. @throws BrokerError */
+export async function messageAt(
+  { cluster }: PageSources,
+  { at = '', topic = '' }: RowQuery,
+  withGroups = false,
+) {
+  const [brokerGroup, position] = positionOf(at);
+  const place = { topic, position, isForward: true, countMax: 1 };
+  const request = { kind: 'messageSearch', ...place, tags: [], withGroups } as const;
+  const [match] = (await cluster.ask(brokerGroup, request, API_LIMITS.callMs)).matches;
+  if (match?.position !== position) throw brokerError('messageGone', { messageId: at });
+  return { brokerGroup, message: match.message, groups: match.groups };
+}
+
+/** Finds a message by id and store time, since a held message has no place in a queue. */
+async function foundMessage(sources: PageSources, asks: FoundQuery) {
   const { brokerGroup = sources.cluster.groups[0] ?? '', id = '', topic = '' } = asks;
   checkTopicName(topic);
   const request = { kind: 'messageFind', topic, id, countMax: FOUND.countMax } as const;
@@ -58,14 +76,25 @@ export async function wholeMessage(
         each.message.storeTimestampMs === storedMs && each.message.queueOffset === queueOffset,
     ) ?? {};
   if (message === undefined) throw brokerError('messageGone', { messageId: id.slice(0, 80) });
+  return { brokerGroup, message };
+}
+
+/** A message with its whole body, for a download. */
+export async function wholeMessage(
+  sources: PageSources,
+  asks: MessageQuery,
+): Promise<WholeMessage> {
+  const { brokerGroup, message } = await ('at' in asks
+    ? messageAt(sources, asks)
+    : foundMessage(sources, asks));
   const plain = await plainBody(sources, message);
   const text = textOf(plain, false);
   return {
-    topic,
+    topic: asks.topic,
     messageId: message.messageId,
     brokerGroup,
     queueId: message.queueId,
-    queueOffset: String(queueOffset),
+    queueOffset: String(message.queueOffset),
     tag: message.tag,
     keys: message.keys,
     messageGroup: message.messageGroup ?? null,
@@ -76,16 +105,20 @@ export async function wholeMessage(
   };
 }
 
-export function plainBody(
+function plainBody(
   { bodies }: PageSources,
   { body, bodyEncoding }: MessageContents,
 ): Promise<Uint8Array> {
   return bodies.plain({ body, sysFlag: bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0 });
 }
 
-export async function bodyView(sources: PageSources, message: MessageContents): Promise<BodyView> {
+export async function bodyView(
+  sources: PageSources,
+  message: MessageContents,
+  shownBodyBytesMax: number = API_LIMITS.shownBodyBytesMax,
+): Promise<BodyView> {
   const plain = await plainBody(sources, message);
-  const { shownBodyBytesMax, shownHexBytesMax } = API_LIMITS;
+  const { shownHexBytesMax } = API_LIMITS;
   const text = textOf(plain.subarray(0, shownBodyBytesMax), plain.length > shownBodyBytesMax);
   const hex =
     text === null ? Buffer.from(plain.subarray(0, shownHexBytesMax)).toString('hex') : null;

@@ -9,12 +9,12 @@ import { API_LIMITS } from '../limits.ts';
 import { accountQuestions } from './account-questions.ts';
 import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
-import { ContentSearch } from './content-search.ts';
 import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
 import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
 import type { ClusterSource, PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
+import { TopicSearch } from './topic-search.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
 
 /** A handler that takes the query parameters of a URL. */
@@ -30,7 +30,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
   const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
   const status = () => shared.get('status', () => sources.status());
-  const search = new ContentSearch(sources);
+  const search = new TopicSearch(sources);
   const transactions = () => shared.get('stranded', () => strandedOf(sources), restPerWork);
   return {
     session: (_asks, { session }) => session,
