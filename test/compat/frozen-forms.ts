@@ -41,9 +41,9 @@ export function frozenForms(declarations: Declarations, level: number): readonly
 
 /** The tables of the first release declare no columns; their rows in the fixtures fix them. */
 function tableLine(form: Declarations['tables'][number]): string {
-  const { letter, since, snapshot, isCompared, topicAt, keyColumns, valueColumns } = form;
+  const { prefix, since, snapshot, isCompared, topicAt, keyColumns, valueColumns } = form;
   const [key, value] = [keyColumns, valueColumns].map((columns) =>
     Object.values(columns ?? {}).map(({ name }) => name),
   );
-  return `table ${letter}: ${JSON.stringify({ since, snapshot, isCompared, topicAt, key, value })}`;
+  return `table ${prefix}: ${JSON.stringify({ since, snapshot, isCompared, topicAt, key, value })}`;
 }

@@ -7,6 +7,7 @@ import { field, list, oneOf, text, variant } from '../../src/protocol/wire/recor
 import { COMMANDS } from '../../src/store/state/features/commands.ts';
 import { FEATURE_LEVELS } from '../../src/store/state/features/feature-levels.ts';
 import { TABLE_FORMS } from '../../src/store/state/features/table-forms.ts';
+import { tableOf } from '../../src/store/state/kv/key-codec.ts';
 import { TestLog } from '../store/command-log.ts';
 import { fixture, type StateFixture, samplesOf } from './fixtures.ts';
 import { type Declarations, frozenForms } from './frozen-forms.ts';
@@ -50,7 +51,7 @@ test('frozenForms() notices an addition to a released level, and none to a later
     (since) => withFields({ note: note(since) }),
     (since) => withFields({ items: field(3, list({ topic, note: note(since) })) }),
     (since) => withFields({ deed: oneOf({ a: variant(5, {}), b: variant(6, {}, { since }) }) }),
-    (since) => ({ tables: [...TABLE_FORMS, { ...TABLE_FORMS[0]!, letter: '?', since }] }),
+    (since) => ({ tables: [...TABLE_FORMS, { ...TABLE_FORMS[0]!, prefix: '?', since }] }),
     (since) => ({ brokerRequests: [...today.brokerRequests, added(since)] }),
   ];
   const want = frozenForms(before, 2);
@@ -63,8 +64,10 @@ test('frozenForms() notices an addition to a released level, and none to a later
 
 test('no released table is empty in the fixtures', () => {
   const { rows } = fixture<StateFixture>(newest, 'state');
-  const letters = new Set(rows.map(([key]) => Buffer.from(key, 'hex').toString('latin1', 0, 1)));
-  const empty = TABLE_FORMS.filter(isReleased).filter(({ letter }) => !letters.has(letter));
+  const prefixes = new Set(
+    rows.map(([key]) => tableOf(Buffer.from(key, 'hex').toString('latin1'))),
+  );
+  const empty = TABLE_FORMS.filter(isReleased).filter(({ prefix }) => !prefixes.has(prefix));
   deepEqual(
     empty.map(({ name }) => name),
     [],

@@ -64,7 +64,9 @@ const write = (name, value) => writeFixture({ commit }, name, value);
 async function makeForms() {
   const { TABLE_FORMS } = await load('src/store/state/features/table-forms.js');
   const declarations = {
-    commands: COMMANDS.all.map(({ format }) => format), tables: TABLE_FORMS,
+    commands: COMMANDS.all.map(({ format }) => format),
+    // Up to 0.4.0, the prefix was called the letter.
+    tables: TABLE_FORMS.map((form) => ({ prefix: form.letter, ...form })),
     brokerRequests: BROKER_CALLS.requests, adminRequests: ADMIN_CALLS.requests,
   };
   write('forms', frozenForms(declarations, COMMANDS.levelMax));

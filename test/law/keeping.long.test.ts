@@ -39,7 +39,7 @@ const plansBlindly: Plant = (options) => {
   const { replica } = options;
   const { tables } = replica.state;
   const of: Tables['of'] = (form) =>
-    withOverrides(tables.of(form), form.letter === keepingTopics.letter ? { *rows() {} } : {});
+    withOverrides(tables.of(form), form.prefix === keepingTopics.prefix ? { *rows() {} } : {});
   const state = withOverrides(replica.state, { tables: withOverrides(tables, { of }) });
   return createBroker({ ...options, replica: withOverrides(replica, { state }) });
 };

@@ -130,7 +130,7 @@ export function givesToAnybody(replica: Replica): Replica {
   const { state } = replica;
   const rows: DerivedState['rows'] = (form) => {
     const table = state.rows(form);
-    if (form.letter !== liteSubscriptions.letter) return table;
+    if (form.prefix !== liteSubscriptions.prefix) return table;
     // Without the client.
     const ofAll = (first: object = {}) =>
       table.rows(Object.fromEntries(Object.entries(first).slice(0, 2)) as never);
@@ -146,7 +146,7 @@ export function forgetsOlderReplays(replica: Replica): Replica {
   const own = new Set<string>();
   const rows: typeof state.rows = (form) => {
     const table = state.rows(form);
-    if (form.letter !== replays.letter) return table;
+    if (form.prefix !== replays.prefix) return table;
     return withOverrides(table, {
       get: (key) => {
         const found = table.get(key);

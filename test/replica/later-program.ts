@@ -10,6 +10,7 @@ import {
 import { type AnyCommand, defineCommand } from '../../src/store/state/features/define-command.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { TABLE_FORMS } from '../../src/store/state/features/table-forms.ts';
+import { numberedTable } from '../../src/store/state/kv/key-codec.ts';
 import { type CommandOf, commandFormat } from '../../src/store/state/tables/command-format.ts';
 import {
   defineTable,
@@ -24,7 +25,7 @@ export const LATER_LEVEL = FEATURE_LEVEL_MAX + 1;
 
 /** Why the retention of a topic was set. */
 export const RETENTION_REASONS = defineTable({
-  letter: '|',
+  prefix: numberedTable(999),
   name: 'reasons of retention',
   since: LATER_LEVEL,
   topicAt: 'first',

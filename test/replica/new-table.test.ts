@@ -5,6 +5,7 @@ import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
+import { tableOf } from '../../src/store/state/kv/key-codec.ts';
 import { liveRows } from '../../src/store/state/snapshot/live-rows.ts';
 import { nextOffset, storedOf } from './group-views.ts';
 import { LATER_LEVEL, LATER_PROGRAM, laterRecord, RETENTION_REASONS } from './later-program.ts';
@@ -93,8 +94,8 @@ test('rows of a new table are in snapshots, and go with their topic', async () =
     return [...replica.state.rows(RETENTION_REASONS).rows()].length === 0;
   });
   const view = await replica.state.takeView();
-  const letters = [...liveRows(view, LATER_PROGRAM.tables)].map(({ key }) => key.charAt(0));
-  assert.ok(!letters.includes(RETENTION_REASONS.letter));
+  const prefixes = [...liveRows(view, LATER_PROGRAM.tables)].map(({ key }) => tableOf(key));
+  assert.ok(!prefixes.includes(RETENTION_REASONS.prefix));
   view.close();
   await group.stopAll();
 });

@@ -7,6 +7,7 @@ import {
   readInvertedU64Key,
   readU32Key,
   TABLE,
+  tableOf,
 } from '../../src/store/state/kv/key-codec.ts';
 import type { KvRow, KvView } from '../../src/store/state/kv/kv-store.ts';
 import { RowReader } from '../../src/store/state/kv/row-codec.ts';
@@ -29,7 +30,7 @@ export function dumpOf(store: Rows): readonly string[] {
 
 function textOf({ key, value }: KvRow): string {
   const keyText = Buffer.from(key, 'latin1').toString('hex');
-  return `${key.charAt(0)} ${keyText} ${Buffer.from(value).toString('hex')}`;
+  return `${tableOf(key)} ${keyText} ${Buffer.from(value).toString('hex')}`;
 }
 
 /**
@@ -58,7 +59,7 @@ export function liveDumpOf(store: Rows): readonly string[] {
   }
   return [...store.range(FIRST_KEY, END_KEY)]
     .filter(({ key, value }) => {
-      const table = key.charAt(0);
+      const table = tableOf(key);
       if (table === TABLE.purge || table === TABLE.trim) return false;
       if (table === TABLE.key) {
         const isLate = readInvertedU64Key(key, key.length - 8) >= meta.logStart.offset;

@@ -10,6 +10,7 @@
 import { crc32, crc32OfBinary } from '../../base/crc32.ts';
 import type { DigestWords } from './features/define-command.ts';
 import { TABLES } from './features/table-forms.ts';
+import { tableOf } from './kv/key-codec.ts';
 import type { KvKey } from './kv/kv-store.ts';
 import type { TableSet } from './tables/define-table.ts';
 import type { CommittedEntry } from './tables/values.ts';
@@ -21,12 +22,12 @@ export class ApplyDigest implements DigestWords {
   // The halves are signed, because V8 boxes numbers above 2^31.
   #high: number;
   #low: number;
-  /** The compared tables, by the first character of their keys. */
-  readonly #comparedTables: ReadonlySet<number>;
+  /** The compared tables, by the prefix of their keys. */
+  readonly #comparedTables: ReadonlySet<string>;
 
   constructor(high: number, low: number, tables: TableSet = TABLES) {
     const compared = tables.all.filter(({ isCompared }) => isCompared);
-    this.#comparedTables = new Set(compared.map(({ letter }) => letter.charCodeAt(0)));
+    this.#comparedTables = new Set(compared.map(({ prefix }) => prefix));
     this.#high = high | 0;
     this.#low = low | 0;
   }
@@ -56,7 +57,7 @@ export class ApplyDigest implements DigestWords {
 
   /** Adds a row that a record has changed. */
   addChange(key: KvKey, value: Uint8Array | null): void {
-    if (!this.#comparedTables.has(key.charCodeAt(0))) return;
+    if (!this.#comparedTables.has(tableOf(key))) return;
     this.u32(crc32OfBinary(key));
     this.u32(value === null ? 0 : crc32(value, 1));
   }

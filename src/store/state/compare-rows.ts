@@ -3,7 +3,7 @@
  * of rows and a broker serves meanwhile.
  */
 
-import { END_KEY, FIRST_KEY } from './kv/key-codec.ts';
+import { END_KEY, FIRST_KEY, tableOf } from './kv/key-codec.ts';
 import type { KvKey, KvRow, KvView } from './kv/kv-store.ts';
 import { COMPARED_ROWS_PER_TURN, DIFFERENCES_TOLD_MAX } from './limits.ts';
 import type { IsLive } from './live-filter.ts';
@@ -35,7 +35,7 @@ export async function compareRows(options: CompareOptions): Promise<RowCompariso
   const tell = (what: string, key: KvKey): void => {
     differenceCount += 1;
     if (differences.length >= DIFFERENCES_TOLD_MAX) return;
-    differences.push(`table ${key.charAt(0)}, key ${hexOf(key)}: ${what}`);
+    differences.push(`table ${tableOf(key)}, key ${hexOf(key)}: ${what}`);
   };
   for (let from: KvKey | null = FIRST_KEY; from !== null; ) {
     const [ours, theirs] = [pageOf(found, from), pageOf(expected, from)];

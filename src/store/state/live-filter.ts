@@ -4,7 +4,7 @@
  */
 
 import { TABLES } from './features/table-forms.ts';
-import { readInvertedU64Key, readU32Key, TABLE } from './kv/key-codec.ts';
+import { readInvertedU64Key, readU32Key, TABLE, tableOf } from './kv/key-codec.ts';
 import type { KvKey, KvRow, KvView } from './kv/kv-store.ts';
 import { RowReader } from './kv/row-codec.ts';
 import { decodeMeta } from './meta-row.ts';
@@ -22,7 +22,6 @@ import { decodeTopic } from './tables/topics/topic-table.ts';
 export type IsLive = (row: KvRow) => boolean;
 
 const PLACE_SIZE_BYTES = 8;
-const TOPIC_NUMBER_AT = 1;
 const TOPIC_NUMBER_SIZE_BYTES = 4;
 /** Size of the topic number and queue id in the keys of a queue's range and chunks. */
 const QUEUE_NAME_SIZE_BYTES = 8;
@@ -45,16 +44,17 @@ export function liveFilterOf(view: KvView): IsLive {
   let firstChunks: ReadonlyMap<KvKey, number> | undefined;
   const firstMessageListChunk = firstMessageListChunkOf(view);
   return ({ key, value }) => {
+    const table = tableOf(key);
     const isNumberLive = (at: number): boolean => {
       const number = readU32Key(key, at);
       return topics.has(number) || number >= meta.nextTopicNumber;
     };
-    const isOfTopic = (): boolean => isNumberLive(TOPIC_NUMBER_AT);
-    switch (key.charAt(0)) {
+    const isOfTopic = (): boolean => isNumberLive(table.length);
+    switch (table) {
       case TABLE.purge:
       case TABLE.trim:
       // Rows mix live and dead entries; rederive.ts compares the live ones.
-      case hashRuns.letter:
+      case hashRuns.prefix:
         return false;
       case TABLE.key: {
         const offset = readInvertedU64Key(key, key.length - PLACE_SIZE_BYTES);
@@ -77,7 +77,7 @@ export function liveFilterOf(view: KvView): IsLive {
         if (topicAt === 'last') return isNumberLive(key.length - TOPIC_NUMBER_SIZE_BYTES);
         if (topicAt === null || isOfTopic()) return true;
         // An older table may have lost its row in a snapshot.
-        const isOfCluster = readU32Key(key, TOPIC_NUMBER_AT) === CLUSTER_ROWS.topicNumber;
+        const isOfCluster = readU32Key(key, table.length) === CLUSTER_ROWS.topicNumber;
         return isOfCluster && since >= CLUSTER_ROWS.since;
       }
     }

@@ -122,7 +122,7 @@ class Comparison {
     // Sound replicas can keep an entry in different rows, which may have fallen into different slices.
     if (this.#hashSumDifference !== 0 && (await this.#hashIndexDiffers())) {
       this.#differenceCount++;
-      this.#differences.push(`table ${hashRuns.letter}: the rows have other entries`);
+      this.#differences.push(`table ${hashRuns.prefix}: the rows have other entries`);
     }
     const [rowCount, differenceCount] = [this.#rowCount, this.#differenceCount];
     return {
@@ -170,7 +170,7 @@ class Comparison {
       [found, 1],
       [expected, -1],
     ] as const) {
-      for (const row of tableRows(rows, hashRuns.letter)) {
+      for (const row of tableRows(rows, hashRuns.prefix)) {
         sum = (sum + sign * liveEntriesSum(row, first)) | 0;
         if (++rowCount % COMPARED_ROWS_PER_TURN === 0) await this.#breathe();
       }

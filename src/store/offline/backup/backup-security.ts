@@ -12,7 +12,7 @@ export class BackupSecurity {
   hasUsers = false;
 
   onRow(row: KvRow): void {
-    this.hasUsers ||= row.key.startsWith(users.letter);
+    this.hasUsers ||= row.key.startsWith(users.prefix);
     this.#take(requirementIn(row));
   }
 

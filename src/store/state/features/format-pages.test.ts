@@ -68,11 +68,11 @@ const tables: Generated = {
   page: 'docs/format/derived-state.md',
   name: 'tables',
   lines: [
-    '| Table | Since | Key after the first byte | Value | Snapshot | Digest |',
+    '| Table | Since | Key after the prefix | Value | Snapshot | Digest |',
     '|---|---|---|---|---|---|',
-    ...TABLE_FORMS.map(({ letter, name, since, key, value, snapshot, isCompared }) => {
+    ...TABLE_FORMS.map(({ prefix, name, since, key, value, snapshot, isCompared }) => {
       const ways = `${SNAPSHOT_WORDS[snapshot]} | ${isCompared ? 'yes' : 'no'}`;
-      return `| \`${letter}\` ${name} | ${since} | ${key} | ${value} | ${ways} |`;
+      return `| \`${prefix}\` ${name} | ${since} | ${key} | ${value} | ${ways} |`;
     }),
   ],
 };

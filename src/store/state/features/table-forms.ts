@@ -72,7 +72,7 @@ import { maxRetentions } from './topics/topic-start.ts';
 
 const FIRST_TABLES: readonly TableForm[] = [
   {
-    letter: TABLE.admin,
+    prefix: TABLE.admin,
     name: 'administration',
     since: 1,
     snapshot: 'state',
@@ -82,7 +82,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'see below',
   },
   {
-    letter: TABLE.checkpoint,
+    prefix: TABLE.checkpoint,
     name: 'checkpoints',
     since: 1,
     snapshot: 'state',
@@ -93,7 +93,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'index u64, own digest 8 bytes, claimed u8; if claimed: header CRC u32, digest 8 bytes, first index u64, SHA-256 32 bytes; the last 16',
   },
   {
-    letter: TABLE.deletedTopic,
+    prefix: TABLE.deletedTopic,
     name: 'deleted topics',
     since: 1,
     snapshot: 'state',
@@ -104,7 +104,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'text topic, physical offsets of the commands that created and deleted it, u64 each; as long as the log reaches back before the deletion',
   },
   {
-    letter: TABLE.repeat,
+    prefix: TABLE.repeat,
     name: 'repeats',
     since: 1,
     snapshot: 'state',
@@ -114,7 +114,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: '`01`: the id was already in the window when the message was stored',
   },
   {
-    letter: TABLE.group,
+    prefix: TABLE.group,
     name: 'groups',
     since: 1,
     snapshot: 'state',
@@ -125,7 +125,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'text group, max attempts u32, fifo u8, created at u64; since level 3, omitted for a configured group: last mark of use u64, u8 1 if created automatically',
   },
   {
-    letter: TABLE.messageListMeta,
+    prefix: TABLE.messageListMeta,
     name: 'journal',
     since: 1,
     snapshot: 'state',
@@ -136,7 +136,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'next u64, newest store time u64, first message at or after the start of the log u64, highest store time before it u64',
   },
   {
-    letter: TABLE.meta,
+    prefix: TABLE.meta,
     name: 'meta',
     since: 1,
     snapshot: 'state',
@@ -147,7 +147,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'version u32 (3), applied index u64, applied term u64, next topic number u32, digest 8 bytes, index and physical offset of the first entry that is kept, u64 each',
   },
   {
-    letter: TABLE.topic,
+    prefix: TABLE.topic,
     name: 'topics',
     since: 1,
     snapshot: 'state',
@@ -158,7 +158,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'number u32, text topic, queue count u32, permission u32, created at u64, minimum retention in ms u64, physical offset of the command that created it u64, count u8, message types u32 each',
   },
   {
-    letter: TABLE.windowMeta,
+    prefix: TABLE.windowMeta,
     name: 'window',
     since: 1,
     snapshot: 'state',
@@ -168,7 +168,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'number of its first message u64',
   },
   {
-    letter: TABLE.inFlight,
+    prefix: TABLE.inFlight,
     name: 'in flight',
     since: 1,
     snapshot: 'state',
@@ -179,7 +179,7 @@ const FIRST_TABLES: readonly TableForm[] = [
       'text delivery id, attempt u32, invisible until u64, text client, auto-renew u8, text attempt id, first delivered at u64; since level 2, omitted when unset: text boot id of the relaying node, then u8 flags (1: suspended; since level 5, 2: suspect)',
   },
   {
-    letter: TABLE.progress,
+    prefix: TABLE.progress,
     name: 'progress',
     since: 1,
     snapshot: 'state',
@@ -189,7 +189,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'next offset u64',
   },
   {
-    letter: TABLE.queueRange,
+    prefix: TABLE.queueRange,
     name: 'queue ranges',
     since: 1,
     snapshot: 'state',
@@ -199,7 +199,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'first offset u64, next offset u64',
   },
   {
-    letter: TABLE.subscription,
+    prefix: TABLE.subscription,
     name: 'subscriptions',
     since: 1,
     snapshot: 'state',
@@ -209,7 +209,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: '`01`',
   },
   {
-    letter: TABLE.messageListChunk,
+    prefix: TABLE.messageListChunk,
     name: 'journal chunks',
     since: 1,
     snapshot: 'part',
@@ -219,7 +219,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'up to 64 journal units',
   },
   {
-    letter: TABLE.uniqueKey,
+    prefix: TABLE.uniqueKey,
     name: 'message ids',
     since: 1,
     snapshot: 'part',
@@ -229,7 +229,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'queue u32, queue offset u64, physical offset u64, store time u64',
   },
   {
-    letter: TABLE.key,
+    prefix: TABLE.key,
     name: 'keys',
     since: 1,
     snapshot: 'derived',
@@ -239,7 +239,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: '`01`',
   },
   {
-    letter: TABLE.queueChunk,
+    prefix: TABLE.queueChunk,
     name: 'consume queue chunks',
     since: 1,
     snapshot: 'derived',
@@ -249,7 +249,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'up to 64 units; zeros below the first offset',
   },
   {
-    letter: TABLE.purge,
+    prefix: TABLE.purge,
     name: 'purge',
     since: 1,
     snapshot: 'derived',
@@ -259,7 +259,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: '`01`, while rows of the deleted topic are left',
   },
   {
-    letter: TABLE.trim,
+    prefix: TABLE.trim,
     name: 'trim',
     since: 1,
     snapshot: 'derived',

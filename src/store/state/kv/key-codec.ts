@@ -41,6 +41,21 @@ export const TABLE = {
   trim: 'Y',
 } as const;
 
+/** The keys of a numbered table begin with this byte and three digits. */
+const NUMBERED = '§';
+const NUMBER_DIGITS = 3;
+
+/** The key prefix of a new table. docs/format/derived-state.md lists the numbers in use. */
+export function numberedTable(number: number): string {
+  return NUMBERED + String(number).padStart(NUMBER_DIGITS, '0');
+}
+
+/** The prefix of the table that has this key. */
+export function tableOf(key: string): string {
+  const letter = key.charAt(0);
+  return letter === NUMBERED ? key.slice(0, 1 + NUMBER_DIGITS) : letter;
+}
+
 export { binaryOf, textOf, writeBinary } from '../../../base/binary-string.ts';
 
 export function u32Key(value: number): string {

@@ -8,14 +8,13 @@
 import { assert, fail } from '../../../base/assert.ts';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { AUTO_FLUSH_CHANGES } from '../limits.ts';
+import { tableOf } from './key-codec.ts';
 import { keyHash } from './key-hash.ts';
 import type { KvChange, KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
 import { PendingChanges } from './pending-changes.ts';
 
 /** The memory of a larger commit is given back. */
 const REUSED_CHANGES_MAX = 4 * AUTO_FLUSH_CHANGES;
-
-const TABLE_COUNT_MAX = 256;
 
 /** @param value null: the row is gone */
 export type ChangeListener = (key: KvKey, value: Uint8Array | null) => void;
@@ -27,8 +26,8 @@ export class Overlay {
   /** An empty set of changes, which becomes the next `active`. */
   #spare = new PendingChanges();
   readonly #key = new ByteBuilder();
-  /** The version of each table, by the first byte of its keys. */
-  readonly #versions = new Float64Array(TABLE_COUNT_MAX);
+  /** The version of each table, by the prefix of its keys. */
+  readonly #versions = new Map<string, number>();
   /** Called for each change during `listenDuring`. */
   #listener: ChangeListener | null = null;
 
@@ -66,8 +65,8 @@ export class Overlay {
   }
 
   /** Rises with each `put` and `delete` in the table. */
-  versionOf(letter: string): number {
-    return this.#versions[letter.charCodeAt(0)] ?? 0;
+  versionOf(prefix: string): number {
+    return this.#versions.get(prefix) ?? 0;
   }
 
   /** Like `get`, for a key that is not a string yet. */
@@ -132,7 +131,8 @@ export class Overlay {
 
   #change(key: KvKey, value: Uint8Array | null): void {
     this.setIndexRow(this.#key.clear().binary(key), value);
-    this.#versions[key.charCodeAt(0)] = this.versionOf(key) + 1;
+    const table = tableOf(key);
+    this.#versions.set(table, this.versionOf(table) + 1);
     this.#listener?.(key, value);
   }
 

@@ -39,11 +39,11 @@ export function* visitRows(view: KvView, tables: TableSet): Generator<KvRow | nu
     yield null;
   }
 
-  for (const { letter, snapshot, topicAt } of tables.all) {
+  for (const { prefix, snapshot, topicAt } of tables.all) {
     if (snapshot !== 'state') continue;
-    for (const row of tableRows(view, letter)) {
+    for (const row of tableRows(view, prefix)) {
       const { key } = row;
-      const numberAt = topicAt === 'first' ? letter.length : key.length - TOPIC_NUMBER_SIZE_BYTES;
+      const numberAt = topicAt === 'first' ? prefix.length : key.length - TOPIC_NUMBER_SIZE_BYTES;
       yield topicAt === null || liveTopics.has(readU32Key(key, numberAt)) ? row : null;
     }
   }
@@ -100,7 +100,7 @@ function* messageListBeforeLogStart(
 /** Messages of the window before the log start. Those in the hash index have no row for their id. */
 function* unhashedWindowUnits(view: KvView, bounds: MessageListBounds): Generator<MessageListUnit> {
   const { windowHead } = bounds;
-  const hashed = view.get(hashedFrom.letter);
+  const hashed = view.get(hashedFrom.prefix);
   const first = Math.min(
     bounds.first,
     hashed === null ? bounds.first : new RowReader(hashed).u64(),

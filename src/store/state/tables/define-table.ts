@@ -1,12 +1,20 @@
 /**
- * The form of a table: one declaration says its letter, its columns, whether snapshots carry its rows, whether
+ * The form of a table: one declaration says its key prefix, its columns, whether snapshots carry its rows, whether
  * replicas compare them, and whether they go with a topic. Snapshot, digest, purge and the page of formats follow
  * from it. A feature declares its tables in its own folder and names them in table-forms.ts;
  * docs/compatibility.md has the steps.
  */
 import { assert } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { readU32Key, readU64Key, textKey, textOf, u32Key, u64Key } from '../kv/key-codec.ts';
+import {
+  readU32Key,
+  readU64Key,
+  tableOf,
+  textKey,
+  textOf,
+  u32Key,
+  u64Key,
+} from '../kv/key-codec.ts';
 import type { KvKey } from '../kv/kv-store.ts';
 import type { RowReader, RowWriter } from '../kv/row-codec.ts';
 
@@ -17,11 +25,11 @@ import type { RowReader, RowWriter } from '../kv/row-codec.ts';
 export const CLUSTER_ROWS = { topicNumber: 0, since: 4 } as const;
 
 export interface TableForm {
-  /** First byte of the table's keys. Never reused. */
-  readonly letter: string;
+  /** The start of the table's keys: `numberedTable(n)`, or one letter for older tables. Never reused. */
+  readonly prefix: string;
   readonly name: string;
   readonly since: number;
-  /** For the page of formats: what follows the letter, and the value. */
+  /** For the page of formats: what follows the prefix, and the value. */
   readonly key: string;
   readonly value: string;
   /**
@@ -101,8 +109,7 @@ export function defineTable<Key extends Columns, Value extends Columns>(
     readonly valueColumns: Value;
   },
 ): RowForm<Key, Value> {
-  const { keyColumns, valueColumns, letter, topicAt } = declared;
-  assert(letter.length === 1, 'a table has one letter');
+  const { keyColumns, valueColumns, topicAt } = declared;
   const first = Object.values(keyColumns)[0];
   assert(topicAt !== 'first' || first === u32Column, 'the number of a topic is a u32');
   const key = namesOf(keyColumns) || '-';
@@ -119,20 +126,22 @@ function namesOf(columns: Columns): string {
 
 export class TableSet {
   readonly all: readonly TableForm[];
-  readonly #byLetter: ReadonlyMap<string, TableForm>;
+  readonly #byPrefix: ReadonlyMap<string, TableForm>;
 
   constructor(all: readonly TableForm[]) {
     this.all = all;
-    this.#byLetter = new Map(all.map((form) => [form.letter, form]));
-    assert(this.#byLetter.size === all.length, 'a table has a letter of its own');
+    this.#byPrefix = new Map(all.map((form) => [form.prefix, form]));
+    assert(this.#byPrefix.size === all.length, 'a table has a prefix of its own');
+    for (const { prefix } of all)
+      assert(tableOf(`${prefix}key`) === prefix, 'a prefix is a letter or a table number');
   }
 
   /** null: a newer program has made the row. */
   of(key: string): TableForm | null {
-    return this.#byLetter.get(key.charAt(0)) ?? null;
+    return this.#byPrefix.get(tableOf(key)) ?? null;
   }
 
   has(form: TableForm): boolean {
-    return this.#byLetter.get(form.letter) === form;
+    return this.#byPrefix.get(form.prefix) === form;
   }
 }

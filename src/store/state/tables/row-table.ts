@@ -43,7 +43,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
 
   /** Rises with each change of a row. */
   get version(): number {
-    return this.#overlay.versionOf(this.#form.letter);
+    return this.#overlay.versionOf(this.#form.prefix);
   }
 
   get(key: RowOf<Key>): RowOf<Value> | null {
@@ -76,7 +76,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
 
   /** The key prefix for the leading columns that are given. */
   #keyOf(columns: Partial<RowOf<Key>>): KvKey {
-    let key = this.#form.letter;
+    let key = this.#form.prefix;
     for (const [name, column] of this.#keyColumns) {
       const value = columns[name];
       if (value === undefined) break;
@@ -87,7 +87,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
 
   #columnsOf(key: KvKey): RowOf<Key> {
     const columns: Record<string, unknown> = {};
-    let at = this.#form.letter.length;
+    let at = this.#form.prefix.length;
     for (const [name, column] of this.#keyColumns) {
       const { value, next } = column.fromKey(key, at);
       columns[name] = value;

@@ -15,8 +15,8 @@ const PENDING = Uint8Array.of(1);
 export class Purge {
   readonly #overlay: Overlay;
   readonly #consumerOffsets: ConsumerOffsetTable;
-  /** Letters of the tables whose keys begin with a topic number. */
-  readonly #letters: readonly string[];
+  /** Prefixes of the tables whose keys begin with a topic number. */
+  readonly #prefixes: readonly string[];
   /** Topic numbers, first deleted first among those of one run; numbers only grow. */
   readonly #pending: number[];
   /** The key last removed from each table. A range from the topic's start would pass all rows whose removal is not committed. */
@@ -24,7 +24,7 @@ export class Purge {
 
   constructor(overlay: Overlay, consumerOffsets: ConsumerOffsetTable, tables: TableSet) {
     const ofTopics = tables.all.filter(({ topicAt }) => topicAt === 'first');
-    this.#letters = ofTopics.map(({ letter }) => letter);
+    this.#prefixes = ofTopics.map(({ prefix }) => prefix);
     this.#overlay = overlay;
     this.#consumerOffsets = consumerOffsets;
     this.#pending = [...overlay.range(TABLE.purge, prefixEnd(TABLE.purge))].map(({ key }) =>
@@ -55,7 +55,7 @@ export class Purge {
 
   #removeRows(topicNumber: number, countMax: number): number {
     let count = 0;
-    for (const table of this.#letters) {
+    for (const table of this.#prefixes) {
       const prefix = table + u32Key(topicNumber);
       const keys: string[] = [];
       const last = this.#lastKeys.get(table);

@@ -8,7 +8,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** Rows are keyed by topic name, because losses outlive a deletion. */
 export const inheritedAccounts = defineTable({
-  letter: '.',
+  prefix: '.',
   name: 'inherited accounts',
   since: LEVEL_OF.inheritedAccount,
   topicAt: null,

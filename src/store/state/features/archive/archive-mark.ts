@@ -9,7 +9,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** One row. It counts only under its cluster id and URL: a restored group has the row of another history. */
 export const archiveMark = defineTable({
-  letter: '"',
+  prefix: '"',
   name: 'archive mark',
   since: LEVEL_OF.archive,
   topicAt: null,
@@ -27,7 +27,7 @@ export const archiveMark = defineTable({
 
 /** One row: the path of the key file with which the mark was written. Empty without encryption. */
 export const archiveKeyFile = defineTable({
-  letter: 'Ï',
+  prefix: 'Ï',
   name: 'archive key file',
   since: LEVEL_OF.purgeUndo,
   topicAt: null,

@@ -8,7 +8,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** Every copy has all of them, so they outlive the catalogue's group. A row goes with its item. */
 export const catalogueOverrides = defineTable({
-  letter: 'É',
+  prefix: 'É',
   name: 'catalogue overrides',
   since: LEVEL_OF.overrides,
   topicAt: null,

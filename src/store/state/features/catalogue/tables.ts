@@ -19,7 +19,7 @@ import type { Tables } from '../../tables/tables.ts';
 
 /** One row, or none. */
 export const catalogueHead = defineTable({
-  letter: '5',
+  prefix: '5',
   name: 'catalogue head',
   since: LEVEL_OF.catalogue,
   topicAt: null,
@@ -48,7 +48,7 @@ export interface CatalogueHead extends CataloguePosition {
 }
 
 export const catalogueItems = defineTable({
-  letter: '6',
+  prefix: '6',
   name: 'catalogue items',
   since: LEVEL_OF.catalogue,
   topicAt: null,
@@ -85,7 +85,7 @@ export const STANDING = {
 
 /** The last changes. Only the catalogue's own broker group has them. */
 export const catalogueJournal = defineTable({
-  letter: '7',
+  prefix: '7',
   name: 'catalogue journal',
   since: LEVEL_OF.catalogue,
   topicAt: null,

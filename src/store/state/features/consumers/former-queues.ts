@@ -15,7 +15,7 @@ import { pulledQueues } from './pulled-queues.ts';
 const PER_GROUP_MAX = 4_096;
 
 export const formerQueues = defineTable({
-  letter: 'f',
+  prefix: 'f',
   name: 'former queues',
   since: LEVEL_OF.formerQueues,
   topicAt: null,

@@ -8,7 +8,7 @@ import { defineTable, textColumn, u32Column, u64Column } from '../../tables/defi
 import { defineCommand } from '../define-command.ts';
 
 export const popModes = defineTable({
-  letter: 'o',
+  prefix: 'o',
   name: 'POP modes',
   since: 2,
   topicAt: 'first',

@@ -18,7 +18,7 @@ const MEMBERS_PER_QUEUE_MAX = 16;
 const queueColumns = { topicNumber: u32Column, group: textColumn, queueId: u32Column };
 
 export const pullEpochs = defineTable({
-  letter: 'À',
+  prefix: 'À',
   name: 'pull epochs',
   since: LEVEL_OF.pullFence,
   topicAt: 'first',
@@ -27,7 +27,7 @@ export const pullEpochs = defineTable({
 });
 
 export const epochMembers = defineTable({
-  letter: 'Á',
+  prefix: 'Á',
   name: 'members of pull epochs',
   since: LEVEL_OF.pullFence,
   topicAt: 'first',

@@ -9,7 +9,7 @@ import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts
 import type { Tables } from '../../tables/tables.ts';
 
 export const pullRewinds = defineTable({
-  letter: '}',
+  prefix: '}',
   name: 'pull rewinds',
   since: 3,
   topicAt: 'first',

@@ -10,7 +10,7 @@ import { defineCommand } from '../define-command.ts';
 import { endRewind } from './pull-rewinds.ts';
 
 export const pulledQueues = defineTable({
-  letter: 'p',
+  prefix: 'p',
   name: 'pulled queues',
   since: 2,
   topicAt: 'first',

@@ -8,7 +8,7 @@ import { defineTable, textColumn, u32Column, u64Column } from '../../tables/defi
 import { defineCommand } from '../define-command.ts';
 
 export const queueLocks = defineTable({
-  letter: 'q',
+  prefix: 'q',
   name: 'queue locks',
   since: 2,
   topicAt: 'first',

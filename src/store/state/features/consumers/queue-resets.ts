@@ -14,7 +14,7 @@ import { raisePullEpoch } from './pull-epochs.ts';
 import { endRewind } from './pull-rewinds.ts';
 
 export const queueResets = defineTable({
-  letter: 'r',
+  prefix: 'r',
   name: 'queue resets',
   since: 2,
   topicAt: 'first',

@@ -31,7 +31,7 @@ export const TRAIT = {
 } as const;
 
 export const readers = defineTable({
-  letter: '-',
+  prefix: '-',
   name: 'readers',
   since: LEVEL_OF.readers,
   topicAt: null,

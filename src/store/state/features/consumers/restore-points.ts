@@ -32,7 +32,7 @@ export const END_REWINDS_ACTION = 'end rewinds';
  * - a broadcasting member: the offset from which it was sent back.
  */
 export const restorePoints = defineTable({
-  letter: '?',
+  prefix: '?',
   name: 'restore points',
   since: LEVEL_OF.restorePoints,
   topicAt: 'first',

@@ -8,7 +8,7 @@ import { defineTable, textColumn, u64Column } from '../../tables/define-table.ts
 import type { Tables } from '../../tables/tables.ts';
 
 export const letterRuns = defineTable({
-  letter: '\\',
+  prefix: '\\',
   name: 'runs of dead letters',
   since: LEVEL_OF.letterRuns,
   topicAt: null,

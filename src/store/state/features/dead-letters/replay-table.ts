@@ -3,7 +3,7 @@ import { defineTable, textColumn, u32Column, u64Column } from '../../tables/defi
 import type { Tables } from '../../tables/tables.ts';
 
 export const replays = defineTable({
-  letter: 'd',
+  prefix: 'd',
   name: 'replays',
   since: 2,
   topicAt: 'first',

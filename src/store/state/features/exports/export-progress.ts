@@ -12,7 +12,7 @@ export const LATEST_RUN = { topicNumber: 0, queueId: 0, group: '' } as const;
 export const BEGINNING = { ...LATEST_RUN, queueId: 1 } as const;
 
 export const exportProgress = defineTable({
-  letter: '_',
+  prefix: '_',
   name: 'export progress',
   since: LEVEL_OF.export,
   topicAt: 'first',

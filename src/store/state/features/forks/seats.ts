@@ -13,7 +13,7 @@ const ALL_SEATS = Array.from({ length: MEMBER_COUNT_MAX }, (_, at) => at + 1);
 
 /** A former member keeps its row until no seat is unused: it may not know that it was removed. */
 export const seats = defineTable({
-  letter: '{',
+  prefix: '{',
   name: 'seats',
   since: 3,
   topicAt: null,

@@ -9,7 +9,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { rewindPulls } from '../consumers/pull-rewinds.ts';
 
 export const incarnationEnds = defineTable({
-  letter: '(',
+  prefix: '(',
   name: 'incarnation ends',
   since: 3,
   topicAt: null,
@@ -24,7 +24,7 @@ export const incarnationEnds = defineTable({
 
 /** A queue that had no message when the incarnation ended has no row. */
 export const queueEnds = defineTable({
-  letter: ')',
+  prefix: ')',
   name: 'queue ends of incarnations',
   since: 3,
   topicAt: 'first',

@@ -73,7 +73,7 @@ export function passerOf({ outcome }: Hold): string | null {
 }
 
 export const inboundProgress = defineTable({
-  letter: '9',
+  prefix: '9',
   name: 'inbound progress',
   since: LEVEL_OF.placement,
   topicAt: 'first',

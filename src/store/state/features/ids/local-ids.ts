@@ -13,7 +13,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** A consumer group from below this table's level has no row. A deleted one keeps its row if it leaves offsets or topics. */
 export const groupIds = defineTable({
-  letter: 'Ä',
+  prefix: 'Ä',
   name: 'group ids',
   since: LEVEL_OF.itemIds,
   topicAt: null,

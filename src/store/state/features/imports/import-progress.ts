@@ -11,7 +11,7 @@ import { defineCommand } from '../define-command.ts';
 export const EVEN = Number.MAX_SAFE_INTEGER;
 
 export const importProgress = defineTable({
-  letter: 'i',
+  prefix: 'i',
   name: 'import progress',
   since: 2,
   topicAt: 'first',

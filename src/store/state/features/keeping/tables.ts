@@ -7,7 +7,7 @@ export const NEW_TOPICS = { topicNumber: 0 } as const;
 
 /** `abandonedBefore`: where in the log one of its consumer groups was last deleted; 0 if none was. */
 export const keepingTopics = defineTable({
-  letter: 'w',
+  prefix: 'w',
   name: 'topics that keep unconsumed messages',
   since: LEVEL_OF.keepUnconsumed,
   topicAt: 'first',
@@ -17,7 +17,7 @@ export const keepingTopics = defineTable({
 
 /** A replay gives the original to its group again. Rows are written for every topic, since any may get the setting later. */
 export const deadOriginals = defineTable({
-  letter: ':',
+  prefix: ':',
   name: 'originals of dead letters',
   since: LEVEL_OF.keepUnconsumed,
   topicAt: 'first',

@@ -6,7 +6,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** In these groups a lite topic has one subscriber: the last one. */
 export const exclusiveGroups = defineTable({
-  letter: 'x',
+  prefix: 'x',
   name: 'exclusive groups',
   since: 2,
   topicAt: null,
@@ -16,7 +16,7 @@ export const exclusiveGroups = defineTable({
 
 /** Rows are keyed by the topic that producers name. */
 export const liteExpiries = defineTable({
-  letter: 't',
+  prefix: 't',
   name: 'lite expiries',
   since: 2,
   topicAt: 'first',

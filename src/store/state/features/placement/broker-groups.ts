@@ -9,7 +9,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
 export const brokerGroups = defineTable({
-  letter: '4',
+  prefix: '4',
   name: 'broker groups',
   since: LEVEL_OF.placement,
   topicAt: null,

@@ -11,7 +11,7 @@ import { brokerGroups } from './broker-groups.ts';
 import { isLost } from './lost-groups.ts';
 
 export const histories = defineTable({
-  letter: '&',
+  prefix: '&',
   name: 'histories',
   since: LEVEL_OF.placement,
   topicAt: null,

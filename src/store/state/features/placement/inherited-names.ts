@@ -6,7 +6,7 @@ import { defineTable, textColumn, u64Column } from '../../tables/define-table.ts
 import { defineCommand } from '../define-command.ts';
 
 export const inheritedNames = defineTable({
-  letter: '=',
+  prefix: '=',
   name: 'inherited names',
   since: LEVEL_OF.placement,
   topicAt: null,

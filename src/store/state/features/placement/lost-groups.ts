@@ -17,7 +17,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** A row is a fence, and is never removed. `offset` is where this log learned of the loss. */
 export const lostGroups = defineTable({
-  letter: 'Ç',
+  prefix: 'Ç',
   name: 'lost broker groups',
   since: LEVEL_OF.lostGroups,
   topicAt: null,
@@ -66,7 +66,7 @@ export function isLost(tables: Tables, brokerGroup: string): boolean {
 
 /** `apply` only stores the rows (broker/group/lost/known-counts.ts). */
 export const knownCounts = defineTable({
-  letter: 'È',
+  prefix: 'È',
   name: 'known counts',
   since: LEVEL_OF.lostGroups,
   topicAt: null,

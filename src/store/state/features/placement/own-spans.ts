@@ -21,7 +21,7 @@ import { isReplaced } from './histories.ts';
 export const OPEN = Number.MAX_SAFE_INTEGER;
 
 export const ownSpans = defineTable({
-  letter: '3',
+  prefix: '3',
   name: 'own spans',
   since: LEVEL_OF.placement,
   topicAt: 'first',

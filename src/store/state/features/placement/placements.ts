@@ -13,7 +13,7 @@ import { beginFirstSpans, dropExpiredSpans } from './own-spans.ts';
 
 /** A topic without a row is spread, and open in every broker group that has it. */
 export const placements = defineTable({
-  letter: '0',
+  prefix: '0',
   name: 'placements',
   since: LEVEL_OF.placement,
   topicAt: 'first',
@@ -27,7 +27,7 @@ export const placements = defineTable({
 });
 
 export const placedSpans = defineTable({
-  letter: '1',
+  prefix: '1',
   name: 'placed spans',
   since: LEVEL_OF.placement,
   topicAt: 'first',
@@ -36,7 +36,7 @@ export const placedSpans = defineTable({
 });
 
 export const closedGroups = defineTable({
-  letter: '2',
+  prefix: '2',
   name: 'closed broker groups',
   since: LEVEL_OF.placement,
   topicAt: 'first',
@@ -45,7 +45,7 @@ export const closedGroups = defineTable({
 });
 
 export const stoppedGroups = defineTable({
-  letter: '8',
+  prefix: '8',
   name: 'stopped broker groups',
   since: LEVEL_OF.placement,
   topicAt: 'first',

@@ -8,7 +8,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
 export const topicMoves = defineTable({
-  letter: '#',
+  prefix: '#',
   name: 'topic moves',
   since: LEVEL_OF.placement,
   topicAt: 'first',
@@ -18,7 +18,7 @@ export const topicMoves = defineTable({
 });
 
 export const queueMoves = defineTable({
-  letter: '$',
+  prefix: '$',
   name: 'queue moves',
   since: LEVEL_OF.placement,
   topicAt: 'first',
@@ -28,7 +28,7 @@ export const queueMoves = defineTable({
 
 /** The broker groups that took a spread topic's messages before its move, or before a retirement. A cancel opens them again. */
 export const formerlyOpen = defineTable({
-  letter: '*',
+  prefix: '*',
   name: 'formerly open broker groups',
   since: LEVEL_OF.placement,
   topicAt: 'first',
@@ -38,7 +38,7 @@ export const formerlyOpen = defineTable({
 
 /** A row counts only while its broker group is leaving. */
 export const retirements = defineTable({
-  letter: '%',
+  prefix: '%',
   name: 'retirements',
   since: LEVEL_OF.placement,
   topicAt: null,

@@ -12,7 +12,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
 export const spanReleases = defineTable({
-  letter: '+',
+  prefix: '+',
   name: 'span releases',
   since: LEVEL_OF.placement,
   topicAt: 'first',

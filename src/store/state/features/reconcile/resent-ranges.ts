@@ -12,7 +12,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** Both ends are inclusive. */
 export const resentRanges = defineTable({
-  letter: '>',
+  prefix: '>',
   name: 'resent ranges',
   since: LEVEL_OF.reconcile,
   topicAt: null,

@@ -10,7 +10,7 @@ import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts'
 import { defineCommand } from '../define-command.ts';
 
 export const termRuns = defineTable({
-  letter: '<',
+  prefix: '<',
   name: 'term runs',
   since: LEVEL_OF.reconcile,
   topicAt: null,

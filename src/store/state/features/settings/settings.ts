@@ -19,7 +19,7 @@ import { defineCommand } from '../define-command.ts';
 export const OF_CLUSTER = { topicNumber: 0 } as const;
 
 export const settingRows = defineTable({
-  letter: '!',
+  prefix: '!',
   name: 'settings',
   since: LEVEL_OF.settings,
   topicAt: 'first',

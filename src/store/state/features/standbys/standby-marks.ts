@@ -9,7 +9,7 @@ import { defineCommand } from '../define-command.ts';
 
 /** Rows are keyed by store, because a restored group may use a node id again. */
 export const standbyMarks = defineTable({
-  letter: '~',
+  prefix: '~',
   name: 'standby marks',
   since: 3,
   topicAt: null,

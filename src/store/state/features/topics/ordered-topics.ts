@@ -8,7 +8,7 @@ import { defineTable, u32Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
 
 export const orderedTopics = defineTable({
-  letter: 'L',
+  prefix: 'L',
   name: 'ordered topics',
   since: 2,
   topicAt: 'first',

@@ -61,7 +61,7 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
 });
 
 export const maxRetentions = defineTable({
-  letter: 'y',
+  prefix: 'y',
   name: 'maximum retentions',
   since: 2,
   topicAt: 'first',

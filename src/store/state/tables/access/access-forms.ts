@@ -2,7 +2,7 @@
 import { defineTable, flagColumn, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const users = defineTable({
-  letter: 'u',
+  prefix: 'u',
   name: 'users',
   since: 2,
   topicAt: null,
@@ -17,7 +17,7 @@ export const users = defineTable({
 
 /** Secrets that a rotation has replaced, and that are still accepted for a time. */
 export const oldSecrets = defineTable({
-  letter: 'z',
+  prefix: 'z',
   name: 'old secrets',
   since: 3,
   topicAt: null,
@@ -27,7 +27,7 @@ export const oldSecrets = defineTable({
 
 /** A user has one rule for the same resource, sources and effect, whose actions are put together. */
 export const accessRules = defineTable({
-  letter: 'a',
+  prefix: 'a',
   name: 'access rules',
   since: 2,
   topicAt: null,

@@ -24,7 +24,7 @@ export function slotOf(period: number): number {
 }
 
 export const periods = defineTable({
-  letter: ']',
+  prefix: ']',
   name: 'periods',
   since: LEVEL_OF.account,
   topicAt: null,
@@ -40,7 +40,7 @@ export type Period = RowOf<typeof periods.valueColumns>;
 
 /** From `fromDay` on, a day begins `startMs` after the UTC midnight that begins the date before it. */
 export const dayRules = defineTable({
-  letter: "'",
+  prefix: "'",
   name: 'day rules',
   since: LEVEL_OF.businessDay,
   topicAt: null,
@@ -52,7 +52,7 @@ export type DayRule = RowOf<typeof dayRules.keyColumns> & RowOf<typeof dayRules.
 export const UTC_DAYS: DayRule = { fromDay: 0, startMs: DAY_MS, timeZone: 'UTC' };
 
 export const topicAccounts = defineTable({
-  letter: '@',
+  prefix: '@',
   name: 'topic books',
   since: LEVEL_OF.account,
   topicAt: 'first',
@@ -79,7 +79,7 @@ export type TopicAccountRow = RowOf<typeof topicAccounts.valueColumns>;
 /** Present counts are written when a replica happens to commit, so the digest takes them from memory (group-accounts.ts). */
 export const groupAccounts = {
   ...defineTable({
-    letter: '[',
+    prefix: '[',
     name: 'group books',
     since: LEVEL_OF.account,
     topicAt: 'first',
@@ -114,7 +114,7 @@ const lossPlace = { topic: textColumn, day: u32Column, group: textColumn, queueI
 
 /** The newest loss of a queue and day has rank 0, so it is found without a search. The ranks of the others rise with their age. */
 export const losses = defineTable({
-  letter: '/',
+  prefix: '/',
   name: 'losses',
   since: LEVEL_OF.account,
   topicAt: null,
@@ -133,7 +133,7 @@ export const losses = defineTable({
 
 /** Finds the oldest loss, and the one with which a page begins. */
 export const lossNumbers = defineTable({
-  letter: ';',
+  prefix: ';',
   name: 'loss numbers',
   since: LEVEL_OF.account,
   topicAt: null,
@@ -143,7 +143,7 @@ export const lossNumbers = defineTable({
 
 /** What a purge adds to a loss (loss-table.ts). Part 0 says how much was put back, and the others together where the messages were. */
 export const lossDetails = defineTable({
-  letter: 'Î',
+  prefix: 'Î',
   name: 'loss details',
   since: LEVEL_OF.purgeUndo,
   topicAt: null,

@@ -85,7 +85,7 @@ export class GroupAccountTable {
   /** The groups that have an account, in the order of their rows. */
   groupsOf(topicNumber: number, from = '', countMax = Number.POSITIVE_INFINITY): readonly string[] {
     if ((this.#sources.topicAccounts.get(topicNumber)?.groupCount ?? 0) === 0) return [];
-    const prefix = groupAccounts.letter + u32Key(topicNumber) + u32Key(PRESENT_SLOT);
+    const prefix = groupAccounts.prefix + u32Key(topicNumber) + u32Key(PRESENT_SLOT);
     const groups: string[] = [];
     for (const { key } of this.#overlay.range(prefix + textKey(from), prefixEnd(prefix))) {
       if (groups.push(textColumn.fromKey(key, prefix.length).value) >= countMax) break;

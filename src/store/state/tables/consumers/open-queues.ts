@@ -17,9 +17,9 @@ export class OpenQueues {
 
   /** Finds the queues with waiting messages. The owner adds the queues with deliveries, whose rows it reads anyway. */
   constructor(overlay: Overlay) {
-    const { letter } = waitingMessages;
-    for (const { key } of overlay.range(letter, prefixEnd(letter))) {
-      this.add(key.slice(letter.length, -ORDER_KEY_SIZE_BYTES));
+    const { prefix } = waitingMessages;
+    for (const { key } of overlay.range(prefix, prefixEnd(prefix))) {
+      this.add(key.slice(prefix.length, -ORDER_KEY_SIZE_BYTES));
     }
   }
 

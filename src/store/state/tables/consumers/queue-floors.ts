@@ -16,7 +16,7 @@ import type { ProgressKey } from './progress-key.ts';
 
 /** Groups whose rows precede those of `nextGroup` have the floor `end`, and the others `floor`. */
 export const queueFloors = defineTable({
-  letter: ',',
+  prefix: ',',
   name: 'queue floors',
   since: LEVEL_OF.stepwiseRemoval,
   topicAt: 'first',

@@ -6,7 +6,7 @@ import { defineTable, flagColumn, type RowOf, textColumn } from '../define-table
 import { RowTable } from '../row-table.ts';
 
 export const subscribedTopics = defineTable({
-  letter: 'v',
+  prefix: 'v',
   name: 'subscribed topics',
   since: LEVEL_OF.subscriptions,
   topicAt: null,

@@ -7,7 +7,7 @@ import type { QueueOffset } from '../../../../base/units.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const waitingMessages = defineTable({
-  letter: 'Z',
+  prefix: 'Z',
   name: 'waiting messages',
   since: 2,
   topicAt: 'first',

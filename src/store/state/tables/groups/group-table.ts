@@ -14,7 +14,7 @@ import type { Change, GroupConfig, GroupUse } from '../values.ts';
 
 /** The retry policy of a consumer group. Without a row, RocketMQ's defaults apply. */
 export const groupPolicies = defineTable({
-  letter: 'g',
+  prefix: 'g',
   name: 'group policies',
   since: 2,
   topicAt: null,
@@ -27,7 +27,7 @@ export const groupPolicies = defineTable({
 });
 
 export const pausedGroups = defineTable({
-  letter: '^',
+  prefix: '^',
   name: 'paused groups',
   since: LEVEL_OF.groupPause,
   topicAt: null,

@@ -13,7 +13,7 @@ import {
 
 /** Rows are keyed by the message's place, because retention asks for the first ones. */
 export const heldMessages = defineTable({
-  letter: 'H',
+  prefix: 'H',
   name: 'held messages',
   since: 2,
   topicAt: 'first',
@@ -40,7 +40,7 @@ export type Hold = Omit<HeldRow, 'topicNumber'>;
 export type DuePlace = Pick<Hold, 'dueMs' | 'holdId'>;
 
 export const holdsByTime = defineTable({
-  letter: 'F',
+  prefix: 'F',
   name: 'holds by time',
   since: 2,
   topicAt: 'first',
@@ -55,7 +55,7 @@ export const holdsByTime = defineTable({
 
 /** Only messages that were carried forward have a row. The others lie at their hold id. */
 export const movedHolds = defineTable({
-  letter: 'O',
+  prefix: 'O',
   name: 'moved holds',
   since: 2,
   topicAt: 'first',
@@ -64,7 +64,7 @@ export const movedHolds = defineTable({
 });
 
 export const holdCounts = defineTable({
-  letter: 'B',
+  prefix: 'B',
   name: 'hold counts',
   since: 2,
   topicAt: 'first',

@@ -17,7 +17,7 @@ export const LITE_QUEUE_ID = 0;
 export const LITE_ORDER_KEY_MAX = 0xffff_fffe;
 
 export const liteTopics = defineTable({
-  letter: 'l',
+  prefix: 'l',
   name: 'lite topics',
   since: 2,
   topicAt: 'first',
@@ -26,7 +26,7 @@ export const liteTopics = defineTable({
 });
 
 export const liteCounts = defineTable({
-  letter: 'n',
+  prefix: 'n',
   name: 'lite counts',
   since: 2,
   topicAt: 'first',
@@ -39,7 +39,7 @@ export const liteCounts = defineTable({
 });
 
 export const liteSubscriptions = defineTable({
-  letter: 's',
+  prefix: 's',
   name: 'lite subscriptions',
   since: 2,
   topicAt: 'first',
@@ -54,7 +54,7 @@ export const liteSubscriptions = defineTable({
 
 /** Groups that have had consumers of lite topics. Other groups that receive from the topic get all its messages. */
 export const liteGroups = defineTable({
-  letter: 'k',
+  prefix: 'k',
   name: 'lite groups',
   since: 2,
   topicAt: 'first',
@@ -64,7 +64,7 @@ export const liteGroups = defineTable({
 
 /** The only subscriber of a lite topic in an exclusive group. Earlier subscribers no longer count. */
 export const liteOwners = defineTable({
-  letter: 'e',
+  prefix: 'e',
   name: 'lite owners',
   since: 2,
   topicAt: 'first',
@@ -74,7 +74,7 @@ export const liteOwners = defineTable({
 
 /** Consumers of lite topics, also those that subscribe to none at the moment. */
 export const liteClients = defineTable({
-  letter: 'c',
+  prefix: 'c',
   name: 'lite clients',
   since: 2,
   topicAt: 'first',

@@ -10,7 +10,7 @@ import { defineTable, type TableForm, u64Column } from '../define-table.ts';
 /** Messages below this number have rows in the tables of ids and keys, which 0.1.0 reads. */
 export const hashedFrom = {
   ...defineTable({
-    letter: 'm',
+    prefix: 'm',
     name: 'first hashed message',
     since: 2,
     topicAt: null,
@@ -21,7 +21,7 @@ export const hashedFrom = {
 };
 
 export const hashRuns: TableForm = {
-  letter: 'b',
+  prefix: 'b',
   name: 'hash runs',
   since: 2,
   snapshot: 'derived',
@@ -72,7 +72,7 @@ export function bucketOf(shape: RunShape, level: number, hash: number): number {
 }
 
 export function runRowKey(level: number, run: number, bucket: number): KvKey {
-  return hashRuns.letter + String.fromCharCode(level) + u32Key(run) + u32Key(bucket);
+  return hashRuns.prefix + String.fromCharCode(level) + u32Key(run) + u32Key(bucket);
 }
 
 const RUN_ROW_KEY_LENGTH = runRowKey(0, 0, 0).length;

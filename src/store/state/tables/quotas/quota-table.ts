@@ -16,7 +16,7 @@ import { RowTable } from '../row-table.ts';
 import type { Change } from '../values.ts';
 
 export const quotaRows = defineTable({
-  letter: 'j',
+  prefix: 'j',
   name: 'quotas',
   since: 2,
   topicAt: null,

@@ -20,7 +20,7 @@ import type { TopicPutCommand, TopicRetentionPutCommand, TopicTypesPutCommand } 
 
 /** The types of messages that a topic accepts, where somebody has chosen them; without a row it accepts every type. */
 export const topicTypes = defineTable({
-  letter: 'V',
+  prefix: 'V',
   name: 'topic types',
   since: 2,
   topicAt: 'first',
@@ -35,7 +35,7 @@ export const topicTypes = defineTable({
 export const CLASSIC_EXEMPTION = 0xffff_ffff;
 
 export const priorityQueues = defineTable({
-  letter: 'h',
+  prefix: 'h',
   name: 'priority queues',
   since: 2,
   topicAt: 'first',
