@@ -2,10 +2,10 @@
  * Routes the requests that name a place in a fixed queue, or a message by its broker group's number. Classic clients
  * ask the nodes of a topic's home for all of its queues, and those nodes forward (ADR-23).
  */
-import type { Listed } from '../../base/assert.ts';
+
 import { concatBytes, viewOf } from '../../base/bytes.ts';
 import { QueueOffset } from '../../base/units.ts';
-import { isNumberedHandle } from '../../protocol/message/named-handle.ts';
+import { traitsOf } from '../../protocol/requests/broker-requests.ts';
 import { isFixed, type QueueLayout, type TopicLayout } from '../../protocol/topic-layout.ts';
 import {
   type AnswerTo,
@@ -51,31 +51,7 @@ export interface QueueRouterOptions extends ChainOptions, Pick<Gateway, 'layout'
 
 /** Whether `routeByQueue` takes the request. Cheap, since every request passes it. */
 export function goesByQueue(own: Pick<Gateway, 'layout'>, request: BrokerRequest): boolean {
-  switch (request.kind) {
-    case 'pull':
-    case 'offsetGet':
-    case 'offsetPut':
-    case 'offsetAtTime':
-    case 'queueProgress':
-    case 'findByKey':
-    case 'queueLock':
-      return isFixed(own.layout(request.topic));
-    case 'receive':
-      return request.isClassic === true && isFixed(own.layout(request.topic));
-    case 'sendBack':
-    case 'findByPlace':
-      return request.groupNumber !== undefined;
-    case 'ack':
-      return request.handles.some(isNumberedHandle);
-    case 'changeInvisible':
-    case 'connectionLost':
-      return isNumberedHandle(request.handle);
-    case 'transactionEnd':
-      return isNumberedHandle(request.transactionId);
-    default:
-      request.kind satisfies NotByQueue;
-      return false;
-  }
+  return traitsOf(request).byQueue?.(request, (topic) => isFixed(own.layout(topic))) ?? false;
 }
 
 export async function routeByQueue(
@@ -290,25 +266,3 @@ async function findByKey(
   const records = concatBytes(parts.map((part) => part.records));
   return { kind: 'found', records, groupNumbers, ...(isUnconfirmed && { isUnconfirmed }) };
 }
-
-/** Requests that `routeBy` alone routes. */
-type NotByQueue = Listed<`
-  accessExplain accessPut accessReport accessTake accountDay accountExport activity archiveReport auditSearch
-  catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin
-  catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake clientGone clientList
-  clientSeen deadLetter deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence
-  failOverFinish failOverForce failOverSurvey firstReceipts formerQueues frontRelays groupChange groupDelete
-  groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut groupTransactionCheck
-  groupUsages groupsOfTopic historyPut identify idsKnown importMessages importOffsets importProgress lagHistory
-  leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse messageFind messageSearch messageTrace
-  moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers orderConcede outboundPass popMode
-  pullPermit putBack queueAdopt queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard renew reply
-  resetOffset retentionOutlook retryReaders retryRedeliver send sendDrafts sendEach settingList settingPut
-  skipsAccept spanList spanReset spanStates status subscribe subscriptionsTell termHistory topicAccount
-  topicChange topicDelete topicDescribe topicHoldings topicList topicLoads topicLosses topicPurge
-  topicPurgePlan topicPut topicRates topicRoute topicSet topicsInUse trafficHistory transactionCheck
-  transactionList transactionProducers userChange userDelete userList userToken
-  countsRead lossDeclare lossFence lossPlan
-  lostReconciled outboundRepeat catalogueOverride
-  lossesMend messagesKept
-`>;

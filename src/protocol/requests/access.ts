@@ -46,6 +46,7 @@ export const userChange = defineRequest('userChange', 31, {
   answer: described,
   routeBy: 'everyGroup',
   merge: keepFirst,
+  catalogueItems: ({ user }) => [['user', user]],
 });
 
 export const userDelete = defineRequest('userDelete', 32, {
@@ -55,6 +56,7 @@ export const userDelete = defineRequest('userDelete', 32, {
   answer: answer('userDeleted', 32, { existed: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: existedInAny,
+  catalogueItems: ({ user }) => [['user', user]],
 });
 
 /** Issues a token without storing anything: see access-token.ts. */
@@ -92,6 +94,7 @@ export const accessPut = defineRequest('accessPut', 34, {
   answer: described,
   routeBy: 'everyGroup',
   merge: keepFirst,
+  catalogueItems: ({ user }) => [['user', user]],
 });
 
 /** Removes actions from a user's rules for a resource. A rule with no actions left is deleted. */
@@ -110,6 +113,7 @@ export const accessTake = defineRequest('accessTake', 35, {
   answer: described,
   routeBy: 'everyGroup',
   merge: keepFirst,
+  catalogueItems: ({ user }) => [['user', user]],
 });
 
 /** `superUser`: rules do not apply. `noRule`: none matches. `noUser`: the user is unknown or disabled. */

@@ -93,6 +93,7 @@ import { messagesKept, putBack } from './put-back.ts';
 import { quotaList, quotaPut } from './quotas.ts';
 import { lostCopies, lostReconciled, lostResend, termHistory } from './reconcile.ts';
 import { historyPut, outboundRepeat, spanList } from './rejoin.ts';
+import type { RequestTraits } from './request-traits.ts';
 import { retryReaders, retryRedeliver } from './retries.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
@@ -349,6 +350,10 @@ export function withActor<R extends BrokerRequest>(request: R, actor: string, is
       request.kind satisfies KindWithout<'actor'> | 'spanReset';
       return request;
   }
+}
+
+export function traitsOf(request: BrokerRequest): RequestTraits<BrokerRequest> {
+  return BROKER_CALLS.formOf(request).traits;
 }
 
 export function routeOf(request: BrokerRequest): Route {

@@ -2,6 +2,7 @@
 
 import { CorruptionError } from '../../base/errors.ts';
 import { brokerError } from '../failures/errors.ts';
+import { isNumberedHandle } from '../message/named-handle.ts';
 import { consumes, onGroup } from '../security/access.ts';
 import { SIZED, VARINT } from '../wire/protobuf-bytes.ts';
 import {
@@ -104,6 +105,8 @@ export const receive = defineRequest('receive', 11, {
     ...received,
     messages: received.messages.map((each) => ({ ...each, handle: name(each.handle) })),
   }),
+  byQueue: ({ topic, isClassic }, isFixed) => isClassic === true && isFixed(topic),
+  traceAs: ({ group, clientId }) => ({ operation: 'deliver', group, clientId }),
 });
 
 /** `staleHandle`: the delivery was replaced or undone; the caller no longer holds the message. */
@@ -118,6 +121,8 @@ export const ack = defineRequest('ack', 12, {
   fields: { group: field(1, text), topic: field(2, text), handles: field(3, listOf(text)) },
   answer: acked,
   routeBy: 'issuers',
+  byQueue: ({ handles }) => handles.some(isNumberedHandle),
+  traceAs: ({ handles }) => ({ operation: 'ack', handles }),
 });
 
 /** A node has handed these deliveries to push consumers that are still connected. Any outcome but `ok` is final. */
@@ -144,6 +149,8 @@ export const changeInvisible = defineRequest('changeInvisible', 13, {
   routeBy: 'issuer',
   handleField: 'handle',
   nameHandles: (changed, name) => ({ ...changed, handle: name(changed.handle) }),
+  byQueue: ({ handle }) => isNumberedHandle(handle),
+  traceAs: ({ handle }) => ({ operation: 'defer', handles: [handle] }),
 });
 
 export const deadLetter = defineRequest('deadLetter', 14, {
@@ -157,6 +164,7 @@ export const deadLetter = defineRequest('deadLetter', 14, {
   answer: answer('deadLettered', 14, {}),
   routeBy: 'issuer',
   handleField: 'handle',
+  traceAs: ({ handle }) => ({ operation: 'dead-letter', handles: [handle] }),
 });
 
 const noted = answer('noted', 21, {});
@@ -191,6 +199,7 @@ export const connectionLost = defineRequest('connectionLost', 2041, {
   answer: noted,
   routeBy: 'issuer',
   handleField: 'handle',
+  byQueue: ({ handle }) => isNumberedHandle(handle),
 });
 
 /** `time`: the first message that was stored then or later. */
@@ -280,6 +289,7 @@ export const resetOffset = defineRequest('resetOffset', 24, {
     if (isMissed || done.size < queues.length) throw brokerError('queuesMoving', { topic });
   },
   locate: (part, mark) => ({ ...part, queues: mark(part.queues) }),
+  reaches: ({ group, topic }) => ({ kind: 'subscription', group, topic }),
 });
 
 export type DeliveredMessage = ValueOf<typeof delivered>;

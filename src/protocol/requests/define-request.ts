@@ -20,6 +20,7 @@ import {
   MessageShape,
   type ValueOf,
 } from '../wire/record-fields.ts';
+import type { RequestTraits } from './request-traits.ts';
 import { type RouteDeclaration, type Routing, routingOf } from './route-by.ts';
 
 /**
@@ -60,6 +61,7 @@ export interface RequestForm<
   /** The stream on which nodes forward the request; null for a separate gRPC call. */
   readonly stream: 'writes' | 'polls' | null;
   readonly routing: Routing<R, A>;
+  readonly traits: RequestTraits<R>;
   /** The rights that the caller must have. */
   needsOf(request: R): Needs;
 }
@@ -74,8 +76,8 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
   declared: {
     readonly fields: F;
     /**
-     * The rights that the caller needs: constant, or derived from the request's fields. Rights that only the broker
-     * can determine are in broker/front/access/indirect-needs.ts.
+     * The rights that the caller needs: constant, or derived from the request's fields. For rights that only the broker
+     * can determine, see `reaches`.
      */
     readonly needs: Needs | ((request: Kinded<Kind, F>) => Needs);
     /** A list if the kind of the answer depends on the outcome. */
@@ -91,7 +93,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     readonly repeat?: 'safe' | 'never';
     /** The stream for a frequent request. Polls have their own, because their large answers would delay those of sends. */
     readonly stream?: 'writes' | 'polls';
-  } & NoInfer<RouteDeclaration<Kinded<Kind, F>, A>>,
+  } & NoInfer<RouteDeclaration<Kinded<Kind, F>, A> & RequestTraits<Kinded<Kind, F>>>,
 ): RequestForm<Kinded<Kind, F>, A, Kind> {
   const { fields, answer: answers, since = FIRST_LEVEL, answeredBy = 'leader' } = declared;
   const { needs } = declared;
@@ -105,6 +107,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     repeat: declared.repeat ?? 'safe',
     stream: declared.stream ?? null,
     routing: routingOf(declared),
+    traits: declared,
     answers: 'kind' in answers ? [answers] : answers,
     levelMax: Math.max(since, shape.levelMax),
     levelOf: (request) => Math.max(since, shape.levelOf(request)),

@@ -41,6 +41,7 @@ export const findByKey = defineRequest('findByKey', 67, {
     groupNumbers: field(3, optional(listOf(u32))),
   }),
   routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 /** The broker group in whose log a physical offset lies; absent: the asked one. The node that routes the request removes it. */
@@ -66,6 +67,7 @@ export const findByPlace = defineRequest('findByPlace', 68, {
     groupNumber: field(3, groupNumber),
   }),
   routeBy: 'askedGroup',
+  byQueue: ({ groupNumber }) => groupNumber !== undefined,
 });
 
 const queueStats = {
@@ -98,6 +100,7 @@ export const queueProgress = defineRequest('queueProgress', 69, {
     home: field(2, optional(text)),
   }),
   routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 /** Groups that have consumed from a topic. */

@@ -30,6 +30,7 @@ import {
 } from './fixed-queues.ts';
 import { followerOption } from './follower-reads.ts';
 import { itemIds } from './item-ids.ts';
+import { topicItem } from './request-traits.ts';
 import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
 
 /** 0 needs no feature level: an older broker that ignores it does what was asked. */
@@ -165,6 +166,7 @@ export const topicPut = defineRequest('topicPut', 15, {
   answer: answer('topicPut', 15, { created: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: createdInAny,
+  catalogueItems: topicItem,
 });
 
 /** Sets the minimum retention of the topic's messages; 0 for no minimum of its own. */
@@ -175,6 +177,7 @@ export const topicSet = defineRequest('topicSet', 25, {
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, topic: mergeTopics(a.topic, b.topic) }),
   locate: locateTopic,
+  catalogueItems: topicItem,
 });
 
 /** The request leaves the other broker groups unchanged, as in RocketMQ. Older versions change the catalogue. */
@@ -196,6 +199,7 @@ export const topicDelete = defineRequest('topicDelete', 16, {
   answer: answer('topicDeleted', 16, deleted),
   routeBy: 'everyGroup',
   merge: mergeDeleted,
+  catalogueItems: topicItem,
 });
 
 /** The answer has no `unconfirmedMark`: allow a follower only to find where to begin reading the queues. */
@@ -240,6 +244,7 @@ export const groupPut = defineRequest('groupPut', 19, {
   answer: answer('groupPut', 19, { created: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: createdInAny,
+  catalogueItems: ({ group }) => [['group', group]],
 });
 
 export const groupDescribe = defineRequest('groupDescribe', 20, {
@@ -289,6 +294,7 @@ export const topicChange = defineRequest('topicChange', 42, {
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...createdInAny(a, b), topic: mergeTopics(a.topic, b.topic) }),
   locate: locateTopic,
+  catalogueItems: topicItem,
 });
 
 const purgePlan = {
@@ -365,6 +371,12 @@ export const groupChange = defineRequest('groupChange', 43, {
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...createdInAny(a, b), group: mergeGroups(a.group, b.group) }),
   locate: locateGroup,
+  catalogueItems: ({ group }) => [['group', group]],
+  reaches: ({ group, deadLetterTopic = '' }) => ({
+    kind: 'deadLetterTopic',
+    group,
+    topic: deadLetterTopic,
+  }),
 });
 
 /** Lists the consumer groups, without their queues. */
@@ -397,6 +409,7 @@ export const groupDelete = defineRequest('groupDelete', 45, {
   answer: answer('groupDeleted', 45, deleted),
   routeBy: 'everyGroup',
   merge: mergeDeleted,
+  catalogueItems: ({ group }) => [['group', group]],
 });
 
 const SUMMED = [

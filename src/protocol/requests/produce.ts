@@ -135,6 +135,7 @@ export const send = defineRequest('send', 10, {
   answer: answer('sent', 10, { receipts: field(1, list(receipt)) }),
   routeBy: (request) => routeOfSend(request.messages[0]?.topic ?? '', isOrdered(request)),
   nameHandles: withNamedHandles,
+  traceAs: ({ messages }) => ({ operation: 'store', messages }),
 });
 
 /** Sends that reached a node in the same turn. Each is decided as if it came alone. */

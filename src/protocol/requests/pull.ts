@@ -94,6 +94,8 @@ export const pull = defineRequest('pull', 60, {
     ...unconfirmedMark,
   }),
   routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
+  traceAs: ({ group }) => ({ operation: 'deliver', group }),
 });
 
 /** Subscribes the consumer group to these topics, so that it has a lag before its first delivery. */
@@ -135,6 +137,7 @@ export const offsetGet = defineRequest('offsetGet', 61, {
     mayBeOwedMore: field(3, optional(flag)),
   }),
   routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 /** Saves the consumer offset: the group has consumed everything before it. */
@@ -163,6 +166,7 @@ export const offsetPut = defineRequest('offsetPut', 62, {
     isAhead: field(4, optional(flag)),
   }),
   routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 /** The first message of the queue that was stored at this time or later. */
@@ -173,6 +177,7 @@ export const offsetAtTime = defineRequest('offsetAtTime', 63, {
   fields: { topic: field(1, text), queueId: field(2, u32), atMs: field(3, u64), ...followerOption },
   answer: answer('offsetOfTime', 63, { queueOffset: field(1, shownOffset), ...unconfirmedMark }),
   routeBy: 'namedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 /** Gives one member exclusive, ordered access to queues until the lock expires or is released. */
@@ -193,6 +198,7 @@ export const queueLock = defineRequest('queueLock', 66, {
   /** The queues that were locked or unlocked. */
   answer: answer('queuesLocked', 66, { queueIds: field(1, u32List) }),
   routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 const groupMembers = { group: field(1, text), clientIds: field(2, listOf(text)) };
@@ -222,6 +228,8 @@ export const popMode = defineRequest('popMode', 77, {
   },
   answer: answer('popMode', 77, { isPop: field(1, flag) }),
   routeBy: 'askedGroup',
+  reaches: ({ wanted, group, topic }) =>
+    wanted === null ? null : { kind: 'subscription', group, topic },
 });
 
 /**
@@ -274,6 +282,9 @@ export const sendBack = defineRequest('sendBack', 65, {
   },
   answer: answer('sentBack', 65, { isDead: field(1, flag) }),
   routeBy: 'askedGroup',
+  byQueue: ({ groupNumber }) => groupNumber !== undefined,
+  reaches: ({ copy, physicalOffset, groupNumber }) =>
+    copy === null ? { kind: 'message', physicalOffset, groupNumber } : null,
 });
 
 export type SendBackRequest = RequestOf<typeof sendBack>;

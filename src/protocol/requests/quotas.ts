@@ -29,6 +29,8 @@ export const quotaPut = defineRequest('quotaPut', 92, {
   answer: answer('quotaPut', 92, {}),
   routeBy: 'everyGroup',
   merge: keepFirst,
+  catalogueItems: ({ quotas }) =>
+    quotas.map(({ scope, name, measure }) => ['quota', scope, name, measure]),
 });
 
 export const quotaList = defineRequest('quotaList', 93, {

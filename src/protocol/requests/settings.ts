@@ -49,6 +49,7 @@ export const settingPut = defineRequest('settingPut', 2000, {
   answer: answer('settingPut', 2000, { plans: field(1, list(plan)) }),
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, plans: [...a.plans, ...b.plans] }),
+  catalogueItems: ({ topic, key }) => [topic === undefined ? ['setting', key] : ['topic', topic]],
 });
 
 const described = {

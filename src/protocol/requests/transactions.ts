@@ -1,4 +1,6 @@
 /** Ending, checking and listing transactions. */
+
+import { isNumberedHandle } from '../message/named-handle.ts';
 import { onTopic } from '../security/access.ts';
 import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
@@ -25,6 +27,7 @@ export const transactionEnd = defineRequest('transactionEnd', 50, {
   }),
   routeBy: 'issuer',
   handleField: 'transactionId',
+  byQueue: ({ transactionId }) => isNumberedHandle(transactionId),
 });
 
 const producersOfTopic = {

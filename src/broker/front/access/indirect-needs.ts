@@ -1,21 +1,21 @@
 /**
  * Some requests touch more than the topic and the group that they name: they name a message by its offset, or a topic in
- * a setting. This finds the permissions for that. test/broker/indirect-access.test.ts fails for a request that is missing here.
+ * a setting. This finds the permissions for that. test/broker/indirect-access.test.ts fails for a request that lacks `reaches`.
  *
  * Handles, transaction ids and keys need nothing: they are looked up within the topic that the request names.
  */
 
-import type { Listed } from '../../../base/assert.ts';
+import { unreachable } from '../../../base/assert.ts';
 import { decodeMessageRecord } from '../../../protocol/message/message-record.ts';
+import { traitsOf } from '../../../protocol/requests/broker-requests.ts';
+import type { ReachedMessage, ReachedTopic } from '../../../protocol/requests/request-traits.ts';
 import { type Need, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import {
   type AnswerTo,
   BrokerError,
   type BrokerRequest,
   type BrokerResponse,
-  type GroupChangeRequest,
   isAnswerTo,
-  type SendBackRequest,
 } from '../../common/broker-api.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 
@@ -29,18 +29,17 @@ export type Lookup = (request: BrokerRequest) => Promise<BrokerResponse>;
 export function touchedBy(
   request: BrokerRequest,
 ): ((lookup: Lookup) => Promise<readonly Need[]>) | null {
-  switch (request.kind) {
-    case 'sendBack':
-      return request.copy === null ? (lookup) => topicOfMessage(request, lookup) : null;
-    case 'resetOffset':
-      return (lookup) => topicNewToGroup(request, lookup);
-    case 'popMode':
-      return request.wanted === null ? null : (lookup) => topicNewToGroup(request, lookup);
-    case 'groupChange':
-      return async () => placeOfLetters(request);
+  const reached = traitsOf(request).reaches?.(request) ?? null;
+  if (reached === null) return null;
+  switch (reached.kind) {
+    case 'message':
+      return (lookup) => topicOfMessage(reached, lookup);
+    case 'subscription':
+      return (lookup) => topicNewToGroup(reached, lookup);
+    case 'deadLetterTopic':
+      return async () => placeOfLetters(reached);
     default:
-      request.kind satisfies WithoutHiddenNeeds;
-      return null;
+      return unreachable(reached);
   }
 }
 
@@ -49,7 +48,7 @@ export function touchedBy(
  * request is served.
  */
 async function topicOfMessage(
-  { physicalOffset, groupNumber }: SendBackRequest,
+  { physicalOffset, groupNumber }: ReachedMessage,
   lookup: Lookup,
 ): Promise<readonly Need[]> {
   const { records } = await ask(lookup, {
@@ -69,7 +68,7 @@ async function topicOfMessage(
  * retention there.
  */
 async function topicNewToGroup(
-  { group, topic }: Readonly<Record<'group' | 'topic', string>>,
+  { group, topic }: ReachedTopic,
   lookup: Lookup,
 ): Promise<readonly Need[]> {
   try {
@@ -82,7 +81,7 @@ async function topicNewToGroup(
 }
 
 /** The setting writes to the topic, and exposes the group's messages to that topic's readers. */
-function placeOfLetters({ group, deadLetterTopic = '' }: GroupChangeRequest): readonly Need[] {
+function placeOfLetters({ group, topic: deadLetterTopic }: ReachedTopic): readonly Need[] {
   const own = deadLetterTopicOf({ group, deadLetterTopic: null });
   if (deadLetterTopic === '' || deadLetterTopic === own) return [];
   return [onTopic(deadLetterTopic, 'pub'), onGroup(group, 'sub')];
@@ -93,26 +92,3 @@ async function ask<R extends BrokerRequest>(lookup: Lookup, request: R): Promise
   if (isAnswerTo(request, response)) return response;
   throw new BrokerError('internal', `The leader answered ${response.kind} to ${request.kind}.`);
 }
-
-/** Requests whose declared needs cover all that they touch. */
-type WithoutHiddenNeeds = Listed<`
-  accessExplain accessPut accessReport accessTake accountDay accountExport ack activity archiveReport
-  auditSearch catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead
-  catalogueRejoin catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake
-  changeInvisible clientGone clientList clientSeen connectionLost deadLetter deadLetterList deadLetterReplay diagnostics
-  exportSave exportSurvey failOverFence failOverFinish failOverForce failOverSurvey findByKey findByPlace
-  firstReceipts formerQueues frontRelays groupDelete groupDescribe groupDetails groupLags groupList
-  groupProducers groupPrune groupPut groupTransactionCheck groupUsages groupsOfTopic historyPut identify idsKnown
-  importMessages importOffsets importProgress lagHistory leaderStanding liteLost liteSync lostCopies
-  lostResend membersReport messageBrowse messageFind messageSearch messageTrace moveBegin moveCancel moveFinish movePlan
-  moveProgress nodeConsumers offsetAtTime offsetGet offsetPut orderConcede outboundPass pull pullPermit putBack
-  queueAdopt queueLock queueProgress queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard
-  receive renew reply retentionOutlook retryReaders retryRedeliver send sendDrafts sendEach settingList settingPut
-  skipsAccept spanList spanReset spanStates status subscribe subscriptionsTell termHistory topicAccount
-  topicChange topicDelete topicDescribe topicHoldings topicList topicLoads topicLosses topicPurge
-  topicPurgePlan topicPut topicRates topicRoute topicSet topicsInUse trafficHistory transactionCheck
-  transactionEnd transactionList transactionProducers userChange userDelete userList userToken
-  countsRead lossDeclare lossFence lossPlan
-  lostReconciled outboundRepeat catalogueOverride
-  lossesMend messagesKept
-`>;

@@ -4,7 +4,6 @@
  */
 
 import type * as OpenTelemetry from '@opentelemetry/api';
-import type { Listed } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -14,6 +13,12 @@ import {
   messageIdOf,
   messageLayoutAt,
 } from '../../../protocol/message/message-record.ts';
+import { traitsOf } from '../../../protocol/requests/broker-requests.ts';
+import type {
+  TracedDelivery,
+  TracedSettlement,
+  TracedStore,
+} from '../../../protocol/requests/request-traits.ts';
 import {
   BrokerError,
   type BrokerGateway,
@@ -21,9 +26,6 @@ import {
   type BrokerResponse,
   type EncodedSend,
   type MessageContents,
-  type PullRequest,
-  type ReceiveRequest,
-  type Send,
 } from '../../common/broker-api.ts';
 import { decodeEncodedSend } from '../../common/drafts.ts';
 
@@ -39,7 +41,6 @@ export interface MessageSpansOptions {
 }
 
 type Carrier = Pick<MessageContents, 'messageId' | 'topic' | 'traceContext' | 'userProperties'>;
-type Settlement = Extract<BrokerRequest, { kind: keyof typeof SETTLEMENTS }>;
 
 interface TracedMessage {
   readonly parent: OpenTelemetry.Context;
@@ -54,7 +55,6 @@ interface Call {
   readonly error: BrokerError | null;
 }
 
-const SETTLEMENTS = { ack: 'ack', changeInvisible: 'defer', deadLetter: 'dead-letter' } as const;
 /** Sampled deliveries whose handles are remembered; settling an older one makes no span. */
 const DELIVERIES_MAX = 10_000;
 
@@ -106,25 +106,14 @@ export class MessageSpans {
   }
 
   #record(request: BrokerRequest, call: Call): void {
-    switch (request.kind) {
-      case 'send':
-        this.#recordSend(request, call);
-        break;
-      case 'receive':
-      case 'pull':
-        this.#recordDeliveries(request, call);
-        break;
-      case 'ack':
-      case 'changeInvisible':
-      case 'deadLetter':
-        this.#recordSettlement(request, call);
-        break;
-      default:
-        request.kind satisfies Untraced;
-    }
+    const traced = traitsOf(request).traceAs?.(request);
+    if (traced === undefined) return;
+    if (traced.operation === 'store') this.#recordSend(traced, call);
+    else if (traced.operation === 'deliver') this.#recordDeliveries(traced, call);
+    else this.#recordSettlement(traced, call);
   }
 
-  #recordSend({ messages }: Send, call: Call): void {
+  #recordSend({ messages }: Pick<TracedStore, 'messages'>, call: Call): void {
     const receipts = call.response?.kind === 'sent' ? call.response.receipts : [];
     for (const [at, message] of messages.entries())
       this.#recordStore(message, receipts[at]?.duplicate, call);
@@ -138,11 +127,11 @@ export class MessageSpans {
     if (traced !== null) this.#span('store', traced, call);
   }
 
-  #recordDeliveries(poll: ReceiveRequest | PullRequest, call: Call): void {
+  #recordDeliveries(poll: TracedDelivery, call: Call): void {
     for (const message of deliveriesOf(call.response)) {
       const traced = this.#traced(message, {
         'messaging.consumer.group.name': poll.group,
-        'messaging.client.id': poll.kind === 'receive' ? poll.clientId : undefined,
+        'messaging.client.id': poll.clientId,
         'messaging.destination.partition.id': String(message.queueId),
         'mqraft.queue.offset': message.queueOffset,
         'mqraft.delivery.attempt': message.attempt,
@@ -156,9 +145,8 @@ export class MessageSpans {
     }
   }
 
-  #recordSettlement(request: Settlement, call: Call): void {
+  #recordSettlement({ operation, handles }: TracedSettlement, call: Call): void {
     const { response } = call;
-    const handles = request.kind === 'ack' ? request.handles : [request.handle];
     for (const [at, handle] of handles.entries()) {
       const traced = this.#byHandle.get(handle);
       if (traced === undefined) continue;
@@ -166,7 +154,7 @@ export class MessageSpans {
       const error = isStale
         ? new BrokerError('invalidHandle', 'The receipt handle is no longer valid.')
         : call.error;
-      this.#span(SETTLEMENTS[request.kind], traced, { ...call, error });
+      this.#span(operation, traced, { ...call, error });
       if (response?.kind === 'invisibleChanged') this.#byHandle.set(response.handle, traced);
     }
   }
@@ -233,26 +221,3 @@ function* deliveriesOf(response: BrokerResponse | null) {
     };
   }
 }
-
-/** Requests that get no span here. */
-type Untraced = Listed<`
-  accessExplain accessPut accessReport accessTake accountDay accountExport activity archiveReport auditSearch
-  catalogueCatchUp catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin
-  catalogueSettle catalogueShare catalogueStanding catalogueState catalogueTake clientGone clientList
-  clientSeen connectionLost deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence failOverFinish
-  failOverForce failOverSurvey findByKey findByPlace firstReceipts formerQueues frontRelays groupChange
-  groupDelete groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupPut
-  groupTransactionCheck groupUsages groupsOfTopic historyPut identify idsKnown importMessages importOffsets
-  importProgress lagHistory leaderStanding liteLost liteSync lostCopies lostResend membersReport messageBrowse
-  messageFind messageSearch messageTrace moveBegin moveCancel moveFinish movePlan moveProgress nodeConsumers offsetAtTime
-  offsetGet offsetPut orderConcede outboundPass popMode pullPermit putBack queueAdopt queueLock queueProgress
-  queueRead queueSeal quotaList quotaPut readPosition recall receiptHeard renew reply resetOffset retentionOutlook
-  retryReaders retryRedeliver sendBack sendDrafts sendEach settingList settingPut skipsAccept spanList
-  spanReset spanStates status subscribe subscriptionsTell termHistory topicAccount topicChange topicDelete
-  topicDescribe topicHoldings topicList topicLoads topicLosses topicPurge topicPurgePlan topicPut topicRates
-  topicRoute topicSet topicsInUse trafficHistory transactionCheck transactionEnd transactionList
-  transactionProducers userChange userDelete userList userToken
-  countsRead lossDeclare lossFence lossPlan
-  lostReconciled outboundRepeat catalogueOverride
-  lossesMend messagesKept
-`>;

@@ -6,17 +6,15 @@
  * An item that the group has in a form of its own gets the change here as well, as it did without a catalogue.
  */
 
-import type { Listed } from '../../../base/assert.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
-import { routeOf } from '../../../protocol/requests/broker-requests.ts';
+import { routeOf, traitsOf } from '../../../protocol/requests/broker-requests.ts';
 import {
   catalogueItems,
   itemKey,
   STANDING,
 } from '../../../store/state/features/catalogue/tables.ts';
 import type { BrokerRequest, BrokerResponse } from '../../common/broker-api.ts';
-import { isReservedKind } from '../../common/names.ts';
 import { requireCaller } from '../../common/slices.ts';
 import type { AnyHandler, Handlers, ServeContext } from '../leader/handlers.ts';
 import type { Catalogue } from './catalogue.ts';
@@ -42,38 +40,8 @@ function keysOf(request: BrokerRequest): readonly string[] | null {
   if (('isDryRun' in request && request.isDryRun) || ('dryRun' in request && request.dryRun)) {
     return null;
   }
-  switch (request.kind) {
-    case 'topicPut':
-    case 'topicChange':
-    case 'topicSet':
-    case 'topicDelete': {
-      const isLocal =
-        isReservedKind(request.topic) || ('isAutomatic' in request && request.isAutomatic);
-      return isLocal ? null : [itemKey('topic', request.topic)];
-    }
-    case 'groupPut':
-    case 'groupChange':
-    case 'groupDelete':
-      return [itemKey('group', request.group)];
-    case 'userChange':
-    case 'userDelete':
-    case 'accessPut':
-    case 'accessTake':
-      return [itemKey('user', request.user)];
-    case 'quotaPut':
-      return request.quotas.map(({ scope, name, measure }) =>
-        itemKey('quota', scope, name, measure),
-      );
-    case 'settingPut':
-      return [
-        request.topic === undefined
-          ? itemKey('setting', request.key)
-          : itemKey('topic', request.topic),
-      ];
-    default:
-      request.kind satisfies OutsideCatalogue;
-      return null;
-  }
+  const items = traitsOf(request).catalogueItems?.(request);
+  return items?.map((item) => itemKey(...item)) ?? null;
 }
 
 export class Changes {
@@ -276,25 +244,3 @@ function isOneValue(request: BrokerRequest): boolean {
 function isDeletion({ kind }: BrokerRequest): boolean {
   return kind === 'topicDelete' || kind === 'groupDelete' || kind === 'userDelete';
 }
-
-/** Requests that change no item of the catalogue, or reach it in their own way. */
-type OutsideCatalogue = Listed<`
-  accessExplain accessReport accountDay accountExport ack activity archiveReport auditSearch catalogueCatchUp
-  catalogueCopyRead catalogueDetach catalogueJoin catalogueOwn catalogueRead catalogueRejoin catalogueSettle
-  catalogueShare catalogueStanding catalogueState catalogueTake changeInvisible clientGone clientList
-  clientSeen connectionLost deadLetter deadLetterList deadLetterReplay diagnostics exportSave exportSurvey failOverFence
-  failOverFinish failOverForce failOverSurvey findByKey findByPlace firstReceipts formerQueues frontRelays
-  groupDescribe groupDetails groupLags groupList groupProducers groupPrune groupTransactionCheck groupUsages
-  groupsOfTopic historyPut identify idsKnown importMessages importOffsets importProgress lagHistory leaderStanding
-  liteLost liteSync lostCopies lostResend membersReport messageBrowse messageFind messageTrace moveBegin
-  moveCancel moveFinish movePlan moveProgress nodeConsumers offsetAtTime offsetGet offsetPut orderConcede
-  outboundPass popMode pull pullPermit putBack queueAdopt queueLock queueProgress queueRead queueSeal quotaList
-  readPosition recall receiptHeard receive renew reply resetOffset retentionOutlook retryReaders retryRedeliver send
-  sendBack sendDrafts sendEach settingList skipsAccept spanList spanReset spanStates status subscribe
-  subscriptionsTell termHistory topicAccount topicDescribe topicHoldings topicList topicLoads topicLosses
-  topicPurge topicPurgePlan topicRates topicRoute topicsInUse trafficHistory transactionCheck transactionEnd
-  transactionList transactionProducers userList userToken
-  countsRead lossDeclare lossFence lossPlan
-  lostReconciled outboundRepeat catalogueOverride
-  lossesMend messagesKept
-`>;
