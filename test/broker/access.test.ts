@@ -89,7 +89,7 @@ test('rights are those of the moment, and every refusal and change is told', asy
   const all = { user: 'alice', resource: null, pattern: '', actions: [] };
   await serve({ kind: 'accessTake', ...all }, 'user');
   await rejects(failing, refusal);
-  equal(access.refusals()[0]?.count, 2);
+  equal(access.audit.refusals()[0]?.count, 2);
   deepEqual(
     accessEvents.map(({ kind, user, from }) => [kind, user, from]),
     [
@@ -103,7 +103,7 @@ test('who only observes refuses nothing, and lists it', async () => {
   const { access } = await openBroker({ accessMode: 'observe' });
   const nobody = access.principalOf(null, '[2001:db8::1]:5000');
   for (let i = 0; i < 3; i++) access.require(nobody, 'operator', { kind: 'topicDelete' });
-  const [{ sentence = '', ...refusal } = {}, ...others] = access.refusals();
+  const [{ sentence = '', ...refusal } = {}, ...others] = access.audit.refusals();
   match(sentence, /access key/);
   deepEqual(refusal, {
     user: '',
@@ -124,7 +124,7 @@ test('thousands of different refusals are neither kept nor logged one by one', a
     );
     await rejects(async () => access.require(principal, 'anyUser', { kind: 'send' }));
   }
-  equal(access.refusals().length, 1_000);
+  equal(access.audit.refusals().length, 1_000);
   equal(accessEvents.length, 100);
 });
 

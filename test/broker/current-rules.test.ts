@@ -6,6 +6,7 @@ import { linkFront } from '../../src/broker/cluster/front-link.ts';
 import { BrokerError, type BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { FRESHNESS } from '../../src/broker/common/freshness.ts';
 import { AccessGate } from '../../src/broker/front/access/access-gate.ts';
+import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { purposeOf, purposeOfAdmin } from '../../src/broker/front/access/current-rules.ts';
 import { purposeOfPage } from '../../src/broker/front/http/http-access.ts';
 import { StateCopy } from '../../src/broker/front/state-copy.ts';
@@ -68,8 +69,7 @@ async function openScene(
   const begin = (user: string, request: BrokerRequest): Promise<string> => {
     const { signal } = new AbortController();
     const context = { signal, deadlineAtMonotonicMs: clock.monotonicMs() + 30_000 };
-    return gate
-      .behind(principalOf(user), linked)
+    return authorizedGateway(gate, principalOf(user), linked)
       .call(request, context)
       .then(
         ({ kind }) => kind,

@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
+import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { CODE } from '../../src/broker/front/grpc/status-codes.ts';
 import { REQUEST_CODE as REQUEST, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { signedHeaders } from '../../src/protocol/security/signature.ts';
@@ -43,7 +44,10 @@ test('a long poll ends with a refusal', async (t) => {
   const { access, broker, clock, gateway } = scene;
   await grant(scene, READING);
   const context = { deadlineAtMonotonicMs: 60_000, signal: new AbortController().signal };
-  const poll = access.behind(ALICE, gateway).call(receiveRequest({ waitMs: 20_000 }), context);
+  const poll = authorizedGateway(access, ALICE, gateway).call(
+    receiveRequest({ waitMs: 20_000 }),
+    context,
+  );
   const code = poll.then(String, (error: { code: string }) => error.code);
   await clock.advanceSettling(0);
   equal(broker.pollCount, 1);

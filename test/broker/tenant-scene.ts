@@ -12,6 +12,7 @@ import type {
 } from '../../src/broker/common/broker-api.ts';
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
 import type { Principal } from '../../src/broker/front/access/access-gate.ts';
+import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { checkedAnswer } from '../../src/protocol/requests/broker-requests.ts';
 import type { Action, ResourceKind } from '../../src/protocol/security/access.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
@@ -88,7 +89,7 @@ export async function openTenants(
 }
 
 export function asAlice({ access, gateway }: TenantScene): BrokerGateway {
-  return access.behind(ALICE, gateway);
+  return authorizedGateway(access, ALICE, gateway);
 }
 
 /** The tenant's own consumer gives up a new message. */

@@ -4,6 +4,7 @@ import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { BrokerReply, BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { brokerService } from '../../src/broker/front/native/broker-service.ts';
 import {
   RESPONSE_CODE as CODE,
@@ -95,7 +96,7 @@ test('an offset that the log reaches only after the lookup is refused', async ()
   const scene = await openTenants(READER);
   const { access, context, gateway } = scene;
   const asked: string[] = [];
-  const acceptor = access.behind(ALICE, {
+  const acceptor = authorizedGateway(access, ALICE, {
     ...asAlice(scene),
     call: (request) => {
       asked.push(request.kind);

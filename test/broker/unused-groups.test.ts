@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { LogIndex, NodeId, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../src/broker/common/limits/metadata.ts';
+import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';
@@ -351,7 +352,7 @@ test('pruning needs the right to delete the group, and is in the audit trail', a
   await grant(fixture, [['group', GROUP, 'delete']]);
   await later(fixture, 3 * DAY_MS);
   const pruneAs = (group: string) =>
-    fixture.access.behind(ALICE, { ...fixture.link, local: fixture.copy }).call(
+    authorizedGateway(fixture.access, ALICE, { ...fixture.link, local: fixture.copy }).call(
       { kind: 'groupPrune', group, unusedForMs: DAY_MS },
       {
         deadlineAtMonotonicMs: fixture.clock.monotonicMs() + 1_000,

@@ -77,12 +77,12 @@ export class Front {
       case 'receiptHeard':
         return told.answer(request);
       case 'auditSearch':
-        return { kind: 'auditFound', ...(await access.searchAudit(request)) };
+        return { kind: 'auditFound', ...(await access.audit.search(request)) };
       case 'accessReport':
         return {
           kind: 'accessReported',
           mode: access.mode,
-          refusals: access.refusals(),
+          refusals: access.audit.refusals(),
           oldSecretUses: access.oldSecretUses(),
         };
       case 'quotaList':

@@ -1,33 +1,29 @@
 /**
- * Authorization and auditing for every port of a node. Each request declares the permissions it needs; the gate compares
+ * Authorization for every port of a node. Each request declares the permissions it needs; the gate compares
  * them with the caller's rules (permissions.ts) where the access mode demands it (enforcement.ts), as long as this node knows
- * that its copy of the rules is current (current-rules.ts).
+ * that its copy of the rules is current (current-rules.ts). Decisions are recorded by access-audit.ts.
  *
- * Invariant: whatever an endpoint does for a caller goes through `authorize`, `require` or `behind`, and a message that it pushes
+ * Invariant: whatever an endpoint does for a caller goes through `authorize` or `require`, and a message that it pushes
  * unasked goes through `allows`. Work of the node itself does not come here.
  */
 
 import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
-import type { Clock } from '../../../io/clock.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { because, type Worded } from '../../../protocol/failures/reasons.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
-import type { AuditQuery, AuditSearch } from '../../../protocol/requests/audit.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { Need, Needs } from '../../../protocol/security/access.ts';
 import { KEY_USER } from '../../../protocol/security/signature.ts';
 import { authorizedUserOf } from '../../common/authorized-users.ts';
 import {
   type AccessMode,
-  type AccessRefusal,
   type AuthorizedUser,
   BrokerError,
-  type BrokerGateway,
   type BrokerRequest,
 } from '../../common/broker-api.ts';
 import type { Freshness } from '../../common/freshness.ts';
-import { signedBy } from './actor.ts';
-import { eventOf, failureOf, type Named, type Outcome } from './audit-event.ts';
+import { AccessAudit, type AuditOptions } from './access-audit.ts';
+import type { Named } from './audit-event.ts';
 import {
   Authenticator,
   type AuthenticatorOptions,
@@ -41,20 +37,12 @@ import { CurrentRules, type Purpose, purposeOf } from './current-rules.ts';
 import { Enforcement, type EnforcementOptions, isOperation } from './enforcement.ts';
 import { type Lookup, touchedBy } from './indirect-needs.ts';
 import { Permissions } from './permissions.ts';
-import { type AccessEvent, RefusalLog } from './refusal-log.ts';
+import type { AccessEvent } from './refusal-log.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
-import { isUnfinished, RepeatedPolls } from './repeated-polls.ts';
-import { whileAuthorized } from './while-authorized.ts';
 
 export type { AccessEvent, Named, Principal };
 
-export interface AccessGateOptions extends AuthenticatorOptions, EnforcementOptions {
-  /** Omitted: the node keeps no audit trail. */
-  readonly searchAudit?: (query: AuditQuery) => Promise<AuditSearch>;
-  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
-  /** An administrative request is answered only after this resolves. */
-  readonly onEvent: (event: AccessEvent) => Promise<void> | void;
-}
+export type AccessGateOptions = AuthenticatorOptions & EnforcementOptions & AuditOptions;
 
 interface AuthorizedOptions<T> {
   readonly purpose?: Purpose;
@@ -64,6 +52,7 @@ interface AuthorizedOptions<T> {
 
 export class AccessGate {
   readonly pacer = new RefusalPacer();
+  readonly audit: AccessAudit;
   readonly #options: AccessGateOptions;
   readonly #authenticator: Authenticator;
   readonly #permissions: Permissions;
@@ -71,10 +60,6 @@ export class AccessGate {
   readonly #rules: CurrentRules;
   /** One callback for each open poll or stream. */
   readonly #rechecks = new Set<() => void>();
-  /** Bulk reads such as backups make many calls, so they are recorded once a minute. */
-  readonly #bulkReads: RefusalLog;
-  readonly #refusals: RefusalLog;
-  readonly #polls: RepeatedPolls;
 
   constructor(options: AccessGateOptions) {
     this.#options = options;
@@ -82,13 +67,11 @@ export class AccessGate {
     this.#authenticator = new Authenticator(options);
     this.#permissions = new Permissions(options, this.#authenticator);
     this.#enforcement = new Enforcement(options, this.#permissions);
-    this.#polls = new RepeatedPolls(clock);
+    this.audit = new AccessAudit(options, () => this.mode !== 'off');
     this.#rules = new CurrentRules(clock);
     options.state.access.watch?.(() => {
       for (const recheck of this.#rechecks) recheck();
     });
-    this.#bulkReads = new RefusalLog(clock, options.onEvent);
-    this.#refusals = new RefusalLog(clock, options.onEvent);
   }
 
   get isOn(): boolean {
@@ -108,14 +91,6 @@ export class AccessGate {
   /** null: registrations with name servers are not signed. */
   get registrationKey(): Uint8Array | null {
     return this.#options.keys?.registration ?? null;
-  }
-
-  async searchAudit(query: AuditQuery): Promise<AuditSearch> {
-    return this.#options.searchAudit?.(query) ?? { records: [], hasOlder: false, damagedCount: 0 };
-  }
-
-  refusals(): readonly AccessRefusal[] {
-    return this.#refusals.all();
   }
 
   oldSecretUses(): readonly OldSecretUse[] {
@@ -245,7 +220,7 @@ export class AccessGate {
     if (!isEnforced && mode !== 'observe') return;
     const refusal = this.#permissions.refusalOf(principal, needs);
     if (refusal === null) return;
-    if (!isEnforced) this.#refusals.add(eventOf(principal, 'tolerated', request, refusal));
+    if (!isEnforced) this.audit.recordRefusal(principal, 'tolerated', request, refusal);
     else if (mode === 'enforce' || principal.kind === 'user')
       this.refuse(principal, request, refusal);
     else if (mode === 'off')
@@ -320,8 +295,7 @@ export class AccessGate {
   requireBulkRead(principal: Principal, request: Named): void {
     // Where nodes have no identity, replication comes here too, and must not depend on itself.
     this.require(principal, 'operator', request, this.mode === 'enforce' ? 'read' : 'diagnosis');
-    if (principal.kind === 'user')
-      this.#bulkReads.add(eventOf(principal, 'operated', request, 'allowed'));
+    if (principal.kind === 'user') this.audit.recordBulkRead(principal, request);
   }
 
   /** Why `enforce` would refuse the caller; null if it would not. Records nothing. */
@@ -335,38 +309,8 @@ export class AccessGate {
 
   /** Records the refusal and throws it. */
   refuse(principal: Principal, request: Named, refusal: BrokerError): never {
-    if (principal.kind !== 'node')
-      this.#refusals.add(eventOf(principal, 'refused', request, refusal));
+    if (principal.kind !== 'node') this.audit.recordRefusal(principal, 'refused', request, refusal);
     throw refusal;
-  }
-
-  /** Resolves when the audit record is durable. */
-  async record(principal: Principal, request: Named, outcome: Outcome): Promise<void> {
-    if (this.mode === 'off' || principal.kind === 'node') return;
-    await this.#options.onEvent(eventOf(principal, 'operated', request, outcome));
-  }
-
-  /** A gateway that checks this caller's permissions before each request. */
-  behind(principal: Principal, gateway: BrokerGateway): BrokerGateway {
-    if (principal.kind === 'node') return gateway;
-    return {
-      call: (request, context) => {
-        const needs = BROKER_CALLS.formOf(request).needsOf(request);
-        const lookup: Lookup = (asked) => gateway.call(asked, context);
-        const act = (caller: Principal) =>
-          this.touching(caller, request, lookup, () =>
-            whileAuthorized(this, caller, request, context, (within) =>
-              gateway.call(signedBy(caller, request), within),
-            ),
-          );
-        return this.withAuthorization(principal, needs, request, act, {
-          purpose: purposeOf(request),
-        });
-      },
-      local: gateway.local,
-      makeTopic: (...asked) => gateway.makeTopic(...asked),
-      elsewhere: (topic) => gateway.elsewhere(topic),
-    };
   }
 
   /**
@@ -384,24 +328,7 @@ export class AccessGate {
     const authorized = this.authorize(claimed, needs, request, purpose);
     const principal = authorized instanceof Promise ? await authorized : authorized;
     if (principal.kind === 'node' || !isOperation(needs)) return act(principal);
-    // The request that switches access control off is still audited.
-    const wasOn = this.mode !== 'off';
-    const tell = async (outcome: Outcome) =>
-      wasOn
-        ? this.#options.onEvent(eventOf(principal, 'operated', request, outcome))
-        : this.record(principal, request, outcome);
-    let answer: T;
-    try {
-      answer = await act(principal);
-    } catch (error) {
-      await tell(failureOf(error));
-      throw error;
-    }
-    const error = errorOf(answer);
-    // A failure is always recorded.
-    const state = error !== null && isUnfinished(error) ? error.message : null;
-    if (!this.#polls.isRepeated(principal, request, state)) await tell(error ?? 'done');
-    return answer;
+    return this.audit.run(principal, request, act, errorOf);
   }
 
   /**

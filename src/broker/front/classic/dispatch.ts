@@ -11,6 +11,7 @@ import { sortedFieldsOf } from '../../../protocol/remoting/object-fields.ts';
 import { type Action, type Needs, onCluster, onGroup } from '../../../protocol/security/access.ts';
 import { BrokerError, type BrokerGateway } from '../../common/broker-api.ts';
 import type { AccessGate, Principal } from '../access/access-gate.ts';
+import { authorizedGateway } from '../access/authorized-gateway.ts';
 import {
   createUser,
   deleteRules,
@@ -269,7 +270,11 @@ function unguarded(peer: Peer, environment: Environment): Environment {
 
 function behindGate(principal: Principal, request: Frame, peer: Peer, environment: Environment) {
   if (request.code === REQUEST.heartbeat) identify(peer, principal, request, environment);
-  const gateway = environment.access.behind(principal, metered(environment, principal, peer));
+  const gateway = authorizedGateway(
+    environment.access,
+    principal,
+    metered(environment, principal, peer),
+  );
   return { ...environment, gateway };
 }
 

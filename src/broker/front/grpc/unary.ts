@@ -15,6 +15,7 @@ import {
   type SendRequest,
 } from '../../common/broker-api.ts';
 import type { Principal } from '../access/access-gate.ts';
+import { authorizedGateway } from '../access/authorized-gateway.ts';
 import { remainingMs, workMs } from './budgets.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { principalOf } from './credentials.ts';
@@ -56,7 +57,7 @@ export function admitted<Request>(
   const authorized = access.authorize(principalOf(access, call), needed, { kind: rpc }, 'read');
   return andThen(authorized, (principal) => ({
     ...environment,
-    gateway: access.behind(principal, metered(environment, principal, call)),
+    gateway: authorizedGateway(access, principal, metered(environment, principal, call)),
   }));
 }
 

@@ -94,14 +94,14 @@ export class Visitors {
     if (objection !== null || principal.kind !== 'user') {
       return access.refuse(principal, SIGN_IN, objection ?? brokerError('nodeSignIn'));
     }
-    await access.record(principal, SIGN_IN, 'done');
+    await access.audit.record(principal, SIGN_IN, 'done');
     return this.#sessions.open(request, principal);
   }
 
   /** @returns the Set-Cookie header */
   async signOut(request: IncomingMessage, { principal, session }: Visitor): Promise<string> {
     const cookie = this.#sessions.close(request);
-    if (session.maySignOut) await this.#access.record(principal, { kind: 'signOut' }, 'done');
+    if (session.maySignOut) await this.#access.audit.record(principal, { kind: 'signOut' }, 'done');
     return cookie;
   }
 }
