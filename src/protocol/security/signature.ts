@@ -5,6 +5,7 @@
  * Nodes sign in the same way, with a secret derived from the cluster key.
  */
 import { createHmac, hkdfSync, type KeyObject, timingSafeEqual } from 'node:crypto';
+import { isHmacOf } from './hmac.ts';
 
 export const AUTHORIZATION_HEADER = 'authorization';
 export const DATE_HEADER = 'x-mq-date-time';
@@ -98,20 +99,10 @@ export function signatureOfBasic(header: string | undefined): Signature | null {
 /** The signature of a caller that sends the secret itself. */
 export function signatureOfSecret({ user, secret: given }: Credentials): Signature {
   const proof = createHmac('sha1', given).update(user).digest();
-  return { user, isMadeWith: (secret) => isHmacOf(proof, secret, [user]) };
+  return { user, isMadeWith: (secret) => isHmacOf(proof, secret, user, new Uint8Array(0)) };
 }
 
 /** Compares in constant time. */
-export function isHmacOf(
-  claimed: Uint8Array,
-  secret: KeyObject,
-  parts: readonly (string | Uint8Array)[],
-): boolean {
-  const hmac = createHmac('sha1', secret);
-  for (const part of parts) hmac.update(part);
-  return isSameMac(claimed, hmac.digest());
-}
-
 function isSameMac(claimed: Uint8Array, right: Uint8Array): boolean {
   return claimed.length === right.length && timingSafeEqual(claimed, right);
 }

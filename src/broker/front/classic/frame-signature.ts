@@ -4,7 +4,8 @@
  */
 
 import type { SortedFields } from '../../../protocol/remoting/object-fields.ts';
-import { isHmacOf, type Signature } from '../../../protocol/security/signature.ts';
+import { isHmacOf } from '../../../protocol/security/hmac.ts';
+import type { Signature } from '../../../protocol/security/signature.ts';
 
 const SIGNATURE = 'Signature';
 /** Fields that are added after signing: by later hooks, and by versions before 4.9.4. */
@@ -19,9 +20,9 @@ export function signatureOfFields(fields: SortedFields, body: Uint8Array): Signa
   return {
     user,
     isMadeWith: (secret) =>
-      isHmacOf(claimed, secret, [signedText(fields, []), body]) ||
+      isHmacOf(claimed, secret, signedText(fields, []), body) ||
       (ADDED_LATER.some((name) => names.includes(name)) &&
-        isHmacOf(claimed, secret, [signedText(fields, ADDED_LATER), body])),
+        isHmacOf(claimed, secret, signedText(fields, ADDED_LATER), body)),
   };
 }
 
