@@ -15,12 +15,12 @@ import { RELEASES } from '../test/compat/releases.ts';
 import { type Owner, owning } from '../test/interop/helpers/owner.ts';
 import type { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { releasedProgram, THIS_BUILD } from '../test/upgrade/released-program.ts';
+import { alternate } from './alternate.ts';
 import { prepareProfiles, profiled } from './broker-profiles.ts';
 import { medianBy } from './median.ts';
 import { type JavaLoad, type Round, startJavaClient } from './peers/java-load.ts';
 import { serversOf } from './peers/mq-raft.ts';
 import { printRow } from './print-row.ts';
-import { mainThreadCpuSecondsOf } from './process-stats.ts';
 import { startSecuredCluster } from './secured-cluster.ts';
 
 const RUN_TIMEOUT_MS = 3_600_000;
@@ -30,6 +30,7 @@ const WORKS = {
   classic: { client: 'RemotingClient', shape: 'plain' },
   'classic-chinese': { client: 'RemotingClient', shape: 'chinese' },
   'classic-ordered': { client: 'RemotingClient', shape: 'ordered' },
+  'classic-batch': { client: 'RemotingClient', shape: 'batch' },
   grpc: { client: 'GrpcClient', shape: 'plain' },
   receive: { client: 'GrpcClient', shape: null },
   'grpc-chinese': { client: 'GrpcClient', shape: 'chinese' },
@@ -91,8 +92,8 @@ async function compareWorks(owner: Owner, clusters: readonly TestCluster[], own:
     for (const target of work === 'receive' ? targets : []) {
       while (target.sentCount < receivedCount) await run(target, 'grpc');
     }
-    await alternate(targets, work, isCold ? warmUpCount : 1);
-    const rounds = await alternate(targets, work, roundCount);
+    await alternate(targets, isCold ? warmUpCount : 1, (target) => run(target, work));
+    const rounds = await alternate(targets, roundCount, (target) => run(target, work));
     for (const [build, each] of rounds.entries())
       printMedians(`${work}, build ${build + 1}`, each, rounds[0]!);
     const last = targets.at(-1)!;
@@ -100,37 +101,18 @@ async function compareWorks(owner: Owner, clusters: readonly TestCluster[], own:
   }
 }
 
-/** @returns the rounds of each target */
-async function alternate(targets: readonly Target[], work: Work, count: number) {
-  const rows = targets.map((target) => ({ target, rounds: [] as Measured[] }));
-  for (let round = 0; round < count; round++) {
-    // Reversing the order in every second round cancels a steady drift.
-    for (const { target, rounds } of round % 2 === 0 ? rows : rows.toReversed())
-      rounds.push(await run(target, work));
-  }
-  return rows.map(({ rounds }) => rounds);
-}
-
-interface Measured extends Round {
-  /** The part of the leader's main thread, which limits a group that has enough cores. */
-  readonly leaderMicrosPerMessage: number;
-}
-
-async function run(target: Target, work: Work): Promise<Measured> {
-  const { cluster, load } = target;
+async function run(target: Target, work: Work): Promise<Round> {
+  const { load } = target;
   const { shape } = WORKS[work];
-  const pid = cluster.pidOf(await cluster.leader());
-  const before = mainThreadCpuSecondsOf(pid);
   const round = await (shape === null
     ? load.receive(Math.ceil(seconds * RECEIVED_PER_SECOND))
     : load.send(shape, seconds));
   if (shape !== null) target.sentCount += round.messages;
-  const leaderSeconds = mainThreadCpuSecondsOf(pid) - before;
-  return { ...round, leaderMicrosPerMessage: (leaderSeconds * 1e6) / round.messages };
+  return round;
 }
 
-function printMedians(name: string, rounds: readonly Measured[], first: readonly Round[]): void {
-  const median = (figureOf: (round: Measured) => number) => figureOf(medianBy(rounds, figureOf));
+function printMedians(name: string, rounds: readonly Round[], first: readonly Round[]): void {
+  const median = (figureOf: (round: Round) => number) => figureOf(medianBy(rounds, figureOf));
   const percents = rounds.map(
     (round, at) => (100 * round.cpuMicrosPerMessage) / first[at]!.cpuMicrosPerMessage,
   );

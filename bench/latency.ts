@@ -8,6 +8,7 @@
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { owning } from '../test/interop/helpers/owner.ts';
+import { alternate } from './alternate.ts';
 import { medianBy } from './median.ts';
 import { type JavaLoad, type Round, startJavaClient } from './peers/java-load.ts';
 import { startMqRaft } from './peers/mq-raft.ts';
@@ -40,27 +41,17 @@ await owning(async (owner) => {
     const servers = await startMqRaft(owner, client);
     targets.push({ name, load: await (await startJavaClient(owner, client))(servers) });
   }
-  await alternate(targets, rates[0]!, warmUpCount);
+  await alternate(targets, warmUpCount, ({ load }) => load.pace(rates[0]!, seconds));
   printRow(`Node ${process.version}`, [
     ...['p50 ms', 'p99 ms', 'CPU us'],
     ...['p50 ratio', 'least', 'most', 'refused'],
   ]);
   for (const rate of rates) {
-    const rows = await alternate(targets, rate, roundCount);
-    for (const { name, rounds } of rows)
-      printMedians(`${name}, ${rate} a second`, rounds, rows[0]!.rounds);
+    const rows = await alternate(targets, roundCount, ({ load }) => load.pace(rate, seconds));
+    for (const [at, { name }] of targets.entries())
+      printMedians(`${name}, ${rate} a second`, rows[at]!, rows[0]!);
   }
 }, RUN_TIMEOUT_MS);
-
-async function alternate(targets: readonly Target[], rate: number, count: number) {
-  const rows = targets.map((target) => ({ ...target, rounds: [] as Round[] }));
-  for (let round = 0; round < count; round++) {
-    // Reversing the order in every second round cancels a steady drift.
-    for (const { load, rounds } of round % 2 === 0 ? rows : rows.toReversed())
-      rounds.push(await load.pace(rate, seconds));
-  }
-  return rows;
-}
 
 function printMedians(name: string, rounds: readonly Round[], first: readonly Round[]): void {
   const median = (figure: keyof Round) => medianBy(rounds, (round) => round[figure])[figure];

@@ -4,7 +4,7 @@
  *
  * `--only classic,grpc,nats,kafka,rocketmq`: some of the systems
  * `--rounds 5`, `--seconds 3` of a round, `--warm-up-seconds 40`: for throughput
- * `--latency-seconds 30`: at the fixed rate, after a warm-up of half that time
+ * `--latency-seconds 30`: after a warm-up of half that time. The rate is halved until the system sustains it
  */
 import { cpus, loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -15,6 +15,7 @@ import { medianBy } from './median.ts';
 import {
   IN_FLIGHT,
   type JavaClient,
+  type JavaLoad,
   type Round,
   type Servers,
   startJavaClient,
@@ -26,7 +27,9 @@ import { startRocketMq } from './peers/rocketmq.ts';
 import { printRow } from './print-row.ts';
 
 const SYSTEM_TIMEOUT_MS = 1_200_000;
-const PACED_PER_SECOND = 1_000;
+const PACED_PER_SECOND = [1_000, 500, 250, 125];
+/** A longer median measures a queue that builds up because the machine is full. */
+const SUSTAINED_P50_MS_MAX = 100;
 /** Java's compilers start again when a round ends for the first time, so the warm-up consists of rounds too. */
 const WARM_UP_ROUND_SECONDS = 2;
 
@@ -65,9 +68,12 @@ const names = z
 const machine = `${cpus().length} cores of ${cpus()[0]?.model}, load ${loadavg()[0]?.toFixed(2)}`;
 console.log(`Node ${process.version}, ${machine}. Messages of 1 KiB.`);
 console.log(
-  `Left: sends with ${IN_FLIGHT} in flight. Right: from send to consumer, at ${PACED_PER_SECOND} messages a second.`,
+  `Left: sends with ${IN_FLIGHT} in flight. Right: from send to consumer, at a rate that the system sustains.`,
 );
-printRow('', ['msg/s', 'CPU us', '|', 'p50 ms', 'p99 ms', 'p99.9 ms', 'CPU us', 'refused']);
+printRow('', [
+  ...['CPU us', 'leader us', 'msg/s', '|'],
+  ...['msg/s', 'p50 ms', 'p99 ms', 'p99.9 ms', 'CPU us', 'refused'],
+]);
 for (const system of names.map((name) => SYSTEMS[name])) {
   try {
     await owning((owner) => measure(owner, system), SYSTEM_TIMEOUT_MS);
@@ -75,6 +81,16 @@ for (const system of names.map((name) => SYSTEMS[name])) {
     if (!(error instanceof Missing)) throw error;
     printRow(system.title, [`skipped: ${error.message}`]);
   }
+}
+
+async function sustainedPace(load: JavaLoad, [rate, ...lower] = PACED_PER_SECOND): Promise<Round> {
+  const messagesPerSecond = rate!; // the list is never empty
+  await load.pace(messagesPerSecond, latencySeconds / 2);
+  const round = await load.pace(messagesPerSecond, latencySeconds);
+  const isSustained = round.p50Ms <= SUSTAINED_P50_MS_MAX && round.refused === 0;
+  return isSustained || lower.length === 0
+    ? { ...round, messagesPerSecond }
+    : sustainedPace(load, lower);
 }
 
 async function measure(owner: Owner, { title, client, start }: System): Promise<void> {
@@ -85,12 +101,13 @@ async function measure(owner: Owner, { title, client, start }: System): Promise<
   const rounds: Round[] = [];
   while (rounds.length < roundCount) rounds.push(await load.send('plain', seconds));
   const sending = medianBy(rounds, ({ messagesPerSecond }) => messagesPerSecond);
-  await load.pace(PACED_PER_SECOND, latencySeconds / 2);
-  const paced = await load.pace(PACED_PER_SECOND, latencySeconds);
+  const paced = await sustainedPace(load);
   printRow(title, [
-    sending.messagesPerSecond.toFixed(0),
     sending.cpuMicrosPerMessage.toFixed(0),
+    servers.leaderPid === undefined ? '' : sending.leaderMicrosPerMessage.toFixed(0),
+    sending.messagesPerSecond.toFixed(0),
     '|',
+    String(paced.messagesPerSecond),
     ...[paced.p50Ms, paced.p99Ms, paced.p999Ms].map((ms) => ms.toFixed(1)),
     paced.cpuMicrosPerMessage.toFixed(0),
     String([...rounds, paced].reduce((sum, { refused }) => sum + refused, 0)),

@@ -5,7 +5,7 @@ import { APP } from '../../test/interop/helpers/access-scene.ts';
 import { javaLibraries } from '../../test/interop/helpers/foreign-programs.ts';
 import { JavaProcess } from '../../test/interop/helpers/java-process.ts';
 import type { Owner } from '../../test/interop/helpers/owner.ts';
-import { cpuSecondsOf } from '../process-stats.ts';
+import { cpuSecondsOf, mainThreadCpuSecondsOf } from '../process-stats.ts';
 
 export const ROCKETMQ_VERSION = '5.5.0';
 export const KAFKA_VERSION = '4.4.0';
@@ -20,13 +20,14 @@ const CLIENTS = {
 } as const;
 
 export type JavaClient = keyof typeof CLIENTS;
-/** `chinese` has a key outside ASCII, and `ordered` a message group. */
-export type Shape = 'plain' | 'chinese' | 'ordered';
+/** `chinese` has a key outside ASCII, and `ordered` a message group. A `batch` has 16 plain messages. */
+export type Shape = 'plain' | 'chinese' | 'ordered' | 'batch';
 
 export interface Servers {
   readonly address: string;
   /** The processes whose CPU time counts. */
   readonly pids: readonly number[];
+  readonly leaderPid?: () => Promise<number>;
 }
 
 export interface Round {
@@ -37,6 +38,8 @@ export interface Round {
   readonly p99Ms: number;
   readonly p999Ms: number;
   readonly cpuMicrosPerMessage: number;
+  /** The part of the leader's main thread, which limits a broker group that has enough cores. 0 for other systems. */
+  readonly leaderMicrosPerMessage: number;
 }
 
 export interface JavaLoad {
@@ -69,13 +72,19 @@ export async function startJavaClient(
       if (line.value.startsWith('{')) return JSON.parse(line.value);
     }
   };
-  return async ({ address, pids }) => {
+  return async ({ address, pids, leaderPid }) => {
     const { cluster } = await ask<{ cluster: number }>('open', address);
     const cpuSeconds = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
     const round = async (command: string, ...words: readonly (string | number)[]) => {
-      const before = cpuSeconds();
-      const result = await ask<Omit<Round, 'cpuMicrosPerMessage'>>(command, cluster, ...words);
-      return { ...result, cpuMicrosPerMessage: ((cpuSeconds() - before) * 1e6) / result.messages };
+      const leader = await leaderPid?.();
+      const leaderSeconds = () => (leader === undefined ? 0 : mainThreadCpuSecondsOf(leader));
+      const [before, leaderBefore] = [cpuSeconds(), leaderSeconds()];
+      const result = await ask<Omit<Round, `${string}PerMessage`>>(command, cluster, ...words);
+      return {
+        ...result,
+        cpuMicrosPerMessage: ((cpuSeconds() - before) * 1e6) / result.messages,
+        leaderMicrosPerMessage: ((leaderSeconds() - leaderBefore) * 1e6) / result.messages,
+      };
     };
     return {
       send: (shape, seconds) => round('send', shape, IN_FLIGHT, seconds),

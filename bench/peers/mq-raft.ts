@@ -14,5 +14,6 @@ export function serversOf(cluster: TestCluster, client: JavaClient): Servers {
   return {
     address: client === 'GrpcClient' ? grpc : cluster.nameServer,
     pids: cluster.nodes.map(({ nodeId }) => cluster.pidOf(nodeId)),
+    leaderPid: async () => cluster.pidOf(await cluster.leader()),
   };
 }

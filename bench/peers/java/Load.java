@@ -26,6 +26,7 @@ public final class Load {
   static final String PACED_TOPIC = "bench-paced";
   static final int QUEUE_COUNT = 4;
   private static final int BODY_SIZE_BYTES = 1024;
+  private static final int BATCH_SIZE = 16;
   private static final int MESSAGE_GROUP_COUNT = 1000;
   private static final long WAIT_SECONDS_MAX = 90;
   private static final long RETRY_PAUSE_MS = 200;
@@ -40,6 +41,10 @@ public final class Load {
   interface Client {
     /** Calls back with null when the message is acknowledged. */
     void send(Outgoing message, Consumer<Throwable> done) throws Exception;
+
+    default void send(List<Outgoing> batch, Consumer<Throwable> done) throws Exception {
+      throw new UnsupportedOperationException("Only the classic client sends batches");
+    }
 
     /** Consumes and acknowledges {@link #PACED_TOPIC} from now on. */
     void listen(Consumer<ByteBuffer> onBody) throws Exception;
@@ -106,21 +111,26 @@ public final class Load {
   }
 
   /** A closed loop: each answer permits the next send. */
-  private int send(String shape, int inFlight, double seconds) throws InterruptedException {
+  private int send(String shape, int inFlight, double seconds) throws Exception {
+    int size = shape.equals("batch") ? BATCH_SIZE : 1;
     Semaphore free = new Semaphore(inFlight);
     String keyPrefix = shape.equals("chinese") ? "\u8ba2\u5355-" : "key-";
     for (long startNs = System.nanoTime(); System.nanoTime() - startNs < seconds * NS_PER_SECOND; ) {
-      acquire(free, 1);
+      acquire(free, size);
       String messageGroup = shape.equals("ordered") ? "group-" + keyCount % MESSAGE_GROUP_COUNT : null;
+      List<Outgoing> batch = new ArrayList<>(size);
+      while (batch.size() < size) batch.add(new Outgoing(TOPIC, keyPrefix + keyCount++, messageGroup, body));
       long sentAtNs = System.nanoTime();
-      sendOne(new Outgoing(TOPIC, keyPrefix + keyCount++, messageGroup, body), failure -> {
+      Consumer<Throwable> done = failure -> {
         if (failure == null) latenciesNs.add(System.nanoTime() - sentAtNs);
         else refusedCount.incrementAndGet();
-        free.release();
-      });
+        free.release(size);
+      };
+      if (size == 1) sendOne(batch.get(0), done);
+      else client.send(batch, done);
     }
     acquire(free, inFlight);
-    return latenciesNs.size();
+    return size * latenciesNs.size();
   }
 
   /** An open loop. Latency counts from the planned time of a send, so a stall also counts for the sends that it holds back. */

@@ -1,4 +1,5 @@
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.function.Consumer;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
@@ -30,9 +31,22 @@ public final class RemotingClient implements Load.Client {
 
   @Override
   public void send(Load.Outgoing outgoing, Consumer<Throwable> done) throws Exception {
+    producer.send(messageOf(outgoing), callbackOf(done));
+  }
+
+  @Override
+  public void send(List<Load.Outgoing> batch, Consumer<Throwable> done) throws Exception {
+    producer.send(batch.stream().map(RemotingClient::messageOf).toList(), callbackOf(done));
+  }
+
+  private static Message messageOf(Load.Outgoing outgoing) {
     Message message = new Message(outgoing.topic(), "", outgoing.key(), outgoing.body());
     if (outgoing.messageGroup() != null) message.getProperties().put(MessageConst.PROPERTY_SHARDING_KEY, outgoing.messageGroup());
-    producer.send(message, new SendCallback() {
+    return message;
+  }
+
+  private static SendCallback callbackOf(Consumer<Throwable> done) {
+    return new SendCallback() {
       @Override
       public void onSuccess(SendResult result) {
         done.accept(result.getSendStatus() == SendStatus.SEND_OK ? null : new IllegalStateException(result.toString()));
@@ -42,7 +56,7 @@ public final class RemotingClient implements Load.Client {
       public void onException(Throwable failure) {
         done.accept(failure);
       }
-    });
+    };
   }
 
   @Override
