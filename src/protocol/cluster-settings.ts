@@ -7,6 +7,8 @@ import { KIB, MIB } from '../base/sizes.ts';
 import { isTimeZone } from '../base/time-zone.ts';
 import { isArchiveUrl, NO_ARCHIVE } from './archive-url.ts';
 import { CAPACITY_MAX, DEFAULT_CAPACITIES } from './capacity.ts';
+import { areDelayLevels, DELAY_LEVEL_LIMITS, STANDARD_DELAY_LEVELS } from './delay-levels.ts';
+import { LEVEL_OF } from './level-of.ts';
 import { parseNameServerList } from './name-server-list.ts';
 
 export type SettingValue = number | boolean | string;
@@ -22,6 +24,8 @@ interface Words<Value> {
   readonly isPerTopic?: true;
   /** Only `cluster settings` can set this key: a broker has no flag for it. */
   readonly isRecordedOnly?: true;
+  /** The feature level that a change needs, because an older leader would ignore the key. */
+  readonly since?: number;
   /** One line, for lists. */
   readonly help: string;
   /** When to change the setting, and caveats. */
@@ -105,10 +109,12 @@ export const CLUSTER_SETTINGS = {
     // The paths for small sends do not look at the setting.
     min: 64 * KIB,
     max: 6 * MIB,
-    standard: 4 * MIB - 64 * KIB,
+    standard: 4 * MIB,
+    upgraded: 4 * MIB - 64 * KIB,
+    standardText: '4194304; 4128768 in a cluster that was founded by 0.4.0 or earlier',
     help: 'largest accepted message body, from 64 KiB to 6 MiB',
-    more: "RocketMQ's is 4194304. The official Node.js, C# and Rust consumers cannot receive a body above the default. Stored messages are unaffected.",
-    example: '4194304',
+    more: 'The official Node.js, C# and Rust consumers read at most 4 MiB including the properties: a larger message becomes a dead letter of their group. With 4128768, every message fits. Stored messages are unaffected.',
+    example: '4128768',
   }),
   'classic-repeats': choice(['store', 'drop'], {
     standard: 'store',
@@ -146,6 +152,15 @@ export const CLUSTER_SETTINGS = {
     help: 'longest accepted delivery delay',
     more: 'Messages that are already waiting are unaffected.',
     example: '7',
+  }),
+  'delay-levels': words({
+    standard: STANDARD_DELAY_LEVELS,
+    since: LEVEL_OF.delayLevels,
+    syntax: `up to ${DELAY_LEVEL_LIMITS.countMax} delays such as 30s 5m 2h 7d, with one blank between them and none above ten years`,
+    isValid: areDelayLevels,
+    help: 'the delays that classic clients name by their level',
+    more: "It is RocketMQ's `messageDelayLevel`. Classic retries begin at level 3, unless their group has a backoff. Messages that are already waiting keep their time, and `delay-days-max` does not apply.",
+    example: '1s 5s 10s 1m 1h 1d 30d',
   }),
   'delayed-messages-max': amount({
     unit: 'count',
@@ -255,6 +270,11 @@ export function isSettingKey(key: string): key is SettingKey {
 
 export function declarationOf(key: SettingKey): SettingDeclaration {
   return CLUSTER_SETTINGS[key];
+}
+
+/** The feature level that a change of the key needs. */
+export function levelOfSetting(key: string): number {
+  return (isSettingKey(key) ? declarationOf(key).since : undefined) ?? LEVEL_OF.settings;
 }
 
 /** The default while the cluster has recorded nothing. */

@@ -45,6 +45,9 @@ export const LEVEL_OF = {
   settings: 4,
   stepwiseRemoval: 4,
 
+  delayLevels: 5,
+  /** A consumer group has a list of retry delays, or gets all lite topics. */
+  groupOptions: 5,
   /** Consumer groups have ids, and the log refuses a command that was meant for an earlier topic or group. */
   itemIds: 5,
   /** The log says which dead letters are older than the last reset of their consumer group. */
@@ -72,6 +75,8 @@ export const LEVEL_OF = {
   restoredSeals: 5,
   /** The log says which pull members have left their positions from before a reset. */
   pullFence: 5,
+  /** A dead letter can have the reason `tooLarge`. */
+  sizeDeaths: 5,
   /** A delivery that no application saw uses no attempt (broker/group/pop/suspects.ts). */
   suspects: 5,
   /** The node that has handed a delivery to a push consumer asks for its renewal. */

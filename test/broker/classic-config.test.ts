@@ -80,7 +80,7 @@ test('one unknown key or wrong value leaves all settings as they were', async (t
   for (const [wrong, why] of [
     [
       'flushDiskType=ASYNC_FLUSH',
-      /"flushDiskType" cannot be set here\. These can: fileReservedTime/,
+      /"flushDiskType" cannot be set here\. These can: messageDelayLevel, fileReservedTime/,
     ],
     ['fileReservedTime=0', /above 0/],
     ['fileReservedTime=1e3', /above 0/],

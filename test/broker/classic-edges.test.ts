@@ -101,7 +101,7 @@ test('a delayed message is recalled by the handle of its send', async (t) => {
 test('a retry policy that a group cannot have is refused', async (t) => {
   const { tool } = await start(t);
   for (const groupRetryPolicy of [
-    { type: 'CUSTOMIZED', customizedRetryPolicy: { next: [1_000, 7_000] } },
+    { type: 'CUSTOMIZED', customizedRetryPolicy: { next: [1_000, 'soon'] } },
     { type: 'EXPONENTIAL', exponentialRetryPolicy: { initial: 1_000, max: 9_000, multiplier: 3 } },
     { type: 'EXPONENTIAL', exponentialRetryPolicy: { initial: -1, max: 9_000, multiplier: 2 } },
   ]) {

@@ -143,3 +143,42 @@ test('a paused group gives up no lite topic until it is resumed', async () => {
     deepEqual(ids(await fixture.receive({ clientId: 'c1' })), isResumed ? [] : ['old']);
   }
 });
+
+const WILDCARD = { kind: 'groupChange', group: GROUP, mayCreate: true, isWildcard: true } as const;
+
+test('the members of a wildcard group share all lite topics, each in order, also those passed over before', async () => {
+  const fixture = await openBroker();
+  const { ack, receive, send, serve } = fixture;
+  const poll = (clientId: string) => receive({ clientId, isLite: true, batchSize: 1 });
+  await sync(fixture, 'c1', 'replace');
+  for (const messageId of ['x1', 'x2']) await send({ messageId, liteTopic: 'x' });
+  deepEqual(await poll('c1'), []);
+  await serve(WILDCARD, 'groupChanged');
+  await sync(fixture, 'c2', 'replace');
+  await rejects(sync(fixture, 'c2', 'add', 'x'), /gets all lite topics/);
+  await send({ messageId: 'plain' });
+  await send({ messageId: 'y1', liteTopic: 'y' });
+  const first = [...(await poll('c1')), ...(await poll('c2')), ...(await poll('c2'))];
+  deepEqual(ids(first), ['x1', 'y1']);
+  await ack(...first.map(({ handle }) => handle));
+  deepEqual(ids(await poll('c2')), ['x2']);
+  await serve({ ...WILDCARD, isWildcard: false }, 'groupChanged');
+  await send({ liteTopic: 'z' });
+  deepEqual(await poll('c1'), []);
+  await rejects((await openBroker({ featureLevel: 4 })).serve(WILDCARD, 'groupChanged'), {
+    code: 'unsupported',
+  });
+});
+
+test('a wildcard group counts as a subscriber, so its lite topics do not expire', async () => {
+  const fixture = await openBroker();
+  await fixture.serve(WILDCARD, 'groupChanged');
+  await sync(fixture, 'c1', 'replace');
+  await fixture.send({ messageId: 'a', liteTopic: 'x' });
+  await fixture.clock.advanceSettling(73 * HOUR_MS);
+  const got = await fixture.receive({ clientId: 'c1', isLite: true });
+  deepEqual(
+    got.map(({ messageId, attempt }) => [messageId, attempt]),
+    [['a', 1]],
+  );
+});

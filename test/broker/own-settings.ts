@@ -14,7 +14,7 @@ export interface TestSettings {
   readonly autoCreateTopics?: boolean;
   readonly bodySizeBytesMax?: number;
   readonly capacities?: Capacities;
-  readonly delays?: DelayLimits;
+  readonly delays?: Omit<DelayLimits, 'levels'>;
   /** Default: off. */
   readonly followerReads?: FollowerReadSettings;
   readonly keepsUnconsumed?: boolean;

@@ -212,7 +212,7 @@ test('a send without messages or over two topics is refused', async () => {
 });
 
 test('a message at every limit is stored and comes back as it was sent', async () => {
-  const { send, receive } = await openBroker();
+  const { send, receive } = await openBroker({ isFounder: true });
   const message = outgoing({
     messageId: long(128),
     body: new Uint8Array(MESSAGE_LIMITS.bodySizeBytesMax).fill(7),

@@ -6,6 +6,7 @@ import { NO_BUGS, type StackBugs } from '../stack/stack-bugs.ts';
 import { ClassicProducer } from './clients/classic-producer.ts';
 import { ClassicWire } from './clients/classic-wire.ts';
 import { ConsumerGroup, type ConsumerKind } from './clients/consumer-group.ts';
+import { DELAY_LEVELS } from './clients/delay-levels.ts';
 import { GrpcProducer } from './clients/grpc-producer.ts';
 import { Mover } from './clients/mover.ts';
 import { Operator } from './clients/operator.ts';
@@ -75,6 +76,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
   });
   ledger.classicRepeats = new Prng(seed, 'classic repeats').pick(['store', 'drop'] as const);
   cluster.settings['classic-repeats'] = ledger.classicRepeats;
+  cluster.settings['delay-levels'] = DELAY_LEVELS;
   saw(`classic-repeats: ${ledger.classicRepeats}`);
   await startGroups(cluster, features);
   const world: World = {

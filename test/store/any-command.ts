@@ -252,6 +252,8 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
       group: aName,
       firstDelayMs: aTimeMs,
       lastDelayMs: aTimeMs,
+      delaysMs: fc.array(fc.nat(), { minLength: 1 }),
+      isWildcard: fc.boolean(),
       deadLetterTopic: aName,
     },
     PLAIN,

@@ -20,7 +20,6 @@ export type ConsumerGroupView = Pick<
   ValueOf<typeof metadata.group>,
   'group' | 'maxAttempts' | 'fifo' | 'retry' | 'deadLetterTopic'
 >;
-export type RetryDelays = NonNullable<ConsumerGroupView['retry']>;
 
 export interface AccessRule {
   readonly user: string;

@@ -32,6 +32,9 @@ export function limitsInForce(settings: Settings): LimitsInForce {
       },
     },
     delays: {
+      get levels() {
+        return settings.get('delay-levels');
+      },
       get aheadMsMax() {
         return Math.round(settings.get('delay-days-max') * DAY_MS);
       },

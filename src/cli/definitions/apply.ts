@@ -8,8 +8,11 @@ import {
   type TopicChangeRequest,
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
+
 import { mapTopicSettings } from '../../protocol/topic-settings.ts';
-import { parseDelays } from '../group/group.ts';
+
+import { liteChoicesOf, parseDelays } from '../group/group.ts';
+
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { parsePermission } from '../topic/topic-options.ts';
@@ -180,7 +183,7 @@ function groupRequest(entry: Entry<'groups'>): GroupChangeRequest {
     ...(attempts !== undefined && { maxAttempts: attempts }),
     ...(backoff !== undefined && parseDelays(backoff)),
     ...(deadLetterTopic !== undefined && { deadLetterTopic }),
-    ...(liteModel !== undefined && { isExclusive: liteModel === 'exclusive' }),
+    ...(liteModel !== undefined && liteChoicesOf(liteModel)),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Topics, groups, users and quotas as a definitions file has them. Values are normalized, so equal settings compare equal. */
+
 import { assert } from '../../base/assert.ts';
 import { parseDuration } from '../../base/quantities.ts';
 import type {
@@ -6,6 +7,7 @@ import type {
   TopicDescription,
   UserDescription,
 } from '../../protocol/broker-api.ts';
+import { type DelayFields, delayFieldsOf } from '../../protocol/group-policy.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import {
   QUOTA_MEASURES,
@@ -14,7 +16,11 @@ import {
   type QuotaMeasure,
 } from '../../protocol/quota.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
+
 import { mapTopicSettings } from '../../protocol/topic-settings.ts';
+
+import { liteModelOf } from '../group/group-policy-output.ts';
+
 import { permissionText } from '../topic/topic-output.ts';
 
 export const SECTIONS = ['topics', 'groups', 'users', 'quotas'] as const;
@@ -62,16 +68,17 @@ export function topicEntry(topic: TopicDescription) {
 export function groupEntry({
   deadLetterTopic,
   group,
-  isExclusive,
+  isExclusive = false,
+  isWildcard = false,
   maxAttempts,
   retry,
 }: GroupDescription) {
   return {
     name: group,
     attempts: maxAttempts,
-    backoff: backoffValue(retry?.firstMs ?? 0, retry?.lastMs ?? 0),
+    backoff: backoffValue(delayFieldsOf(retry)),
     deadLetterTopic: deadLetterTopic ?? `%DLQ%${group}`,
-    liteModel: isExclusive ? 'exclusive' : 'shared',
+    liteModel: liteModelOf({ isExclusive, isWildcard }),
   };
 }
 
@@ -151,9 +158,10 @@ export function typesValue(types: readonly number[]): string {
   return known.length === EVERY_TYPE.length ? 'mixed' : known.map(messageTypeName).join();
 }
 
-export function backoffValue(firstMs: number, lastMs: number): string {
-  if (firstMs === 0) return 'default';
-  return [...new Set([firstMs, lastMs])].map(durationValue).join('..');
+export function backoffValue({ firstDelayMs, lastDelayMs, delaysMs }: DelayFields): string {
+  if (firstDelayMs === 0) return 'default';
+  if (delaysMs !== undefined) return delaysMs.map(durationValue).join();
+  return [...new Set([firstDelayMs, lastDelayMs])].map(durationValue).join('..');
 }
 
 const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });

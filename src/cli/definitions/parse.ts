@@ -11,8 +11,11 @@ import {
 import type { QuotaMeasure } from '../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
 import { parseAddressRange } from '../../protocol/security/address-range.ts';
+
 import { mapTopicSettings } from '../../protocol/topic-settings.ts';
-import { parseDelays } from '../group/group.ts';
+
+import { LITE_MODELS, parseDelays } from '../group/group.ts';
+
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { parseCount } from '../invocation/invocation.ts';
@@ -114,11 +117,9 @@ const topic = mapOf({
 const group = mapOf({
   ...named,
   attempts: parsedBy(parseCount('value', 1, ATTEMPTS_MAX)).exactOptional(),
-  backoff: parsedBy(parseDelays)
-    .transform(({ firstDelayMs, lastDelayMs }) => backoffValue(firstDelayMs, lastDelayMs))
-    .exactOptional(),
+  backoff: parsedBy(parseDelays).transform(backoffValue).exactOptional(),
   deadLetterTopic: text.refine(isFilled, 'is empty').exactOptional(),
-  liteModel: oneOf(['shared', 'exclusive']).exactOptional(),
+  liteModel: oneOf(LITE_MODELS).exactOptional(),
 });
 
 const network = text.refine(

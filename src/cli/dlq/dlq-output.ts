@@ -17,6 +17,7 @@ const REASONS: Readonly<Record<DeathReason, string>> = {
   failed: 'consumer failed',
   expired: 'no answer',
   givenUp: 'given up',
+  tooLarge: 'too large',
   unwanted: 'not requested',
 };
 

@@ -66,10 +66,10 @@ export async function createGroups(
     // The export reads as this group, and not every broker creates a group by itself.
     const reader = { group: IMPORT_GROUP, retriesMax: 0, isOrdered: false, isPaused: false };
     if (!known.has(IMPORT_GROUP)) await createGroup(there.connection(broker), reader);
-    for (const { group, maxAttempts, fifo, isPaused = false } of groups) {
+    for (const { group, maxAttempts, fifo, isPaused = false, retry } of groups) {
       if (known.has(group) || isSystemGroup(group)) continue;
       const isOrdered = fifo || ordered.has(group);
-      const config = { group, retriesMax: maxAttempts - 1, isOrdered, isPaused };
+      const config = { group, retriesMax: maxAttempts - 1, isOrdered, isPaused, retry };
       await createGroup(there.connection(broker), config);
     }
   }

@@ -54,7 +54,8 @@ export function policyLines(group: GroupDescription, paint: Paint): readonly str
     ...(group.isPaused ? [`${label('paused')}${paint(pauseText(group), 'bad')}`] : []),
     `${label('attempts')}${maxAttempts}, then to ${grave}`,
     `${label('backoff')}${backoffText(group)}`,
-    ...(group.isExclusive ? [`${label('lite topics')}one consumer each`] : []),
+    ...(group.isWildcard ? [`${label('lite topics')}all, without subscribing`] : []),
+    ...(liteModelOf(group) === 'exclusive' ? [`${label('lite topics')}one consumer each`] : []),
   ];
   if (deadLetters === null) return lines;
   const { replayedCount, lastAtMs } = deadLetters;
@@ -83,9 +84,18 @@ export function letterCount(group: GroupDescription): string {
   return hasOwnLetters(group) || deadLetters === null ? count : `${count} in ${deadLetterTopic}`;
 }
 
+export function liteModelOf({
+  isExclusive,
+  isWildcard,
+}: Pick<GroupDescription, 'isExclusive' | 'isWildcard'>) {
+  if (isWildcard) return 'wildcard';
+  return isExclusive ? 'exclusive' : 'shared';
+}
+
 export function backoffText({ retry }: GroupDescription): string {
   if (retry === null) return '1s to 2h, as RocketMQ';
-  const { firstMs, lastMs } = retry;
+  const { firstMs, lastMs, delaysMs } = retry;
+  if (delaysMs !== undefined) return delaysMs.map(delayText).join();
   if (firstMs === lastMs) return `${delayText(firstMs)} each time`;
   return `${delayText(firstMs)}, doubled up to ${delayText(lastMs)}`;
 }
@@ -130,9 +140,9 @@ export function groupObject(group: GroupDescription): object {
   return {
     name: group.group,
     maxAttempts: group.maxAttempts,
-    backoff: retry === null ? null : { firstMs: retry.firstMs, lastMs: retry.lastMs },
+    backoff: retry && { firstMs: retry.firstMs, lastMs: retry.lastMs, delaysMs: retry.delaysMs },
     deadLetterTopic: group.deadLetterTopic,
-    liteModel: group.isExclusive ? 'exclusive' : 'shared',
+    liteModel: liteModelOf(group),
     isPaused: group.isPaused === true,
     isPartlyPaused: group.isPartlyPaused === true,
     deadLetterCount: String(deadLetters?.messageCount ?? 0),

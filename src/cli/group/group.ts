@@ -8,6 +8,7 @@ import { planReset, prepareDeletion } from '../../client/by-id.ts';
 import type { Located } from '../../client/every-group.ts';
 import { wholeGroupDeletion } from '../../client/with-ids.ts';
 import { BrokerError, type QueueReset, type ResetTarget } from '../../protocol/broker-api.ts';
+import { type DelayFields, delaysProblem, listedDelays } from '../../protocol/group-policy.ts';
 import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -130,19 +131,21 @@ function addListCommand(groupCommand: Command, run: Run): void {
 interface PolicyOptions {
   readonly dryRun?: true;
   readonly attempts?: number;
-  readonly backoff?: Delays;
+  readonly backoff?: DelayFields;
   readonly deadLetterTopic?: string;
-  readonly liteModel?: 'shared' | 'exclusive';
+  readonly liteModel?: LiteModel;
 }
 
-export interface Delays {
-  readonly firstDelayMs: number;
-  readonly lastDelayMs: number;
+export const LITE_MODELS = ['shared', 'exclusive', 'wildcard'] as const;
+type LiteModel = (typeof LITE_MODELS)[number];
+
+export function liteChoicesOf(model: string) {
+  return { isExclusive: model === 'exclusive', isWildcard: model === 'wildcard' };
 }
 
 const ATTEMPTS_MAX = 1_000;
 /** RocketMQ's own delays. */
-const DEFAULT_DELAYS: Delays = { firstDelayMs: 0, lastDelayMs: 0 };
+const DEFAULT_DELAYS: DelayFields = { firstDelayMs: 0, lastDelayMs: 0 };
 
 function withPolicy(command: Command): Command {
   return command
@@ -154,7 +157,7 @@ function withPolicy(command: Command): Command {
     )
     .option(
       '--backoff <delay>',
-      'retry delay of push consumers: 10s, 5s..2h, or default',
+      'retry delay of push consumers: 10s, 5s..2h, 1s,1m,1h or default',
       parseDelays,
     )
     .option('--dead-letter-topic <topic>', 'where its dead letters go (default: %DLQ%<group>)')
@@ -162,15 +165,16 @@ function withPolicy(command: Command): Command {
     .addOption(
       new Option(
         '--lite-model <model>',
-        'consumers of a lite topic: shared for any number, exclusive for the last one',
-      ).choices(['shared', 'exclusive']),
+        'consumers of a lite topic: shared for any number, exclusive for the last one, wildcard for all without subscribing',
+      ).choices(LITE_MODELS),
     );
 }
 
-/** `10s` each time; `5s..2h` doubles from the first to the last. */
-export function parseDelays(text: string): Delays {
+/** `10s` each time; `5s..2h` doubles from the first to the last; `1s,1m,1h` lists them. */
+export function parseDelays(text: string): DelayFields {
   const word = text.trim().toLowerCase();
   if (word === 'default' || word === 'rocketmq') return DEFAULT_DELAYS;
+  if (word.includes(',') && !word.includes('..')) return parseDelayList(text);
   const [first = '', last = first, ...more] = word.split(/\s*\.\.\.?\s*/);
   if (more.length > 0) throw usageError(`--backoff '${text}' has too many parts`, BACKOFF_FORMS);
   const [firstDelayMs, lastDelayMs] = [parseDurationMs(first), parseDurationMs(last)];
@@ -181,12 +185,25 @@ export function parseDelays(text: string): Delays {
   );
 }
 
-const BACKOFF_FORMS = '10s for the same wait each time, 5s..2h to double it, or default';
+function parseDelayList(text: string): DelayFields {
+  const words = text.toLowerCase().split(',');
+  // `1,5s` is a fraction in half of the world.
+  if (words.some((word) => !/[a-z]/.test(word)))
+    throw usageError(`--backoff '${text}' has a delay without a unit`, BACKOFF_FORMS);
+  const delays = listedDelays(words.map((word) => parseDurationMs(word)));
+  const problem = delaysProblem(delays);
+  if (problem === null) return delays;
+  throw usageError(`--backoff '${text}' is out of range`, problem);
+}
+
+const BACKOFF_FORMS =
+  '10s for the same wait each time, 5s..2h to double it, a list such as 1s,1m,1h, or default';
 
 const POLICY_HELP = `
 Push consumers wait for the backoff; a simple consumer chooses how long a
 message stays invisible. By default there are 17 attempts, with RocketMQ's
-delays: 1s 5s 10s 30s, 1 to 10 minutes, 20m 30m 1h 2h.`;
+delays: 1s 5s 10s 30s, 1 to 10 minutes, 20m 30m 1h 2h. The last delay of a list
+repeats.`;
 
 const CREATE_HELP = `${POLICY_HELP}
 
@@ -200,6 +217,7 @@ Running consumers pick up a change within seconds.
 Examples:
   mq-raft group set billing --attempts 5
   mq-raft group set billing --backoff 30s --dead-letter-topic failed
+  mq-raft group set billing --backoff 15s,15s,3m,1h
   mq-raft group set billing --backoff default`;
 
 async function change(
@@ -213,7 +231,7 @@ async function change(
     ...(maxAttempts === undefined ? {} : { maxAttempts }),
     ...backoff,
     ...(deadLetterTopic === undefined ? {} : { deadLetterTopic }),
-    ...(liteModel === undefined ? {} : { isExclusive: liteModel === 'exclusive' }),
+    ...(liteModel === undefined ? {} : liteChoicesOf(liteModel)),
   };
   if (!mayCreate && Object.keys(policy).length === 0) {
     throw usageError(

@@ -159,6 +159,16 @@ export class Destination {
         note(
           `${group} is paused at RocketMQ and not here; to pause it: mq-raft group pause ${group}`,
         );
+      // Delays that an operator has set here stay.
+      if (planned.delays !== undefined && answer.group.retry === null) {
+        await orWithout<unknown>(
+          () => client.groupChange({ ...plain, ...planned.delays }, options),
+          async () =>
+            note(
+              `${group} has a list of retry delays, which this cluster cannot store yet; import again after its upgrade`,
+            ),
+        );
+      }
       this.#groups.set(group, planned);
     });
   }

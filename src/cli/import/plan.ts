@@ -1,4 +1,5 @@
 /** Decides what is imported from a RocketMQ cluster and where it goes, from its topics, groups and offsets alone. */
+
 import {
   hasSystemPrefix,
   isKnownSystemTopic,
@@ -11,6 +12,7 @@ import type {
   SourceTopic,
 } from '../../client/rocketmq/source-cluster.ts';
 import type { ImportProgress } from '../../protocol/broker-api.ts';
+import type { DelayFields } from '../../protocol/group-policy.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 import { ownersOf, RETRY } from './retry-owners.ts';
 
@@ -60,6 +62,7 @@ export interface PlannedTopic {
 export interface PlannedGroup {
   readonly group: string;
   readonly maxAttempts: number;
+  readonly delays?: DelayFields;
   /** No broker lets the group consume. */
   readonly isPaused: boolean;
   /** The topics in which the group has offsets, imported or not, without its retry topics. */
@@ -285,9 +288,11 @@ function groupsOf(brokers: readonly SourceBroker[]): readonly PlannedGroup[] {
     .sort()
     .map((group) => {
       const max = configs.get(group)?.at(-1)?.retriesMax ?? -1;
+      const delays = configs.get(group)?.findLast((each) => each.delays)?.delays;
       return {
         group,
         maxAttempts: max < 0 ? ATTEMPTS_DEFAULT : Math.min(max + 1, ATTEMPTS_MAX),
+        ...(delays && { delays }),
         isPaused: configs.get(group)?.every(({ isPaused }) => isPaused) ?? false,
         topics: [...new Set(topics.get(group))].filter((topic) => !topic.startsWith(RETRY)),
       };

@@ -160,9 +160,9 @@ function topicRemarks(config: SourceTopic): readonly Remark[] {
   ].filter((each) => each !== false);
 }
 
-function groupRemarks({ group, hasOwnDelays, hasForbiddenTopics }: SourceGroup): readonly Remark[] {
+function groupRemarks({ group, hasOddDelays, hasForbiddenTopics }: SourceGroup): readonly Remark[] {
   return [
-    hasOwnDelays && {
+    hasOddDelays && {
       problem: "its own delays of retries are not carried over, so it gets RocketMQ's default ones",
       todo: `run mq-raft group set ${group} --backoff FIRST..LAST`,
     },

@@ -46,7 +46,11 @@ export async function showPlan(
   });
   const blockerCount = findings.filter(({ isBlocking }) => isBlocking).length;
   if (output === 'json') {
-    const groups = plan.groups.map(({ topics: _, ...each }) => each);
+    const groups = plan.groups.map(({ group, maxAttempts, isPaused }) => ({
+      group,
+      maxAttempts,
+      isPaused,
+    }));
     const listed = findings.map(({ subject, problem, todo, isBlocking = false }) => {
       return { subject, problem, todo, isBlocking };
     });

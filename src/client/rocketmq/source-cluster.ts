@@ -2,6 +2,7 @@
  * A running RocketMQ cluster, 4.9 or 5, as `mq-raft import` reads it: through its name servers, as a consumer and a tool
  * would. Nothing is changed there, except that RocketMQ may record the consumer group of the import.
  */
+import { type DelayFields, delaysOfClassicPolicy } from '../../protocol/group-policy.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
 import { PULL_FLAG } from '../../protocol/remoting/requests.ts';
@@ -58,8 +59,9 @@ export interface SourceGroup {
   readonly group: string;
   readonly retriesMax: number;
   readonly isPaused: boolean;
-  /** The group has its own policy for retry delays. */
-  readonly hasOwnDelays?: true;
+  readonly delays?: DelayFields;
+  /** The group has retry delays that no group here can have. */
+  readonly hasOddDelays?: true;
   /** The group is forbidden to read some topics. */
   readonly hasForbiddenTopics?: true;
 }
@@ -163,14 +165,12 @@ export class SourceCluster {
     const { rows, pages } = await this.#pages(broker, REQUEST_CODE.getAllGroupConfig, fields);
     const forbidden = new Map(pages.flatMap((page) => mapsIn(page, 'forbiddenTable')));
     return rows.map(([group, config]) => {
-      const policy = mapIn(config, 'groupRetryPolicy');
+      const delays = delaysOfClassicPolicy(mapIn(config, 'groupRetryPolicy'));
       return {
         group,
         retriesMax: numberIn(config, 'retryMaxTimes', 16),
         isPaused: config['consumeEnable'] === false,
-        ...((policy['type'] === 'EXPONENTIAL' || 'customizedRetryPolicy' in policy) && {
-          hasOwnDelays: true,
-        }),
+        ...(typeof delays === 'string' ? { hasOddDelays: true } : delays && { delays }),
         ...(Object.values(forbidden.get(group) ?? {}).some((bits) => bits !== 0) && {
           hasForbiddenTopics: true,
         }),

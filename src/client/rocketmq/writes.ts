@@ -1,4 +1,5 @@
 /** What `mq-raft export` changes in a RocketMQ cluster, 4.9 or 5, as a producer and `mqadmin` would. */
+import { classicPolicyOf, type RetryDelays } from '../../protocol/group-policy.ts';
 import { formatProperties } from '../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
@@ -40,6 +41,7 @@ export interface NewGroup {
   readonly retriesMax: number;
   readonly isOrdered: boolean;
   readonly isPaused: boolean;
+  readonly retry?: RetryDelays | null;
 }
 
 /** Stores all messages or none. @returns the offset of the first, and RocketMQ's code @throws SourceError */
@@ -114,13 +116,14 @@ export async function createTopic(
 /** Call this only if the broker lacks the group. @throws SourceError */
 export async function createGroup(
   connection: ClassicConnection,
-  { group, retriesMax, isOrdered, isPaused }: NewGroup,
+  { group, retriesMax, isOrdered, isPaused, retry }: NewGroup,
 ): Promise<void> {
   const config = {
     groupName: group,
     retryMaxTimes: retriesMax,
     consumeMessageOrderly: isOrdered,
     consumeEnable: !isPaused,
+    ...(retry && { groupRetryPolicy: classicPolicyOf(retry) }),
   };
   const options = { body: Buffer.from(JSON.stringify(config)), timeoutMs: TIMEOUT_MS };
   const answer = await connection.ask(REQUEST_CODE.putGroup, {}, options);

@@ -56,7 +56,7 @@ storePathRootDir=/store`);
   deepEqual(verdicts, [
     ['flushDiskType', 'pointless', false],
     ['aclEnable', 'taken', false],
-    ['messageDelayLevel', 'pointless', true],
+    ['messageDelayLevel', 'taken', false],
     ['transactionTimeOut', 'invalid', true],
     ['transactionCheckInterval', 'invalid', true],
     ['brokerNmae', 'unknown', true],
@@ -127,4 +127,12 @@ test('whatever the file says, what comes out is a valid configuration', () => {
       equal(settle(NAMESRV_SETTINGS, { flags: {}, variables: {}, file: own }).kind, 'settled');
     }),
   );
+});
+
+test('delay levels and the size of a body are carried over, as far as the settings go', () => {
+  const imported = broker('messageDelayLevel=1s  30d\nmaxMessageSize=16777216');
+  const { 'delay-levels': levels, 'body-size-bytes-max': sizeBytes } = settingsOf(imported);
+  deepEqual([levels, sizeBytes], ['1s 30d', 6_291_456]);
+  equal(wordOf(imported, 'maxMessageSize')?.isWarning, true);
+  equal(wordOf(broker('messageDelayLevel=1s soon'), 'messageDelayLevel')?.verdict, 'invalid');
 });

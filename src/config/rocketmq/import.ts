@@ -2,6 +2,7 @@
 
 import type { Property } from '../../base/java-properties.ts';
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
+import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { ACCESS_KEY_FILE } from '../access-settings.ts';
 import { BROKER_SETTINGS, hostOf, portOf } from '../broker-settings.ts';
@@ -147,6 +148,9 @@ function setRules(file: GivenFile): void {
   file.set('auto-create-topics', file.flag('autoCreateTopicEnable') ?? true, [
     'autoCreateTopicEnable',
   ]);
+  setBodySize(file);
+  const levels = file.text('messageDelayLevel')?.replaceAll(/\s+/g, ' ') ?? null;
+  file.setIf('delay-levels', levels, ['messageDelayLevel']);
   const delay = file.number('timerMaxDelaySec');
   const delayDays = delay === null ? null : Math.ceil(delay / DAY_SECONDS);
   file.setIf('delay-days-max', delayDays, ['timerMaxDelaySec']);
@@ -158,6 +162,16 @@ function setRules(file: GivenFile): void {
     file.setIf(key, ms === null ? null : Math.ceil(ms / 1000), [word]);
   }
   file.setIf('transaction-checks', file.number('transactionCheckMax'), ['transactionCheckMax']);
+}
+
+function setBodySize(file: GivenFile): void {
+  const givenBytes = file.number('maxMessageSize');
+  if (givenBytes === null) return;
+  const { min, max } = CLUSTER_SETTINGS['body-size-bytes-max'];
+  const sizeBytes = Math.max(min, Math.min(givenBytes, max));
+  if (sizeBytes !== givenBytes)
+    file.warn('maxMessageSize', `the setting goes from ${min} to ${max}`);
+  file.set('body-size-bytes-max', sizeBytes, ['maxMessageSize']);
 }
 
 export function importNamesrv(properties: readonly Property[]): Imported {
@@ -368,5 +382,6 @@ const SETTING_WORDS: readonly string[] =
   `brokerClusterName brokerName brokerId dLegerSelfId dLegerPeers brokerIP1
   listenPort bindAddress haListenPort namesrvAddr mappedFileSizeCommitLog
   mapedFileSizeCommitLog fileReservedTime timerMaxDelaySec autoCreateTopicEnable
+  maxMessageSize messageDelayLevel
   transactionTimeOut transactionCheckInterval transactionCheckMax tls.server.mode
   tls.server.certPath tls.server.keyPath tls.server.trustCertPath`.split(/\s+/);

@@ -187,7 +187,8 @@ function GroupFacts({
 
 function backoffText({ group: consumerGroup }: GroupView, words: Words): string {
   if (consumerGroup.retry === null) return words.groups.rocketmqBackoff;
-  const { firstMs, lastMs } = consumerGroup.retry;
+  const { firstMs, lastMs, delaysMs } = consumerGroup.retry;
+  if (delaysMs !== undefined) return delaysMs.map((ms) => durationText(ms, words)).join(', ');
   const first = durationText(firstMs, words);
   return firstMs === lastMs ? first : `${first} – ${durationText(lastMs, words)}`;
 }

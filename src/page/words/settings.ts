@@ -27,6 +27,7 @@ const HELP_ZH: Readonly<Record<SettingKey, string>> = {
   'topics-max': '每个 Broker 组的主题数上限',
   'consumer-groups-max': '每个 Broker 组的消费者组数上限',
   'delay-days-max': '定时消息的最长延迟天数',
+  'delay-levels': 'Remoting 客户端各延迟级别对应的时长',
   'delayed-messages-max': '每个 Broker 组中等待的定时消息上限；0 表示不限',
   'transaction-check-after-seconds': '多少秒后向生产者回查未决事务',
   'transaction-check-interval-seconds': '两次事务回查之间的秒数',

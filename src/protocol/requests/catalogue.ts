@@ -50,6 +50,9 @@ const groupSettings = {
   isExclusive: field(6, flag),
   /** Absent unless true. */
   isPaused: field(7, optional(flag)),
+  delaysMs: field(8, optional(u32List)),
+  /** Absent unless true. */
+  isWildcard: field(9, optional(flag)),
 };
 
 const userSettings = {

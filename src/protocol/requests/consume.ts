@@ -144,6 +144,8 @@ export const changeInvisible = defineRequest('changeInvisible', 13, {
     invisibleMs: field(4, u64),
     /** The consumer defers the message, which does not count as an attempt. */
     isSuspended: field(5, optional(flag)),
+    /** The client cannot be told its group's list of retry delays, so the leader applies it to a push delivery. */
+    lacksDelayList: field(6, optional(flag)),
   },
   answer: answer('invisibleChanged', 13, { handle: field(1, text) }),
   routeBy: 'issuer',
@@ -160,6 +162,8 @@ export const deadLetter = defineRequest('deadLetter', 14, {
     topic: field(2, text),
     handle: field(3, text),
     messageId: field(4, text),
+    /** The consumer never got the message, because it could not have read it. */
+    isTooLarge: field(5, optional(flag)),
   },
   answer: answer('deadLettered', 14, {}),
   routeBy: 'issuer',

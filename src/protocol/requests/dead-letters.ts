@@ -19,8 +19,9 @@ import { followerOption, unconfirmedMark } from './follower-reads.ts';
 /**
  * Why a message died. `failed`: the consumer reported a failure on the last attempt. `expired`: the last attempt was not
  * acknowledged in time. `givenUp`: the consumer gave it up. `unwanted`: no member of the group asks for such messages any more.
+ * `tooLarge`: the consumer's client cannot read a message of its size.
  */
-export const DEATH_REASONS = ['failed', 'expired', 'givenUp', 'unwanted'] as const;
+export const DEATH_REASONS = ['failed', 'expired', 'givenUp', 'unwanted', 'tooLarge'] as const;
 export type DeathReason = (typeof DEATH_REASONS)[number];
 
 const death = {

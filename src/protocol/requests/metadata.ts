@@ -126,8 +126,17 @@ export const group = {
       fixed: field(7, fixedRow),
     }),
   ),
-  /** The pause before the second delivery. It doubles for each later one, up to `lastMs`. null: RocketMQ's schedule. */
-  retry: field(6, orNull(message({ firstMs: field(1, u64), lastMs: field(2, u64) }))),
+  /** See ../group-policy.ts. null: RocketMQ's schedule. */
+  retry: field(
+    6,
+    orNull(
+      message({
+        firstMs: field(1, u64),
+        lastMs: field(2, u64),
+        delaysMs: field(3, optional(u32List)),
+      }),
+    ),
+  ),
   /** This field and the next are null from older versions. */
   deadLetterTopic: field(7, orNull(text)),
   deadLetters: field(8, orNull(message(deadLetterCounts))),
@@ -137,14 +146,16 @@ export const group = {
   isPaused: field(10, optional(flag)),
   /** The consumers still get messages from another broker group. */
   isPartlyPaused: field(11, optional(flag)),
+  /** The group's lite consumers share all lite topics, without subscribing to any. */
+  isWildcard: field(15, optional(flag)),
 };
 
-/** Only true needs the level: below it no consumer group is paused. */
-const pauseChoice: FieldType<boolean | undefined> = {
+/** Only true needs the level: below it the value is always false. */
+const choiceSince = (level: number): FieldType<boolean | undefined> => ({
   ...optional(flag),
-  levelMax: LEVEL_OF.groupPause,
-  levelOf: (isPaused) => (isPaused === true ? LEVEL_OF.groupPause : FIRST_LEVEL),
-};
+  levelMax: level,
+  levelOf: (isOn) => (isOn === true ? level : FIRST_LEVEL),
+});
 
 /** Only true needs level 3: an older broker that ignores false does what was asked. */
 const keepChoice: FieldType<boolean | undefined> = {
@@ -361,7 +372,10 @@ export const groupChange = defineRequest('groupChange', 43, {
     isExclusive: field(7, optional(flag)),
     /** Validates the change and answers with the group as it would be. */
     dryRun: field(8, optional(flag)),
-    isPaused: field(9, pauseChoice),
+    isPaused: field(9, choiceSince(LEVEL_OF.groupPause)),
+    /** Only beside the two delays, which without it remove the group's list. */
+    delaysMs: field(10, optional(u32List), { since: LEVEL_OF.groupOptions }),
+    isWildcard: field(11, choiceSince(LEVEL_OF.groupOptions)),
     isForThisGroup,
   },
   answer: answer('groupChanged', 43, {

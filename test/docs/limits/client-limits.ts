@@ -8,6 +8,8 @@ import {
   frames,
   grpc,
   http2,
+  levels,
+  policy,
   remoting,
   sql,
   state,
@@ -71,7 +73,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       ['Attempts of a message', count(METADATA.maxAttemptsMax), 'the policy is refused'],
       [
         'Delay before a retry',
-        `${time(METADATA.retryDelayMsMin)} to ${time(CONSUME.invisibleMsMax)}`,
+        `${time(policy.RETRY_LIMITS.delayMsMin)} to ${time(policy.RETRY_LIMITS.delayMsMax)}; ${policy.RETRY_LIMITS.listLengthMax} in a list`,
         'the policy is refused',
       ],
     ],
@@ -122,6 +124,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       ],
       ['Size of the log', 'none', 'the oldest consumed messages are deleted', 'retention-bytes'],
       ['Delay', time(DEFAULTS['delay-days-max'] * 24 * HOUR_MS), 'refused', 'delay-days-max'],
+      [
+        'Delay levels',
+        `${levels.DELAY_LEVEL_LIMITS.countMax}, each up to ${time(levels.DELAY_LEVEL_LIMITS.delayMsMax)}`,
+        'the setting is refused',
+      ],
       [
         'Delayed messages that wait',
         String(DEFAULTS['delayed-messages-max'] || 'none'),

@@ -27,7 +27,9 @@ import * as capacityModule from '../../../src/protocol/capacity.ts';
 import * as compressedModule from '../../../src/protocol/compression/compressed-body.ts';
 import * as framesModule from '../../../src/protocol/compression/frame-sequence.ts';
 import * as zstdModule from '../../../src/protocol/compression/zstd-frame.ts';
+import * as levelsModule from '../../../src/protocol/delay-levels.ts';
 import * as forkModule from '../../../src/protocol/fork-offsets.ts';
+import * as policyModule from '../../../src/protocol/group-policy.ts';
 import * as remotingModule from '../../../src/protocol/remoting/limits.ts';
 import * as accountModule from '../../../src/protocol/requests/account.ts';
 import * as exportModule from '../../../src/protocol/requests/exports.ts';
@@ -93,6 +95,8 @@ export const audit = recording('node/broker/security/audit-trail.ts ', auditModu
 export const monitoring = recording('node/monitoring/limits.ts ', monitoringModule);
 export const moves = recording('broker/group/moves/limits.ts ', movesModule);
 export const capacity = recording('protocol/capacity.ts ', capacityModule);
+export const levels = recording('protocol/delay-levels.ts ', levelsModule);
+export const policy = recording('protocol/group-policy.ts ', policyModule);
 export const compressed = recording('protocol/compression/compressed-body.ts ', compressedModule);
 export const frames = recording('protocol/compression/frame-sequence.ts ', framesModule);
 export const zstd = recording('protocol/compression/zstd-frame.ts ', zstdModule);

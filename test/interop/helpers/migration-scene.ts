@@ -85,7 +85,7 @@ export class MigrationScene {
       transactionOpBatchInterval: 100,
       transactionCheckMax: 1_000,
     };
-    const classic = await startRocketMq(owner, server, checks);
+    const classic = await startRocketMq(owner, server, { ...checks, maxMessageSize: 5_000_000 });
     const [grpc, cluster] = await Promise.all([
       proxy === null ? '' : startProxy(owner, proxy, classic),
       TestCluster.start({ brokerArgs: ['--body-size-bytes-max', '65536'] }).then((started) => {

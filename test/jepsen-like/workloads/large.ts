@@ -1,5 +1,5 @@
 /** W6: messages and batches near the limits of size, until so much is stored; then small ones. */
-import { MESSAGE_LIMITS } from '../../../src/broker/common/limits/messages.ts';
+import { EXPANDING } from '../../../src/broker/common/limits/messages.ts';
 import type { Message } from './client.ts';
 import { consumer } from './queues.ts';
 import { lane, makeTopic, pauseFor, type Workload } from './workload.ts';
@@ -25,7 +25,7 @@ export const largeWorkload: Workload = {
             ? [messageOf(counter, 1_000)]
             : random.chance(1, 2)
               ? // The largest that is allowed, or nearly.
-                [messageOf(counter, MESSAGE_LIMITS.bodySizeBytesMax - random.below(3))]
+                [messageOf(counter, EXPANDING.grpcBodySizeBytesMax - random.below(3))]
               : Array.from({ length: MANY }, () =>
                   messageOf(counter, 20_000 + random.below(60_000)),
                 );

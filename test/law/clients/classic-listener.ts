@@ -1,5 +1,5 @@
 /** What all classic consumers share: the heartbeat, and a listener that sends on what it has received. */
-import { DELAY_LEVELS_MS } from '../../../src/broker/common/limits/messages.ts';
+
 import {
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
@@ -13,6 +13,7 @@ import type { ShownRecord } from './classic-message.ts';
 import { type ClassicMessage, isRetry, receivedMessage } from './classic-message.ts';
 import { ClassicProducer } from './classic-producer.ts';
 import { ClassicWire } from './classic-wire.ts';
+import { DELAY_LEVELS_MS } from './delay-levels.ts';
 
 /** Messages with a smaller amount are sent on, each by one group. */
 const FORWARDED_BELOW = 16;

@@ -171,7 +171,14 @@ export class Operator {
   }
 
   async createGroup({ name: group, maxAttempts, deadLetterTopic }: ConsumerGroup): Promise<void> {
-    const policy = { maxAttempts, deadLetterTopic, firstDelayMs: 1_000, lastDelayMs: 4_000 };
+    const list = maxAttempts % 2 === 1 && { delaysMs: [1_000, 2_000, 4_000] };
+    const policy = {
+      maxAttempts,
+      deadLetterTopic,
+      firstDelayMs: 1_000,
+      lastDelayMs: 4_000,
+      ...list,
+    };
     const answer = await this.ask({ kind: 'groupChange', group, mayCreate: true, ...policy });
     if (answer !== null || deadLetterTopic === '') return;
     for (const name of this.#cluster.names)

@@ -6,6 +6,7 @@ import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts
 import type { CodecName } from '../clients/bodies.ts';
 import { type ClassicMessage, newMessage } from '../clients/classic-message.ts';
 import type { ClassicProducer, Receipt, SendOptions } from '../clients/classic-producer.ts';
+import { ADDED_DELAYS_MS as DELAYS_MS, FIRST_ADDED_LEVEL } from '../clients/delay-levels.ts';
 import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
 import { OK, resource } from '../clients/grpc-wire.ts';
 import type { Program } from '../clients/program.ts';
@@ -16,7 +17,6 @@ import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';
 
 /** By level, from 1. */
-const DELAYS_MS = [1_000, 5_000, 10_000, 30_000];
 /** Up to beyond the first check of a transaction. */
 const PAUSES_MS = [0, 0, 20, 1_000, 4_000, 9_000];
 const BURST_COUNT = 6;
@@ -245,8 +245,8 @@ export const SENDS: readonly Feature[] = [
     perMinute: 4,
     marks: ['classic recall'],
     act: async (stage) => {
-      const level = 1 + stage.random.below(DELAYS_MS.length);
-      const delayMs = DELAYS_MS[level - 1]!;
+      const level = FIRST_ADDED_LEVEL + stage.random.below(DELAYS_MS.length);
+      const delayMs = DELAYS_MS[level - FIRST_ADDED_LEVEL]!;
       const deliverAt = { TIMER_DELIVER_MS: stage.timeline.wallMs() + delayMs };
       const delay = stage.random.pick([{ DELAY: level }, { TIMER_DELAY_MS: delayMs }, deliverAt]);
       const { answer, brokerName, producer, sends } = await sendClassic(stage, 'none', delay, {

@@ -5,7 +5,7 @@ import { CLUSTER_SETTINGS } from '../../../protocol/cluster-settings.ts';
 
 /** Limits of a message. Numbers without a comment are RocketMQ's. */
 export const MESSAGE_LIMITS = {
-  /** The default. With its envelope a delivery stays below 4 MiB, the most that several official clients read. */
+  /** The default in a new cluster. */
   bodySizeBytesMax: CLUSTER_SETTINGS['body-size-bytes-max'].standard,
   /** A batch is stored in one turn, and must not outlast an election timeout. RocketMQ's batch example sends 13,500. */
   messagesPerSendMax: 16_384,
@@ -50,9 +50,3 @@ export const EXPANDING = {
   /** Compressed bodies that wait for the thread. */
   waitingSizeBytesMax: 128 * MIB,
 } as const;
-
-/** RocketMQ's `messageDelayLevel`; level 1 is the first. */
-export const DELAY_LEVELS_MS: readonly number[] = [
-  ...[1, 5, 10, 30].map((seconds) => seconds * 1_000),
-  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 60, 120].map((minutes) => minutes * 60_000),
-];

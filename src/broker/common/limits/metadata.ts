@@ -12,8 +12,6 @@ export const METADATA_LIMITS = {
   /** Priorities per topic. Each priority has its own queue, and each poll looks at all queues. */
   prioritiesMax: 64,
   maxAttemptsMax: 1000,
-  /** A shorter delay before a second attempt would be a busy loop in the consumer. */
-  retryDelayMsMin: 10,
   /** Messages sampled to estimate the size of a topic. */
   sizeSamplesMax: 256,
   /** Longest uninterrupted work on a list; messages wait meanwhile. */

@@ -57,15 +57,19 @@ export function endpointsWithSecond(
   }
 }
 
-function dialingOf({ language, version, grpcLibrary, isEncrypted }: ClientSoftware): Dialing {
+/** The official Node.js client calls its language HTTP. */
+export function isNodeClient({ language, grpcLibrary }: ClientSoftware): boolean {
+  return language === 'HTTP' && grpcLibrary.startsWith('grpc-node-js/');
+}
+
+function dialingOf(software: ClientSoftware): Dialing {
+  const { language, version, isEncrypted } = software;
   if (language === 'JAVA') return 'list';
   // The Go client dials a dead address for 5 s under a lock that all its calls need, so one dead entry stops them all.
   if (language === 'GO') return LISTING_GO_VERSION.test(version) ? 'list' : 'one';
   // With TLS, Python's gRPC library looks for the whole list in the certificate, and does not connect.
   if (language === 'PYTHON') return isEncrypted ? 'one' : 'list';
-  // The Node client calls its language HTTP.
-  const isNode = language === 'HTTP' && grpcLibrary.startsWith('grpc-node-js/');
-  return isNode && KNOWN_NODE_VERSION.test(version) ? 'target' : 'one';
+  return isNodeClient(software) && KNOWN_NODE_VERSION.test(version) ? 'target' : 'one';
 }
 
 function isSame(a: Address, b: Address): boolean {

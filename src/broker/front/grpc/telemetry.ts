@@ -26,6 +26,7 @@ import {
 import { principalOf } from './credentials.ts';
 import type { Environment } from './environment.ts';
 import { SETTINGS_REPEAT_MS } from './limits.ts';
+import { isTooLargeFor } from './read-limit.ts';
 import { storageName } from './resource-names.ts';
 import { CODE, codeOf, isRequestFault, OK, statusOf } from './status-codes.ts';
 
@@ -134,6 +135,16 @@ class TelemetryStream implements ClientStream {
   askAbout(topic: string, transaction: OrphanedTransaction): boolean {
     const { access } = this.#environment;
     if (!access.allows(this.#principal, [onTopic(topic, 'pub')], TELEMETRY)) return false;
+    const { clientId, software } = this.#caller;
+    if (isTooLargeFor(software, transaction.message)) {
+      const fields = { event: 'grpc.check_too_large', topic, clientId };
+      this.#environment.logger.warn(
+        fields,
+        'The producer cannot read the check of a transaction, which will be parked',
+      );
+      // It counts as an unanswered check. Sending it would break the stream, and lose the other checks.
+      return true;
+    }
     return this.#tell({ status: OK, recoverOrphanedTransactionCommand: transaction });
   }
 
@@ -307,6 +318,6 @@ class TelemetryStream implements ClientStream {
 /** Compares everything that a consumer is told about its group. */
 function isSame(a: GroupTraits, b: GroupTraits): boolean {
   const told = ({ maxAttempts, fifo, retry }: GroupTraits) =>
-    `${maxAttempts} ${fifo} ${retry?.firstMs} ${retry?.lastMs}`;
+    `${maxAttempts} ${fifo} ${retry?.firstMs} ${retry?.lastMs} ${retry?.delaysMs}`;
   return told(a) === told(b);
 }

@@ -6,8 +6,9 @@
  * An item that the group has in a form of its own gets the change here as well, as it did without a catalogue.
  */
 
+import { levelOfSetting } from '../../../protocol/cluster-settings.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { levelOfGroup } from '../../../protocol/group-policy.ts';
 import { routeOf, traitsOf } from '../../../protocol/requests/broker-requests.ts';
 import {
   catalogueItems,
@@ -225,8 +226,8 @@ export class Changes {
 }
 
 function levelToFollow(request: BrokerRequest): number {
-  if (request.kind === 'settingPut') return LEVEL_OF.settings;
-  return request.kind === 'groupChange' && request.isPaused === true ? LEVEL_OF.groupPause : 0;
+  if (request.kind === 'settingPut') return levelOfSetting(request.key);
+  return request.kind === 'groupChange' ? levelOfGroup(request) : 0;
 }
 
 function creates(request: BrokerRequest): boolean {

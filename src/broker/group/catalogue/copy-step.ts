@@ -8,6 +8,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { LogIndex } from '../../../base/units.ts';
+import { levelOfGroup } from '../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
@@ -110,13 +111,11 @@ function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Ste
     own.id !== item.id && isSpared(own, here) ? null : state.rows(catalogueItems).get(item);
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
+  const level = levelOfGroup(item.group ?? {});
+  const needy = level === LEVEL_OF.groupPause ? 'a pause' : 'its policy';
   const taken =
-    item.group?.isPaused === true && state.featureLevel < LEVEL_OF.groupPause
-      ? step(
-          STANDING.kept,
-          settingCommands(state, item),
-          `a pause needs level ${LEVEL_OF.groupPause}`,
-        )
+    state.featureLevel < level
+      ? step(STANDING.kept, settingCommands(state, item), `${needy} needs level ${level}`)
       : step(STANDING.same, settingCommands(state, item));
   if (item.membership !== undefined) return taken;
   // The item was deleted and created again since the last read. The deletion must not affect the new consumer group.

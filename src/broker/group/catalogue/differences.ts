@@ -1,4 +1,5 @@
 /** Says in words how a broker group's item differs from the catalogue's. */
+
 import type { CatalogueDifference, CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
@@ -9,6 +10,7 @@ import {
 } from '../../../store/state/features/catalogue/tables.ts';
 import { openSecret } from '../../common/secret-seal.ts';
 import { CATALOGUE } from './limits.ts';
+import { withAbsentSettings } from './overrides.ts';
 
 type Settings = Readonly<Record<string, unknown>>;
 
@@ -34,7 +36,7 @@ export function differenceOf(
 function settingsOf({ topic, group, user, limit, setting }: CatalogueItem): Settings {
   if (setting !== undefined) return { value: setting };
   if (user !== undefined) return { isSuper: user.isSuper, isEnabled: user.isEnabled };
-  if (group !== undefined) return { ...group, isPaused: group.isPaused === true };
+  if (group !== undefined) return withAbsentSettings(group);
   return (topic && { ...topic, settings: topic.settings ?? '' }) ?? { limit };
 }
 

@@ -1,5 +1,6 @@
 /** Reads an item of the catalogue from the ordinary tables, and makes the commands that write one. */
 
+import { delayFieldsOf } from '../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES, type QuotaKey } from '../../../protocol/quota.ts';
@@ -101,15 +102,15 @@ function topicOf(state: DerivedState, name: string): Contents | null {
 function groupOf(state: DerivedState, name: string): Contents | null {
   const config = state.group(name);
   if (config === null) return null;
-  const { createdAtMs, maxAttempts, fifo, retry, deadLetterTopic, isPaused } = config;
+  const { createdAtMs, maxAttempts, fifo, retry, deadLetterTopic, isPaused, isWildcard } = config;
   const group = {
     maxAttempts,
     fifo,
-    firstDelayMs: retry?.firstMs ?? 0,
-    lastDelayMs: retry?.lastMs ?? 0,
+    ...delayFieldsOf(retry),
     deadLetterTopic: deadLetterTopic ?? '',
     isExclusive: state.rows(exclusiveGroups).get({ group: name }) !== null,
     ...(isPaused && { isPaused }),
+    ...(isWildcard && { isWildcard }),
   };
   return { createdAtMs, group };
 }
@@ -144,13 +145,18 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
   const { createdAtMs: atMs, topic, group, user, limit, membership } = item;
   if (topic !== undefined) return topicCommands(state, name, topic, atMs);
   if (group !== undefined) {
-    const { maxAttempts, fifo, isExclusive, isPaused = false, ...policy } = group;
+    const { maxAttempts, fifo, isExclusive, isPaused = false, ...rest } = group;
+    const { delaysMs = [], isWildcard, ...policy } = rest;
+    const options = state.featureLevel >= LEVEL_OF.groupOptions && {
+      ...(delaysMs.length > 0 && { delaysMs }),
+      ...(isWildcard && { isWildcard }),
+    };
     const needsPause =
       state.featureLevel >= LEVEL_OF.groupPause &&
       (isPaused || state.group(name)?.isPaused === true);
     return [
       { kind: 'groupPut', group: name, maxAttempts, fifo, atMs },
-      { kind: 'groupPolicyPut', group: name, ...policy },
+      { kind: 'groupPolicyPut', group: name, ...policy, ...options },
       { kind: 'groupExclusivePut', group: name, isExclusive },
       ...(needsPause ? [{ kind: 'groupPausePut', group: name, isPaused } as const] : []),
     ];

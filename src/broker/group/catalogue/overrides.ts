@@ -29,7 +29,7 @@ export type Overrides = Map<string, Override>;
 const PLAIN = [
   ...['queueCount', 'permission', 'minRetentionMs', 'maxRetentionMs', 'liteExpiryMs'],
   ...['keepsUnconsumed', 'maxAttempts', 'firstDelayMs', 'lastDelayMs', 'deadLetterTopic'],
-  ...['isExclusive', 'isPaused'],
+  ...['isExclusive', 'isPaused', 'delaysMs', 'isWildcard'],
 ];
 export const OVERRIDABLE = [...PLAIN, 'messageTypes', 'isClassicExempt'];
 
@@ -59,8 +59,14 @@ export function picked(from: object, names: readonly string[]): Override {
   );
 }
 
+/** A consumer group's form leaves these out unless they are in use. */
+export function withAbsentSettings(group: NonNullable<Forms['group']>) {
+  const { isPaused = false, delaysMs = [], isWildcard = false } = group;
+  return { ...group, isPaused, delaysMs, isWildcard };
+}
+
 export function settingsIn({ topic, group }: Forms): Override {
-  return { ...topic, ...(group && { isPaused: false, ...group }) };
+  return { ...topic, ...(group && withAbsentSettings(group)) };
 }
 
 /** The settings in which the override differs from the item. */
@@ -91,7 +97,8 @@ export function namedBy(request: BrokerRequest, { topic }: Forms): Override {
   const plain = picked(request, PLAIN);
   if (request.kind === 'groupChange') {
     const own = deadLetterTopicOf({ group: request.group, deadLetterTopic: null });
-    return request.deadLetterTopic === own ? { ...plain, deadLetterTopic: '' } : plain;
+    const named = request.firstDelayMs === undefined ? plain : { delaysMs: [], ...plain };
+    return request.deadLetterTopic === own ? { ...named, deadLetterTopic: '' } : named;
   }
   if (request.kind !== 'topicChange' || request.messageTypes.length === 0) return plain;
   const messageTypes = chosenTypes(request.messageTypes);

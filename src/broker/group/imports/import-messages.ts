@@ -42,8 +42,8 @@ import { queueOf } from '../messages/queues.ts';
 import { requireSameItems } from '../metadata/item-ids.ts';
 import type { PutBack } from '../put-back/put-back.ts';
 
-/** A lower size limit binds only producers. Above this one, some clients cannot receive a message. */
-const RECEIVABLE_SIZE_BYTES = CLUSTER_SETTINGS['body-size-bytes-max'].standard;
+/** A lower size limit binds only producers. */
+const STANDARD_SIZE_BYTES = CLUSTER_SETTINGS['body-size-bytes-max'].standard;
 
 /** @returns whether they were stored; false if the import is not at the position that the request expects */
 export function importMessages(
@@ -76,7 +76,7 @@ async function store(
   requireOpen(context, request);
   const isOrdered = messageTypes.length === 1 && messageTypes[0] === MESSAGE_TYPES.fifo;
   const messages = messagesOf(request.records).map((each) => importedOf(each, topic, isOrdered));
-  const sizeBytesMax = Math.max(settings.get('body-size-bytes-max'), RECEIVABLE_SIZE_BYTES);
+  const sizeBytesMax = Math.max(settings.get('body-size-bytes-max'), STANDARD_SIZE_BYTES);
   for (const message of messages) checkStorable(message, sizeBytesMax);
   if (isOrdered && state.orderedQueueCount(topic) === null) await metadata.beginOrder(topic);
   const term = proposer.requireTerm();

@@ -71,6 +71,8 @@ export class LiteExpiry {
       if (subscriberCount > 0 && sparesSubscribed) continue;
       if (state.nextInOrder(home, LITE_QUEUE_ID, orderKey, queueOffset) !== null) continue;
       for (const group of groups) {
+        // A wildcard group subscribes to every lite topic.
+        if (sparesSubscribed && state.group(group)?.isWildcard) continue;
         if (!this.#isWaiting(group, home, orderKey)) continue;
         moves.push({ kind: 'liteMove', topic: home, group, liteTopic, queueOffset, ...why });
       }

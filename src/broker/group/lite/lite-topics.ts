@@ -124,10 +124,12 @@ export class LiteTopics implements LeaderTask {
     return { ...request, isLite, topic: await metadata.liteHome(topic) };
   }
 
-  /** The order keys that the poll wants; null (all) unless it is a lite consumer's. */
+  /** The order keys that the poll wants; null (all) unless its consumer subscribes to single lite topics. */
   orderKeysFor({ topic, group, clientId, isLite }: ReceiveRequest): ReadonlySet<number> | null {
     if (isLite !== true) return null;
     const { state } = this.#context;
+    // The broker's own poll has no client, and must deliver nothing.
+    if (clientId !== '' && state.group(group)?.isWildcard) return null;
     const subscriber = { topicNumber: state.topicNumber(topic), group, clientId };
     const key = keyOf(subscriber);
     const known = this.#orderKeys.get(key);
@@ -153,7 +155,13 @@ export class LiteTopics implements LeaderTask {
     if (action === 'leave') return this.#leave({ home: liteHomeOf(topic), group, clientId });
     clients.seen(clientId);
     checkType(await metadata.topicForSend(topic), MESSAGE_TYPES.lite);
-    await metadata.groupForReceive(group);
+    const { isWildcard } = await metadata.groupForReceive(group);
+    if (isWildcard && action === 'add') {
+      throw new BrokerError(
+        'badRequest',
+        `Group "${group}" gets all lite topics, so its consumers subscribe to none.`,
+      );
+    }
     const home = await metadata.liteHome(topic);
     await this.#context.subscribers.share(group, home);
     return this.#uses.use(home, request.liteTopics, () => this.#change(home, request));

@@ -1,18 +1,24 @@
 /** Operator requests on consumer groups: put, change, delete, describe and list. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../../base/assert.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import {
+  delayFieldsOf,
+  delaysProblem,
+  levelOfGroup,
+  retryOf,
+} from '../../../protocol/group-policy.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
+import { withPolicy } from '../../../store/state/tables/groups/group-table.ts';
 import {
   BrokerError,
   type GroupChangeRequest,
   type GroupDeleteRequest,
   type GroupDescription,
 } from '../../common/broker-api.ts';
-import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import { DEFAULT_MAX_ATTEMPTS, METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import {
   checkGroupName,
@@ -117,9 +123,9 @@ export class Groups {
     const { group, maxAttempts = before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS } = change;
     const put = this.#context.metadata.groupPut(group, maxAttempts);
     const had = {
-      firstDelayMs: before?.retry?.firstMs ?? 0,
-      lastDelayMs: before?.retry?.lastMs ?? 0,
+      ...delayFieldsOf(before?.retry ?? null),
       deadLetterTopic: before?.deadLetterTopic ?? '',
+      ...(before?.isWildcard && { isWildcard: true }),
     };
     const own = deadLetterTopicOf({ group, deadLetterTopic: null });
     const wanted = change.deadLetterTopic ?? (before === null ? '' : deadLetterTopicOf(before));
@@ -127,10 +133,12 @@ export class Groups {
     if (deadLetterTopic !== '' && deadLetterTopic !== had.deadLetterTopic)
       this.#checkDeadLetterTopic(group, deadLetterTopic);
     const { firstDelayMs = had.firstDelayMs, lastDelayMs = had.lastDelayMs } = change;
-    const isSame =
-      deadLetterTopic === had.deadLetterTopic &&
-      firstDelayMs === had.firstDelayMs &&
-      lastDelayMs === had.lastDelayMs;
+    const { delaysMs } = change.firstDelayMs === undefined ? had : change;
+    const policy = {
+      ...delayFieldsOf(retryOf({ firstDelayMs, lastDelayMs, delaysMs })),
+      deadLetterTopic,
+      ...((change.isWildcard ?? had.isWildcard) && { isWildcard: true }),
+    };
     const commands: Command[] = put === null ? [] : [put];
     const { isExclusive = this.#isExclusive(group) } = change;
     if (isExclusive !== this.#isExclusive(group)) {
@@ -138,12 +146,10 @@ export class Groups {
     }
     const wasPaused = before?.isPaused === true;
     const { isPaused = wasPaused } = change;
-    if (isPaused && this.#context.state.featureLevel < LEVEL_OF.groupPause)
-      throw new FeatureNotYet();
+    if (this.#context.state.featureLevel < levelOfGroup(change)) throw new FeatureNotYet();
     if (isPaused !== wasPaused) commands.push({ kind: 'groupPausePut', group, isPaused });
-    if (isSame) return commands;
-    const delays = { firstDelayMs, lastDelayMs };
-    return [...commands, { kind: 'groupPolicyPut', group, ...delays, deadLetterTopic }];
+    if (isDeepStrictEqual(policy, had)) return commands;
+    return [...commands, { kind: 'groupPolicyPut', group, ...policy }];
   }
 
   #isExclusive(group: string): boolean {
@@ -207,15 +213,9 @@ export class Groups {
       deadLetterTopic: null,
       ...before,
       maxAttempts: change.maxAttempts ?? before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS,
-      ...(policy !== undefined && {
-        retry:
-          policy.firstDelayMs === 0
-            ? null
-            : { firstMs: policy.firstDelayMs, lastMs: policy.lastDelayMs },
-        deadLetterTopic: policy.deadLetterTopic || null,
-      }),
     };
-    const { isPaused: wasPaused, ...described } = describeGroup(state, config);
+    const after = policy === undefined ? config : withPolicy(config, policy);
+    const { isPaused: wasPaused, ...described } = describeGroup(state, after);
     const pause = (change.isPaused ?? wasPaused) && { isPaused: true };
     return { created: before === null, group: { ...described, isExclusive, ...pause } };
   }
@@ -224,7 +224,9 @@ export class Groups {
 function checkChange(change: GroupChangeRequest): void {
   checkGroupName(change.group);
   if (change.maxAttempts !== undefined) checkMaxAttempts(change.maxAttempts);
-  checkDelays(change.firstDelayMs ?? 0, change.lastDelayMs ?? 0);
+  const { firstDelayMs = 0, lastDelayMs = 0, delaysMs = [] } = change;
+  const problem = delaysProblem({ firstDelayMs, lastDelayMs, delaysMs });
+  if (problem !== null) throw new BrokerError('badRequest', problem);
 }
 
 function checkMaxAttempts(maxAttempts: number): void {
@@ -235,17 +237,5 @@ function checkMaxAttempts(maxAttempts: number): void {
   throw new BrokerError(
     'badRequest',
     `The maximum number of attempts is ${maxAttempts}, from 1 to ${maxAttemptsMax} are allowed.`,
-  );
-}
-
-/** Two zeros select RocketMQ's default delays. */
-function checkDelays(firstMs: number, lastMs: number): void {
-  if (firstMs === 0 && lastMs === 0) return;
-  const { retryDelayMsMin } = METADATA_LIMITS;
-  const { invisibleMsMax } = CONSUME_LIMITS;
-  if (firstMs >= retryDelayMsMin && firstMs <= lastMs && lastMs <= invisibleMsMax) return;
-  throw new BrokerError(
-    'badRequest',
-    `The delays go from ${firstMs} to ${lastMs} ms. They must not decrease, and must be from ${retryDelayMsMin} to ${invisibleMsMax} ms.`,
   );
 }

@@ -1,13 +1,16 @@
-/** When a message is due: by one of RocketMQ's delay levels, which takes precedence, or by its own delivery time. */
+/** When a message is due: by its delay level, which takes precedence, or by its own delivery time. */
+
+import { delayMsOfLevel } from '../../../protocol/delay-levels.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { DELAY_LEVELS_MS } from '../../common/limits/messages.ts';
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
 export interface DelayLimits {
+  /** The setting `delay-levels`. */
+  readonly levels: string;
   /** The longest allowed delay. */
   readonly aheadMsMax: number;
   /** The most delayed messages in the broker group; null: unlimited. */
@@ -21,11 +24,9 @@ export interface DelayLimits {
 export function deliveryTimeOf(
   { delayLevel = 0, delayMs, ...message }: OutgoingMessage,
   nowMs: number,
-  { aheadMsMax }: DelayLimits,
+  { aheadMsMax, levels }: DelayLimits,
 ): number | null {
-  // As in RocketMQ a level beyond the last one means the last one.
-  const levelMs = DELAY_LEVELS_MS[Math.min(delayLevel, DELAY_LEVELS_MS.length) - 1];
-  if (levelMs !== undefined) return nowMs + levelMs;
+  if (delayLevel > 0) return nowMs + delayMsOfLevel(levels, delayLevel);
   const deliverAtMs = delayMs === undefined ? message.deliverAtMs : nowMs + delayMs;
   if (deliverAtMs === undefined || deliverAtMs <= nowMs) return null;
   if (deliverAtMs - nowMs <= aheadMsMax) return deliverAtMs;

@@ -11,6 +11,7 @@
  */
 
 import { assert } from '../../../base/assert.ts';
+import { retryDelayMs } from '../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
@@ -68,7 +69,10 @@ export class ChangeInvisible {
           isGivenBack(handle.deliveryId);
         const next = givesBack || state.featureLevel < LEVEL_OF.suspects ? successor : prolonged;
         const change = { newDeliveryId: next.deliveryId, isSuspended };
-        await this.#propose(handle, change, request.invisibleMs);
+        const isRetryOfPush = request.lacksDelayList === true && inFlight.autoRenew && !isSuspended;
+        const retry = isRetryOfPush ? state.group(group)?.retry : null;
+        const listedMs = retry?.delaysMs && retryDelayMs(retry, inFlight.attempt - 1);
+        await this.#propose(handle, change, listedMs ?? request.invisibleMs);
         return handleOf(state, next);
       });
     } finally {

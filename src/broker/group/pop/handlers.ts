@@ -1,6 +1,7 @@
 /** The requests of pop consumers, and the operator requests on dead letters. */
 
 import { unreachable } from '../../../base/assert.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
 import type { DeadLetterRequest } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -99,9 +100,11 @@ async function deadLetter(
 ): Promise<void> {
   const handle = handleFor(replica.state, request, request.handle);
   if (handle === null) throw invalidHandle('is not one of this group and topic');
+  const isTooLarge = request.isTooLarge && replica.state.featureLevel >= LEVEL_OF.sizeDeaths;
+  const reason = isTooLarge ? 'tooLarge' : 'givenUp';
   const move = async (): Promise<HandleOutcome> => {
     if (replica.state.topic(handle.topic) === null) return 'gone';
-    return deadLetterMover.move(handle, 'givenUp').finally(() => wake(handle.group, handle.topic));
+    return deadLetterMover.move(handle, reason).finally(() => wake(handle.group, handle.topic));
   };
   const outcome = await freshAnswer(replica, move, (made) => made === 'gone');
   switch (outcome) {

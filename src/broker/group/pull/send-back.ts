@@ -9,6 +9,8 @@
 import { LruCache } from '../../../base/lru-cache.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
+import { delayMsOfLevel } from '../../../protocol/delay-levels.ts';
+import { retryDelayMs } from '../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {
@@ -27,7 +29,6 @@ import { replays } from '../../../store/state/features/dead-letters/replay-table
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
-import { DELAY_LEVELS_MS } from '../../common/limits/messages.ts';
 import { SEND_BACK } from '../../common/limits/pull.ts';
 import {
   checkGroupName,
@@ -86,7 +87,7 @@ export class SendBack {
       // A copy made by the member has no id to detect a repeated request by: it may be stored twice, but is never lost.
       if (request.copy === null && (await this.#isRepeated(topic, message, group.group))) return;
       if (isDead) await this.#bury(topic, message, request);
-      else await this.#hold(topic, message, request, delayMsOf(group, message, request));
+      else await this.#hold(topic, message, request, this.#delayMsOf(group, message, request));
       this.#count(group.group, message);
     });
     return isDead;
@@ -155,6 +156,17 @@ export class SendBack {
     if (retriesMax === undefined) return maxAttempts - 1;
     const isAsked = retriesMax !== SEND_BACK.retriesMaxOfClients || this.#isOrderly(request);
     return isAsked ? retriesMax : maxAttempts - 1;
+  }
+
+  /** The delay level of the request, else the policy of the group, else a level that rises with each retry. */
+  #delayMsOf(
+    { retry }: GroupConfig,
+    { reconsumeTimes }: StoredMessage,
+    { delayLevel }: SendBackRequest,
+  ): number {
+    if (delayLevel === 0 && retry !== null) return retryDelayMs(retry, reconsumeTimes);
+    const level = delayLevel > 0 ? delayLevel : SEND_BACK.firstDelayLevel + reconsumeTimes;
+    return delayMsOfLevel(this.#context.settings.get('delay-levels'), level);
   }
 
   #isOrderly({ copy, group }: SendBackRequest): boolean {
@@ -246,19 +258,6 @@ export class SendBack {
     });
     counters.deadLettered++;
   }
-}
-
-/** The delay level of the request, else the policy of the group, else RocketMQ's delays. */
-function delayMsOf(
-  { retry }: GroupConfig,
-  { reconsumeTimes }: StoredMessage,
-  { delayLevel }: SendBackRequest,
-): number {
-  if (delayLevel === 0 && retry !== null) {
-    return Math.min(retry.firstMs * 2 ** reconsumeTimes, retry.lastMs);
-  }
-  const level = delayLevel > 0 ? delayLevel : SEND_BACK.firstDelayLevel + reconsumeTimes;
-  return DELAY_LEVELS_MS[Math.min(level, DELAY_LEVELS_MS.length) - 1] ?? 0;
 }
 
 /** The copy waits only for its delivery time. It has no message group any more, only the property. */

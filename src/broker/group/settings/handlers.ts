@@ -3,13 +3,13 @@
 import {
   declarationOf,
   isSettingKey,
+  levelOfSetting,
   rowsOfValues,
   type SettingKey,
   valueOfText,
   valueProblem,
 } from '../../../protocol/cluster-settings.ts';
 import { worded } from '../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { ACCOUNT_LIMITS } from '../../../protocol/requests/account.ts';
 import type {
   SettingDescription,
@@ -89,7 +89,7 @@ function checked(
     throw new BrokerError('badRequest', `${key} has one value for all topics.`);
   }
   if (topic !== undefined && state.topic(topic) === null) throw topicNotFound(topic);
-  if (state.featureLevel < LEVEL_OF.settings) throw new FeatureNotYet();
+  if (state.featureLevel < levelOfSetting(key)) throw new FeatureNotYet();
   if (topic !== undefined && value === '') return { key, value };
   const parsed = valueOfText(key, value);
   const problem = valueProblem(key, parsed);

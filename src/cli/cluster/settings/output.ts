@@ -33,12 +33,19 @@ function rowsOf(settings: readonly SettingDescription[]): readonly Row[] {
   return [...rows.values()].sort((a, b) => a.key.localeCompare(b.key, 'en'));
 }
 
+/** A list of words continues on further lines, so that the table fits 80 columns. */
+const VALUE_LINE = /\S.{0,23}(?= |$)|\S+/g;
+
 export function listText(settings: readonly SettingDescription[], width: number, paint: Paint) {
   const groupCount = new Set(settings.map(({ brokerGroup }) => brokerGroup)).size;
-  const cells = rowsOf(settings).map(({ key, value, topic, isRecorded, brokerGroups }) => {
+  const cells = rowsOf(settings).flatMap(({ key, value, topic, isRecorded, brokerGroups }) => {
     const source = isRecorded ? 'cluster' : "leader's own";
     const where = brokerGroups.length < groupCount ? ` in ${brokerGroups.join(', ')}` : '';
-    return [key, value, topic === '' ? source + where : `topic ${topic}`].map((text) => cell(text));
+    const [first = '', ...rest] = value.match(VALUE_LINE) ?? [];
+    const head = [key, first, topic === '' ? source + where : `topic ${topic}`];
+    return [head, ...rest.map((line) => ['', line, ''])].map((row) =>
+      row.map((text) => cell(text)),
+    );
   });
   return `${fittingTable(COLUMNS, cells, { dispensable: [] }, width, paint).join('\n')}\n`;
 }

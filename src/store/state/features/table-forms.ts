@@ -19,7 +19,7 @@ import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
 import type { TableForm } from '../tables/define-table.ts';
 import { TableSet } from '../tables/define-table.ts';
-import { groupPolicies, pausedGroups } from '../tables/groups/group-table.ts';
+import { groupOptions, groupPolicies, pausedGroups } from '../tables/groups/group-table.ts';
 import { heldMessages, holdCounts, holdsByTime, movedHolds } from '../tables/holds/hold-forms.ts';
 import {
   liteClients,
@@ -286,6 +286,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   queueResets,
   groupPolicies,
   pausedGroups,
+  groupOptions,
   replays,
   popModes,
   liteTopics,

@@ -7,6 +7,7 @@ import type {
   QueueOffset,
   Term,
 } from '../../../base/units.ts';
+import type { RetryDelays } from '../../../protocol/group-policy.ts';
 import type { Quota } from '../../../protocol/quota.ts';
 import type { EntryType } from '../../../raft/entry.ts';
 
@@ -48,6 +49,8 @@ export interface GroupConfig {
   readonly deadLetterTopic: string | null;
   /** The group's consumers get no messages. Absent unless true. */
   readonly isPaused?: true;
+  /** The group's lite consumers get all lite topics. Absent unless true. */
+  readonly isWildcard?: true;
 }
 
 /** The record of a consumer group that nobody is known to have configured. */
@@ -56,12 +59,6 @@ export interface GroupUse {
   readonly markedAtMs: number;
   /** false: the group is older than the tracking, so its origin is unknown. */
   readonly isAutomatic: boolean;
-}
-
-/** Pause before the second delivery, doubled before each next one up to the last; null: RocketMQ's own. */
-export interface RetryDelays {
-  readonly firstMs: number;
-  readonly lastMs: number;
 }
 
 /** One entry of a consume queue. */

@@ -63,8 +63,8 @@ public final class MovingShop {
   private static final long TIMER_MS = 20_000;
   /** The classic client compresses a body above 4 KiB. */
   private static final String PADDING = " ".repeat(10_000);
-  /** RocketMQ takes such a body, and an import does not. */
-  private static final int HUGE_SIZE_BYTES = 4_150_000;
+  /** The client's limit. Compression makes random bytes longer, and so too large for an import. */
+  private static final int HUGE_SIZE_BYTES = 4 * 1024 * 1024;
 
   private final Map<String, Object> clients = new HashMap<>();
   private volatile boolean isDecided;

@@ -44,6 +44,8 @@ const GROUP_ATTRIBUTES: Readonly<Record<string, Attribute<GroupChangeRequest>>> 
     value === null || value === 'Shared' || value === 'Exclusive'
       ? { isExclusive: value === 'Exclusive' }
       : 'Give Shared or Exclusive.',
+  // As in RocketMQ, any value switches it on.
+  'lite.sub.wildcard': (value) => ({ isWildcard: value !== null }),
   // Every group may consume the lite topics of every topic.
   'lite.bind.topic': () => ({}),
   'lite.sub.client.quota': onlyAs(

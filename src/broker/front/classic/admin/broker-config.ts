@@ -4,7 +4,6 @@ import type { SettingKey, SettingValue } from '../../../../protocol/cluster-sett
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import type { SettingPlan, SettingRow } from '../../../../protocol/requests/settings.ts';
 import { ask } from '../../../common/broker-api.ts';
-import { DELAY_LEVELS_MS } from '../../../common/limits/messages.ts';
 import { quoted } from '../../../common/names.ts';
 import { OK, Refusal } from '../answer.ts';
 import { type Handler, within } from '../environment.ts';
@@ -17,6 +16,7 @@ const FOR_EVER_HOURS = 2 ** 31 - 1;
 
 /** Settings by RocketMQ's name. `factor` is the number of RocketMQ's units in one unit of the setting. */
 const SETTINGS = new Map<string, { readonly key: SettingKey; readonly factor?: number }>([
+  ['messageDelayLevel', { key: 'delay-levels' }],
   ['fileReservedTime', { key: 'retention-hours' }],
   ['autoCreateTopicEnable', { key: 'auto-create-topics' }],
   ['maxMessageSize', { key: 'body-size-bytes-max' }],
@@ -38,7 +38,6 @@ export const getBrokerConfig: Handler = async (_, peer, environment) => {
     brokerRole: status.role === 'leader' ? 'SYNC_MASTER' : 'SLAVE',
     dLegerSelfId: status.nodeId,
     flushDiskType: 'SYNC_FLUSH',
-    messageDelayLevel: DELAY_LEVELS_MS.map((ms) => `${ms / SECOND_MS}s`).join(' '),
     autoCreateSubscriptionGroup: true,
     enablePropertyFilter: true,
   };
@@ -63,7 +62,7 @@ export const updateBrokerConfig: Handler = async ({ body }, peer, environment) =
   const rows = rowsIn(body);
   for (const row of rows) {
     const { plans } = await ask(gateway, { ...put, ...row, isDryRun: true }, context);
-    const command = `mq-raft cluster settings set ${row.key} ${row.value}`;
+    const command = `mq-raft cluster settings set ${row.key} ${row.value.includes(' ') ? `'${row.value}'` : row.value}`;
     for (const plan of plans.filter(({ before }) => before !== row.value)) {
       const why =
         status.role === 'leader'
@@ -107,6 +106,7 @@ function rowOf(name: string, text: string): SettingRow {
     );
   }
   if (key === 'auto-create-topics') return { key, value: text.toLowerCase() };
+  if (key === 'delay-levels') return { key, value: text };
   // A retention of 0 means at once in RocketMQ, and for ever here.
   if (!/^[1-9]\d{0,14}$/.test(text)) {
     const why = `${name} must be a whole number above 0, not "${quoted(text)}".`;

@@ -1,4 +1,5 @@
 /** Consumer groups as tools set and list them, in RocketMQ's form. */
+import { classicPolicyOf, delaysOfClassicPolicy } from '../../../../protocol/group-policy.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { DELETE_GROUP, GROUP } from '../../../../protocol/remoting/requests.ts';
@@ -7,13 +8,10 @@ import { DEFAULT_MAX_ATTEMPTS } from '../../../common/limits/metadata.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
 import { jsonAnswer, OK, Refusal } from '../answer.ts';
 import { type Handler, within } from '../environment.ts';
-import { type Json, numberIn, objectIn, parsed, text } from '../json-body.ts';
+import { numberIn, objectIn, parsed, text } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { attributeListIn, groupChangeOf } from './attributes.ts';
 import { deleteAtMaster } from './master-only.ts';
-
-/** Retry delays of a group always double. */
-const MULTIPLIER = 2;
 
 /** Retries are the attempts after the first. */
 function configOf({
@@ -32,16 +30,7 @@ function configOf({
     notifyConsumerIdsChangedEnable: true,
     brokerId: 0,
     whichBrokerWhenConsumeSlowly: 1,
-    ...(retry !== null && {
-      groupRetryPolicy: {
-        type: 'EXPONENTIAL',
-        exponentialRetryPolicy: {
-          initial: retry.firstMs,
-          max: retry.lastMs,
-          multiplier: MULTIPLIER,
-        },
-      },
-    }),
+    ...(retry !== null && { groupRetryPolicy: classicPolicyOf(retry) }),
   };
 }
 
@@ -79,6 +68,9 @@ export const putGroup: Handler = async ({ body }, peer, environment) => {
       'A group cannot drop the messages that it fails. With 0 retries (-r 0) they become dead letters at once.',
     );
   }
+  // Tools send a policy without delays if the user gave none; the group then keeps its own.
+  const delays = delaysOfClassicPolicy(objectIn(wanted, 'groupRetryPolicy'));
+  if (typeof delays === 'string') throw new Refusal(CODE.invalidParameter, delays);
   const { consumeEnable } = wanted;
   const hasRetries = wanted['retryMaxTimes'] !== undefined;
   const request: GroupChangeRequest = {
@@ -88,26 +80,12 @@ export const putGroup: Handler = async ({ body }, peer, environment) => {
     isForThisGroup: true,
     ...(typeof consumeEnable === 'boolean' && { isPaused: !consumeEnable }),
     ...(hasRetries && { maxAttempts: Math.max(0, numberIn(wanted, 'retryMaxTimes') + 1) }),
-    ...delaysOf(objectIn(wanted, 'groupRetryPolicy')),
+    ...delays,
     ...groupChangeOf(attributeListIn(wanted)),
   };
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
   return OK;
 };
-
-/** Tools send a policy without delays if the user gave none; the group then keeps its own. */
-function delaysOf(policy: Json): Pick<GroupChangeRequest, 'firstDelayMs' | 'lastDelayMs'> {
-  const isExponential = text(policy, 'type') === 'EXPONENTIAL';
-  if (!isExponential && objectIn(policy, 'customizedRetryPolicy')['next'] === undefined) return {};
-  const delays = objectIn(policy, 'exponentialRetryPolicy');
-  const [firstDelayMs, lastDelayMs] = [numberIn(delays, 'initial'), numberIn(delays, 'max')];
-  if (isExponential && delays['multiplier'] === MULTIPLIER && firstDelayMs > 0 && lastDelayMs > 0)
-    return { firstDelayMs, lastDelayMs };
-  throw new Refusal(
-    CODE.invalidParameter,
-    `A retry policy must be EXPONENTIAL, with "initial" and "max" in milliseconds and "multiplier" ${MULTIPLIER}.`,
-  );
-}
 
 /** Leaves the retry and dead-letter topics: tools delete those with separate requests. */
 export const deleteGroup: Handler = async ({ fields }, peer, environment) => {

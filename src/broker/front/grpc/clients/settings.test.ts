@@ -57,7 +57,7 @@ describe('settings by language', () => {
       });
       deepEqual(answer?.publishing, {
         topics: TOPICS,
-        maxBodySize: 4 * 1024 * 1024 - 64 * 1024,
+        maxBodySize: 4 * 1024 * 1024,
         validateMessageType: false,
       });
     });

@@ -4,6 +4,7 @@
  * only one kind of backoff each.
  */
 
+import { delayListOf } from '../../../../protocol/group-policy.ts';
 import { CLIENT_TYPE, LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
 import { msToWireTime } from '../../../../protocol/grpc-v2/time.ts';
 import type {
@@ -16,7 +17,7 @@ import type {
 import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { MESSAGE_LIMITS } from '../../../common/limits/messages.ts';
 import { DEFAULT_MAX_ATTEMPTS, LITE_LIMITS } from '../../../common/limits/metadata.ts';
-import type { ConsumerGroupView, RetryDelays } from '../../../common/views.ts';
+import type { ConsumerGroupView } from '../../../common/views.ts';
 import { LONG_POLL_MS_MAX, PRODUCER_ATTEMPTS } from '../limits.ts';
 
 /** What the settings of a consumer depend on. */
@@ -105,19 +106,13 @@ function producerBackoff(): BackoffPolicy {
 
 function consumerBackoff(language: number, { maxAttempts, retry }: GroupTraits): BackoffPolicy {
   if (language !== LANGUAGE.nodeJs) {
-    const delaysMs = retry === null ? CONSUMER_DELAYS_MS : delaysOf(retry);
+    // All other clients understand a list, and Python understands nothing else.
+    const delaysMs = retry === null ? CONSUMER_DELAYS_MS : delayListOf(retry);
     return { maxAttempts, customizedBackoff: { next: delaysMs.map(msToWireTime) } };
   }
   const { firstMs, lastMs } = retry ?? NODE_CONSUMER_BACKOFF;
   const [initial, max] = [msAsSeconds(firstMs), msAsSeconds(lastMs)];
   return { maxAttempts, exponentialBackoff: { initial, max, multiplier: MULTIPLIER } };
-}
-
-/** An explicit list: all clients except Node understand it, and Python understands nothing else. */
-function delaysOf({ firstMs, lastMs }: RetryDelays): readonly number[] {
-  const delaysMs: number[] = [];
-  for (let ms = firstMs; ms < lastMs; ms *= MULTIPLIER) delaysMs.push(ms);
-  return [...delaysMs, lastMs];
 }
 
 /** The Node client reads the seconds of its backoff as milliseconds. */

@@ -2,6 +2,7 @@
  * AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. Push consumers repeat these until they get OK or
  * "invalid handle", so a delivery that is no longer theirs is always answered with one of the two.
  */
+
 import { assert, unreachable } from '../../../../base/assert.ts';
 import { wireTimeToMs } from '../../../../protocol/grpc-v2/time.ts';
 import type {
@@ -12,6 +13,7 @@ import type {
 } from '../../../../protocol/grpc-v2/types.ts';
 import { type AckOutcome, ask, type CallContext } from '../../../common/broker-api.ts';
 import type { Caller } from '../caller.ts';
+import { isNodeClient } from '../dialing.ts';
 import type { Environment } from '../environment.ts';
 import { storageName } from '../resource-names.ts';
 import { CODE, OK, overallStatus, StatusError } from '../status-codes.ts';
@@ -103,6 +105,7 @@ export async function changeInvisibleDuration(
       handle: request.receiptHandle,
       invisibleMs,
       ...(request.suspend === true && { isSuspended: true }),
+      ...(isNodeClient(caller.software) && { lacksDelayList: true }),
     },
     context,
   );

@@ -36,6 +36,7 @@ import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { FailedPolls } from './failed-polls.ts';
+import { withoutOversized } from './oversized.ts';
 
 /** Content of one element of the stream: exactly one field. */
 export type ReceiveMessageResponse =
@@ -130,8 +131,14 @@ async function receiveAsGuest(
     const response = await failedPolls.poll(request, signal, (asked) =>
       ask(gateway, asked, { deadlineAtMonotonicMs, signal }),
     );
-    clientDrain.handedOut(caller.clientId, response.messages.length);
-    return response.messages;
+    const subscribed = call.request.messageQueue?.topic ?? null;
+    const messages = withoutOversized(
+      environment,
+      { caller, request, subscribed },
+      response.messages,
+    );
+    clientDrain.handedOut(caller.clientId, messages.length);
+    return messages;
   } catch (error) {
     if (error instanceof WithheldAnswer && error.answer.kind === 'received')
       giveBack(environment, call, error.answer.messages);

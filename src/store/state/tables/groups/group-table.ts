@@ -1,13 +1,14 @@
 /** The consumer groups, all in memory. */
 
+import { retryOf } from '../../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
-import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
+import { field, flag, text, u32, u32List, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { type CommandOf, commandFormat } from '../command-format.ts';
-import { defineTable, textColumn, u64Column } from '../define-table.ts';
+import { defineTable, flagColumn, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 import { compareNames, SortedList } from '../sorted-list.ts';
 import type { Change, GroupConfig, GroupUse } from '../values.ts';
@@ -24,6 +25,16 @@ export const groupPolicies = defineTable({
     lastDelayMs: u64Column,
     deadLetterTopic: textColumn,
   },
+});
+
+/** The parts of a policy that came with a later level. A group that uses neither has no row. */
+export const groupOptions = defineTable({
+  letter: 'Ö',
+  name: 'group options',
+  since: LEVEL_OF.groupOptions,
+  topicAt: null,
+  keyColumns: { group: textColumn },
+  valueColumns: { delaysJson: textColumn, isWildcard: flagColumn },
 });
 
 export const pausedGroups = defineTable({
@@ -57,6 +68,9 @@ export const groupPolicyPutFormat = commandFormat(
     lastDelayMs: field(3, u64),
     /** Empty means the group's own dead-letter topic. */
     deadLetterTopic: field(4, text),
+    /** One delay for each retry, instead of the doubling. */
+    delaysMs: field(5, optional(u32List), { since: LEVEL_OF.groupOptions }),
+    isWildcard: field(6, optional(flag), { since: LEVEL_OF.groupOptions }),
   },
   { since: 2 },
 );
@@ -71,6 +85,7 @@ export class GroupTable {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
+  readonly #options: RowTable<typeof groupOptions.keyColumns, typeof groupOptions.valueColumns>;
   readonly #paused: RowTable<typeof pausedGroups.keyColumns, typeof pausedGroups.valueColumns>;
   readonly #byName = new Map<string, GroupConfig>();
   readonly #uses = new Map<string, GroupUse>();
@@ -84,6 +99,7 @@ export class GroupTable {
     this.#overlay = overlay;
     this.#rows = rows;
     this.#policies = new RowTable(groupPolicies, overlay, rows);
+    this.#options = new RowTable(groupOptions, overlay, rows);
     this.#paused = new RowTable(pausedGroups, overlay, rows);
     for (const { value } of overlay.range(TABLE.group, prefixEnd(TABLE.group))) {
       const { config, use } = decodeGroup(value);
@@ -91,7 +107,9 @@ export class GroupTable {
       const policy = this.#policies.get(config);
       this.#names.add(config.group);
       const pause = this.#paused.get(config) !== null && PAUSED;
-      this.#set({ ...config, ...(policy && policyOf(policy)), ...pause });
+      const row = policy && this.#options.get(config);
+      const options = row && { ...row, delaysMs: JSON.parse(row.delaysJson) };
+      this.#set({ ...(policy ? withPolicy(config, { ...policy, ...options }) : config), ...pause });
     }
   }
 
@@ -130,6 +148,7 @@ export class GroupTable {
       retry: before?.retry ?? null,
       deadLetterTopic: before?.deadLetterTopic ?? null,
       ...(before?.isPaused && PAUSED),
+      ...(before?.isWildcard && { isWildcard: true }),
     };
     if (before === null) this.#names.add(config.group);
     this.#set(config);
@@ -147,6 +166,7 @@ export class GroupTable {
     this.#uses.delete(group);
     this.#overlay.delete(TABLE.group + textKey(group));
     this.#policies.delete({ group });
+    this.#dropOptions(group);
     this.#changes.push({ kind: 'group', name: group });
     return true;
   }
@@ -156,8 +176,11 @@ export class GroupTable {
     const config = this.get(command.group);
     if (config === null) return false;
     this.#policies.put(command);
+    const { group, delaysMs = [], isWildcard = false } = command;
+    if (delaysMs.length === 0 && !isWildcard) this.#dropOptions(group);
+    else this.#options.put({ group, delaysJson: JSON.stringify(delaysMs), isWildcard });
     this.#changes.push({ kind: 'group', name: config.group });
-    this.#set({ ...config, ...policyOf(command) });
+    this.#set(withPolicy(config, command));
     return true;
   }
 
@@ -181,6 +204,10 @@ export class GroupTable {
     const [config, use] = [this.get(group), this.useOf(group)];
     if (config === null || use === null || atMs <= use.markedAtMs) return;
     this.#store(config, { ...use, markedAtMs: atMs });
+  }
+
+  #dropOptions(group: string): void {
+    if (this.#options.get({ group }) !== null) this.#options.delete({ group });
   }
 
   #set(config: GroupConfig): void {
@@ -213,13 +240,15 @@ export class GroupTable {
   }
 }
 
-function policyOf(
+export function withPolicy(
+  { isWildcard: _, ...config }: GroupConfig,
   policy: Omit<GroupPolicyPutCommand, 'kind' | 'group'>,
-): Pick<GroupConfig, 'retry' | 'deadLetterTopic'> {
-  const { firstDelayMs: firstMs, lastDelayMs: lastMs, deadLetterTopic } = policy;
+): GroupConfig {
   return {
-    retry: firstMs === 0 ? null : { firstMs, lastMs },
-    deadLetterTopic: deadLetterTopic || null,
+    ...config,
+    retry: retryOf(policy),
+    deadLetterTopic: policy.deadLetterTopic || null,
+    ...(policy.isWildcard && { isWildcard: true }),
   };
 }
 

@@ -1,0 +1,84 @@
+/** A body of 4 MiB is accepted, although some gRPC clients cannot read it. The client of these tests has their limit. */
+import { deepEqual, equal, match } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { MIB } from '../../src/base/sizes.ts';
+import { CODE } from '../../src/broker/front/grpc/status-codes.ts';
+import {
+  aMessage,
+  aPoll,
+  codeOfAnswer,
+  type ReceivedElement,
+  receiveMessages,
+  send,
+} from '../grpc/requests.ts';
+import { openBothPorts } from './both-ports.ts';
+import { GROUP, TOPIC } from './broker-fixture.ts';
+import { PullingMember } from './pulling-member.ts';
+
+const LETTERS = `%DLQ%${GROUP}`;
+const topic = { name: TOPIC };
+const POLL = aPoll({ messageQueue: { topic } });
+const body = Buffer.alloc(4 * MIB, 'x');
+
+async function start(
+  t: TestContext,
+  language: string,
+  options: Parameters<typeof openBothPorts>[1] = {},
+) {
+  const fixture = await openBothPorts(t, { isFounder: true, ...options });
+  const client = fixture.grpc.connect('c');
+  client.metadata.set('x-mq-language', language);
+  await client.call('heartbeat', { group: { name: GROUP }, clientType: 3 });
+  return {
+    ...fixture,
+    client,
+    statusOf: async (poll = POLL) =>
+      (await client.collect<ReceivedElement>('receiveMessage', poll))[0]?.status,
+    reasons: async () => {
+      await fixture.grpc.until(() => fixture.broker.counters.deadLettered > 0, 'a dead letter');
+      return (await new PullingMember(fixture).letters()).map(({ death }) => death?.reason);
+    },
+  };
+}
+
+test('a new cluster takes a body of 4 MiB, and not a byte more', async (t) => {
+  const { client, receive } = await start(t, 'JAVA');
+  equal(codeOfAnswer(await send(client, aMessage({}, { topic, body }))), CODE.ok);
+  const larger = aMessage({ messageId: 'm2' }, { body: Buffer.alloc(body.length + 1) });
+  equal(codeOfAnswer(await send(client, larger)), CODE.messageBodyTooLarge);
+  equal((await receive())[0]?.body.length, body.length);
+});
+
+for (const language of ['HTTP', 'DOT_NET', 'RUST']) {
+  test(`a consumer that calls itself ${language} is told of a message that it cannot read, and gets the next one of its key`, async (t) => {
+    const scene = await start(t, language);
+    const fitting = body.subarray(2_000);
+    await scene.send({ messageId: 'large', messageGroup: 'k', body });
+    await scene.send({ messageId: 'next', messageGroup: 'k', body: fitting });
+    match(
+      (await scene.statusOf())?.message ?? '',
+      /Message large .* dead letter in topic "%DLQ%billing"/,
+    );
+    deepEqual(await scene.reasons(), ['tooLarge']);
+    equal((await receiveMessages(scene.client, POLL))[0]?.body.length, fitting.length);
+    match(JSON.stringify(scene.grpc.logged), /grpc.message_too_large/);
+  });
+}
+
+test('the Rust client, which does not expand gzip, gets no large body in that form', async (t) => {
+  const scene = await start(t, 'RUST');
+  await scene.send({ body: gzipSync(body), bodyEncoding: 'gzip' });
+  equal((await scene.statusOf())?.code, CODE.messageBodyTooLarge);
+});
+
+test('such a dead letter is not copied again, and below level 5 has a reason that older nodes know', async (t) => {
+  const scene = await start(t, 'HTTP', { featureLevel: 4 });
+  await scene.send({ body });
+  await scene.statusOf();
+  await scene.reasons();
+  const status = await scene.statusOf(aPoll({ messageQueue: { topic: { name: LETTERS } } }));
+  equal(status?.code, CODE.messageBodyTooLarge);
+  await scene.clock.advanceSettling(100);
+  deepEqual(await scene.reasons(), ['givenUp']);
+});
