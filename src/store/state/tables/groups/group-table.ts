@@ -4,7 +4,7 @@ import { retryOf } from '../../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u32, u32List, u64 } from '../../../../protocol/wire/record-fields.ts';
-import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
+import { numberedTable, prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { type CommandOf, commandFormat } from '../command-format.ts';
@@ -29,7 +29,7 @@ export const groupPolicies = defineTable({
 
 /** The parts of a policy that came with a later level. A group that uses neither has no row. */
 export const groupOptions = defineTable({
-  letter: 'Ö',
+  prefix: numberedTable(15),
   name: 'group options',
   since: LEVEL_OF.groupOptions,
   topicAt: null,
