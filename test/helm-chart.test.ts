@@ -115,6 +115,17 @@ test('a further group has its own founders, and clients outside are told names t
   equal(Object.keys(manifests).filter((name) => name.endsWith('-external')).length, 3 + 5 + 2);
 });
 
+test('a production cluster keeps unconsumed messages', () => {
+  equal(settingsOf(manifestsIn(PRODUCTION)).broker['keep-unconsumed'], true);
+  notEqual(settingsOf(manifestsIn(OPEN)).broker['keep-unconsumed'], true);
+});
+
+test('the setting keep-unconsumed overrides keepUnconsumed', { skip }, () => {
+  const values = { broker: { settings: { 'keep-unconsumed': false } } };
+  equal(template(values).stdout.match(/KEEP_UNCONSUMED/g)?.length, 1);
+  equal(settingsWith(values).broker['keep-unconsumed'], false);
+});
+
 test('helm lint finds nothing', { skip }, () => {
   for (const flags of [[], ['--values', `${CHART}/values-open.yaml`]]) {
     const { status, stdout } = spawnSync('helm', ['lint', '--strict', CHART, ...flags]);

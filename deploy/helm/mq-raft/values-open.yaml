@@ -2,3 +2,4 @@
 access: { mode: local-admin }
 tls: { mode: permissive, clientAuth: "off", secret: "" }
 requireSecurity: false
+keepUnconsumed: false

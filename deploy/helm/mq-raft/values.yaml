@@ -37,6 +37,10 @@ tls:
 # The group stores the three modes above as its requirement, so that no later pod can be laxer.
 requireSecurity: true
 
+# New topics keep unconsumed messages beyond the retention, even if the disk then refuses sends.
+# After the first installation, change it with `mq-raft cluster settings set keep-unconsumed`.
+keepUnconsumed: true
+
 broker:
   # The first three found the group. Each further one needs `mq-raft add` or `replace`, and its token in tokenSecret.
   replicas: 3

@@ -108,6 +108,7 @@ spec:
             - { name: MQ_RAFT_BROKER_TLS_CA, value: /etc/mq-raft-tls/ca.crt }
             - { name: MQ_RAFT_CA, value: /etc/mq-raft-tls/ca.crt }
             - { name: MQ_RAFT_BROKER_REQUIRE_SECURITY, value: "true" }
+            - { name: MQ_RAFT_BROKER_KEEP_UNCONSUMED, value: "true" }
             # For the broker, and for the command line in the pod.
             - name: MQ_RAFT_BROKER_NAMESRV
               value: mq-raft-namesrv-0.mq-raft-namesrv:9876,mq-raft-namesrv-1.mq-raft-namesrv:9876
