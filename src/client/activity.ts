@@ -102,6 +102,7 @@ function joinMember(a: Member, b: Member): Member {
   );
   return {
     ...(a.protocol === 'unknown' ? b : a),
+    ...(b.sharedBy && { sharedBy: b.sharedBy }),
     subscriptions: [...byTopic.values()],
     queues: [...a.queues, ...b.queues],
     isConnected: a.isConnected || b.isConnected,

@@ -13,6 +13,7 @@ import type {
 import type { MixedSubscription } from '../../src/broker/group/consume/subscriptions.ts';
 import { LeaderTime } from '../../src/broker/group/leader/leader-time.ts';
 import type { CapacityUsage } from '../../src/broker/group/metadata/capacity.ts';
+import type { SharedClientId } from '../../src/broker/group/pull/group-members.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import {
@@ -87,6 +88,7 @@ export class AdminGroup {
   featureLevelMax: number | null = null;
   capacityUsage: readonly CapacityUsage[] = [];
   mixedSubscriptions: readonly MixedSubscription[] = [];
+  sharedClientIds: readonly SharedClientId[] = [];
   /** Of each wall clock; a change is a jump. */
   readonly clockAheadMs = new Map<NodeId, number>();
   brokerGroups: BrokerGroups | null = null;
@@ -140,6 +142,7 @@ export class AdminGroup {
       standbyReport: () => this.standbyReportOf(nodeId),
       capacityUsage: () => this.capacityUsage,
       mixedSubscriptions: () => this.mixedSubscriptions,
+      sharedClientIds: () => this.sharedClientIds,
       randomBytes: (count) => new Uint8Array(count).fill(++drawn),
     });
     this.admins.set(nodeId, admin);

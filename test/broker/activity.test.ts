@@ -1,7 +1,8 @@
-import { deepEqual, equal, match, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
+import { runAt } from './broker-terminal.ts';
 import { openClassic } from './classic-client.ts';
 
 const detailsOf = ({ serve }: Fixture) =>
@@ -114,4 +115,23 @@ test('a dry run of a group change writes nothing and predicts the result', async
   await rejects(serve({ ...request, group: 'a b', dryRun: true }, 'groupChanged'), {
     code: 'illegalGroup',
   });
+});
+
+test('two classic consumers with one client id are reported until one leaves', async (t) => {
+  const fixture = await openClassic(t);
+  const join = async (clientID: string) => {
+    const client = await fixture.connect();
+    const consumerDataSet = [
+      { groupName: GROUP, messageModel: 'CLUSTERING', subscriptionDataSet: [] },
+    ];
+    await client.ask(REQUEST_CODE.heartbeat, {}, JSON.stringify({ clientID, consumerDataSet }));
+    return client;
+  };
+  const [twin] = [await join('same'), await join('same'), await join('other')];
+  deepEqual(fixture.broker.sharedClientIds(), [{ group: GROUP, clientId: 'same' }]);
+  const describe = async () => (await runAt(fixture, 'group', 'describe', GROUP)).stdout;
+  match(await describe(), /^warning: 2 clients share one id.*\n +client id +same\n/m);
+  await twin.ask(REQUEST_CODE.unregisterClient, { clientID: 'same', consumerGroup: GROUP });
+  deepEqual(fixture.broker.sharedClientIds(), []);
+  doesNotMatch(await describe(), /warning/);
 });

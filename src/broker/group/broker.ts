@@ -57,6 +57,7 @@ import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
 import { produceHandlers } from './produce/handlers.ts';
 import { SendMessage } from './produce/send-message.ts';
+import type { SharedClientId } from './pull/group-members.ts';
 import { Pulling } from './pull/pulling.ts';
 import { putBackHandlers } from './put-back/handlers.ts';
 import { PutBack } from './put-back/put-back.ts';
@@ -262,6 +263,10 @@ export class Broker {
   /** Consumer groups whose members have different filters and so skip messages. Known only to the leader. */
   mixedSubscriptions(): readonly MixedSubscription[] {
     return this.#context.subscriptions.mixed();
+  }
+
+  sharedClientIds(): readonly SharedClientId[] {
+    return this.#pulling.sharedClientIds();
   }
 
   /** null: this node does not lead, or the group has no standby. */

@@ -109,6 +109,19 @@ export function groupStateText(
       `member ${paint(printable(member.clientId), 'bold')}${member.isConnected ? '' : ', not connected'}`,
       ...memberFields(member).flatMap(([label, text]) => (text === '' ? [] : field(label, text))),
     ]),
+    ...members.map(({ clientId, sharedBy }) =>
+      sharedBy === undefined
+        ? []
+        : [
+            paint(
+              `warning: ${sharedBy.length} clients share one id, so they receive the same messages`,
+              'bad',
+            ),
+            ...field('client id', clientId),
+            ...field('used by', sharedBy.join(', ')),
+            ...field('to do', 'give each client a unique instanceName'),
+          ],
+    ),
     ...subscriptionConflicts(members).map(({ topic, filters }) => [
       paint(`warning: subscriptions to ${printable(topic)} differ, so messages are missed`, 'bad'),
       ...filters.flatMap(({ filter, clientIds }) => [

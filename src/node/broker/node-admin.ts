@@ -62,6 +62,7 @@ export function startAdmin(
     standbyReport: () => broker.standbyReport(),
     archiveLag: () => broker.archive.lag(),
     capacityUsage: () => broker.capacity.usage(),
+    sharedClientIds: () => broker.sharedClientIds(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });
   security.onChange(() => {

@@ -68,6 +68,10 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   needsNoPause: '提供服务的组不应处于暂停状态',
   checkThenResume: '请检查保留设置，然后执行 `mq-raft resume`',
   noMixedFilters: '没有消费者组的过滤条件不一致',
+  sharedClientId: '消费者组 {group} 有多个客户端使用同一 ID {clientId}',
+  needsUniqueClientIds: '每个客户端的 ID 唯一：ID 相同的客户端会收到相同的消息',
+  setInstanceName:
+    '请为每个客户端设置唯一的 instanceName。`mq-raft group describe` 会列出它们的地址',
   needsSameFilters: '同一组的所有成员对同一主题使用相同的过滤条件',
   separateFilters: '请为每种过滤条件使用单独的消费者组：这些成员会漏掉消息',
   mixedFilters: '组 {group}，主题 {topic}：<one>，<other>',

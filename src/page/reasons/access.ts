@@ -38,6 +38,8 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   notWholeNumber: '“{text}”不是整数。',
   auditHidden: '只有超级用户，或在 Broker 所在的机器上，才能查看审计记录。',
   nodeSignIn: '节点不能登录。',
+  noUsersYet:
+    '此 Broker 组还没有用户。新增的 Broker 组会在所有节点启动后复制用户；新集群需要运行 `mq-raft user add`。',
   userDisabled: '用户“{user}”已禁用或不存在。',
   secretChanged: '用户“{user}”的密钥已更换。',
   tokenExpired: '令牌已于 {time} 过期。',

@@ -160,6 +160,7 @@ export const CHECK_IDS = [
   /** The command line makes this check. */
   'contextNameServer',
   'archive',
+  'uniqueClientIds',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

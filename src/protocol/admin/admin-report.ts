@@ -207,6 +207,8 @@ export const checkReport = {
   settingsCheck: field(80, optional(message(checkFields))),
   /** Separate for the same reason; absent once the cluster has chosen. */
   repeatsCheck: field(87, optional(message(checkFields))),
+  /** Separate for the same reason; absent unless classic consumers share a client id. */
+  clientIdsCheck: field(95, optional(message(checkFields))),
   /** Checks of what a disaster needs, separate for the same reason. Absent if nothing is prepared for one. */
   preparations: field(88, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent in a group without locations. */
@@ -288,6 +290,7 @@ export function allChecksOf({
   securityCheck,
   settingsCheck,
   repeatsCheck,
+  clientIdsCheck,
   certificateCheck,
   history,
   capacity,
@@ -303,7 +306,7 @@ export function allChecksOf({
     ...consumerChecks,
     ...(retention?.checks ?? []),
     ...(capacity?.checks ?? []),
-    ...[securityCheck, settingsCheck, repeatsCheck, certificateCheck].filter(
+    ...[securityCheck, settingsCheck, repeatsCheck, clientIdsCheck, certificateCheck].filter(
       (each) => each !== undefined,
     ),
   ];

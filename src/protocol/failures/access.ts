@@ -79,6 +79,10 @@ export const ACCESS = {
     "The audit trail is shown to super users, and on the broker's machine.",
   ],
   nodeSignIn: ['forbidden', 'Nodes cannot sign in.'],
+  noUsersYet: [
+    'unauthenticated',
+    'This broker group has no users yet. An added broker group copies them once all its nodes run; a new cluster needs `mq-raft user add`.',
+  ],
   userDisabled: ['unauthenticated', 'User "{user}" is disabled or does not exist.'],
   secretChanged: ['unauthenticated', 'The secret of user "{user}" has changed.'],
   tokenExpired: ['unauthenticated', 'The token expired at {time}.'],

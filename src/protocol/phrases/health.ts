@@ -67,6 +67,11 @@ export const HEALTH = {
   needsNoPause: 'a group in service is not paused',
   checkThenResume: 'check the retention settings, then `mq-raft resume`',
   noMixedFilters: 'no consumer group has mixed filters',
+  sharedClientId: 'consumer group {group} has several clients with the id {clientId}',
+  needsUniqueClientIds:
+    'a unique id for each client: clients that share an id receive the same messages',
+  setInstanceName:
+    'give each client a unique instanceName. `mq-raft group describe` shows their addresses',
   needsSameFilters: 'all members of a group have the same filter for a topic',
   separateFilters: 'give each filter a consumer group of its own: these members skip messages',
   mixedFilters: 'group {group}, topic {topic}: <one>, <other>',

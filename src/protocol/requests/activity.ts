@@ -46,6 +46,8 @@ const member = {
   /** false: the consumer is listed only because it left messages unacknowledged. */
   isConnected: field(9, flag),
   inFlightCount: field(10, u32),
+  /** The addresses of the classic clients that use this client id; absent unless there are several. */
+  sharedBy: field(20, optional(listOf(text))),
 };
 
 /** The oldest unconsumed message of a queue. */

@@ -16,7 +16,7 @@ import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import type { LagWatch } from '../query/lag-watch.ts';
 import { listClients } from './list-clients.ts';
-import { mergeMembers, type Poller } from './merge-members.ts';
+import { mergeMembers, type Poller, withSharedIds } from './merge-members.ts';
 import { askAllNodes } from './node-consumers.ts';
 
 const SECONDS_PER_MINUTE = 60;
@@ -76,7 +76,7 @@ async function detailsOf(context: GroupContext, sources: ActivitySources, group:
   });
   const sessions = answers.flatMap(({ consumers }) => consumers);
   const pollers = [...sources.pollers()].filter((poller) => poller.group === group);
-  const members = mergeMembers({ sessions, pollers, inFlightCounts });
+  const members = withSharedIds(mergeMembers({ sessions, pollers, inFlightCounts }), answers);
   return { kind: 'groupDetails', members, heads, silentNodes } as const;
 }
 

@@ -39,6 +39,28 @@ export function mergeMembers({ sessions, pollers, inFlightCounts }: MemberViews)
   }));
 }
 
+/** A classic client has one connection to a node, so two at the same node are two clients. */
+export function withSharedIds(
+  members: readonly GroupMember[],
+  nodes: readonly { readonly consumers: readonly ConnectedConsumer[] }[],
+): GroupMember[] {
+  const shared = new Map<string, readonly string[]>();
+  for (const { consumers } of nodes) {
+    const byId = new Map<string, string[]>();
+    for (const { clientId, address, protocol, isBroadcasting } of consumers) {
+      if (protocol !== 'remoting' || isBroadcasting) continue;
+      const addresses = byId.get(clientId) ?? [];
+      byId.set(clientId, addresses);
+      addresses.push(address);
+      if (addresses.length > (shared.get(clientId)?.length ?? 1)) shared.set(clientId, addresses);
+    }
+  }
+  return members.map((member) => {
+    const sharedBy = shared.get(member.clientId);
+    return sharedBy === undefined ? member : { ...member, sharedBy };
+  });
+}
+
 /** Classic clients rebalance without telling the broker, so a queue belongs to the member that pulled it last. */
 function queuesByOwner(sessions: readonly ConnectedConsumer[]): ReadonlyMap<string, Queue[]> {
   const latest = new Map<string, { readonly clientId: string; readonly queue: Queue }>();

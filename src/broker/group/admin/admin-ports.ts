@@ -18,6 +18,7 @@ import type { BrokerGroups } from '../../common/broker-groups.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { CapacityUsage } from '../metadata/capacity.ts';
+import type { SharedClientId } from '../pull/group-members.ts';
 import type { WholeOutlook } from '../retention/outlook-scan.ts';
 
 /** Calls the admin service of another node. */
@@ -77,6 +78,7 @@ export interface AdminOptions {
   readonly tasks: NodeTasks;
   /** Consumer groups whose members poll with different filters. */
   readonly mixedSubscriptions: () => readonly MixedSubscription[];
+  readonly sharedClientIds?: () => readonly SharedClientId[];
   readonly outlook?: () => Promise<WholeOutlook>;
   readonly catalogueHealth?: () => CatalogueHealth;
   readonly standbyReport?: () => StandbyReport | null;

@@ -16,6 +16,7 @@ import { CAPACITY } from '../../common/limits/metadata.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';
 import type { CapacityUsage } from '../metadata/capacity.ts';
+import type { SharedClientId } from '../pull/group-members.ts';
 import type { CatalogueHealth } from './admin-ports.ts';
 import {
   CLOCK_SKEW_MS_MAX,
@@ -338,14 +339,27 @@ function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[])
 
 /** Members of one consumer group with different filters skip each other's messages. */
 function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
-  const told: Worded[] = mixed.slice(0, MIXED_SUBSCRIPTIONS_TOLD_MAX).map(messageAbout);
-  const moreCount = mixed.length - told.length;
-  if (moreCount > 0) told.push(worded('more', { count: moreCount }));
   return checkOf('sameSubscriptions', mixed.length === 0 ? 'ok' : 'warning', {
-    observed: mixed.length === 0 ? worded('noMixedFilters') : joined('clauses', told),
+    observed: mixed.length === 0 ? worded('noMixedFilters') : firstOf(mixed, messageAbout),
     limit: worded('needsSameFilters'),
     remedy: worded('separateFilters'),
   });
+}
+
+export function clientIdsCheck(shared: readonly SharedClientId[]): Check {
+  return checkOf('uniqueClientIds', 'warning', {
+    observed: firstOf(shared, ({ group, clientId }) =>
+      worded('sharedClientId', { group, clientId: quoted(clientId) }),
+    ),
+    limit: worded('needsUniqueClientIds'),
+    remedy: worded('setInstanceName'),
+  });
+}
+
+function firstOf<Each>(all: readonly Each[], phraseOf: (each: Each) => Worded): Worded {
+  const shown = all.slice(0, MIXED_SUBSCRIPTIONS_TOLD_MAX).map(phraseOf);
+  if (all.length > shown.length) shown.push(worded('more', { count: all.length - shown.length }));
+  return joined('clauses', shown);
 }
 
 function messageAbout({ group, topic, subscribers: [one, other] }: MixedSubscription): Worded {

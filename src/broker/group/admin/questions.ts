@@ -20,7 +20,7 @@ import { freshAnswer } from '../leader/fresh-answer.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { AdminOptions } from './admin-ports.ts';
 import type { JoinHandler } from './changes/join-handler.ts';
-import { examine } from './doctor.ts';
+import { clientIdsCheck, examine } from './doctor.ts';
 import { isKnown } from './plan/desired-membership.ts';
 import { retentionChecks } from './plan/retention-checks.ts';
 import type { CatchupMeter } from './view/catchup-meter.ts';
@@ -95,8 +95,10 @@ export function questionHandlers(
         };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
         const isRoomShort = (options.diskRoom()?.level ?? 'ok') !== 'ok';
+        const sharedIds = options.sharedClientIds?.() ?? [];
         const report = {
           ...examine(view, answers, own, error),
+          ...(sharedIds.length > 0 && { clientIdsCheck: clientIdsCheck(sharedIds) }),
           ...(outlook && {
             retention: { checks: retentionChecks(outlook, own.nowMs, isRoomShort) },
           }),

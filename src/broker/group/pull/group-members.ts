@@ -17,6 +17,12 @@ interface Report {
   readonly groups: readonly GroupMembers[];
 }
 
+/** A client id that several members of a consumer group use. They all take the same queues. */
+export interface SharedClientId {
+  readonly group: string;
+  readonly clientId: string;
+}
+
 export class GroupMemberTable {
   readonly #context: GroupContext;
   /** Reports by the boot id of their node. */
@@ -53,11 +59,27 @@ export class GroupMemberTable {
 
   /** The members reported so far. */
   clientsOf(group: string): readonly string[] {
+    return this.#reported().flatMap((each) => (each.group === group ? each.clientIds : []));
+  }
+
+  /** A classic client has one connection to a node, so an id that a node reports twice belongs to two clients. */
+  sharedClientIds(): readonly SharedClientId[] {
+    const shared = new Map<string, SharedClientId>();
+    for (const { group, clientIds } of this.#reported()) {
+      const seen = new Set<string>();
+      for (const clientId of clientIds) {
+        if (seen.has(clientId)) shared.set(`${group} ${clientId}`, { group, clientId });
+        seen.add(clientId);
+      }
+    }
+    return [...shared.values()];
+  }
+
+  #reported(): readonly GroupMembers[] {
     const sinceMs = this.#context.clock.monotonicMs() - LIMITS.reportSilenceMsMax;
-    return [...this.#reports.values()]
-      .filter(({ atMs }) => atMs > sinceMs)
-      .flatMap(({ groups }) => groups.filter((each) => each.group === group))
-      .flatMap(({ clientIds }) => clientIds);
+    return [...this.#reports.values()].flatMap(({ atMs, groups }) =>
+      atMs > sinceMs ? groups : [],
+    );
   }
 
   /** Members subscribe to the retry topic from the start, and tools list groups by it. */

@@ -19,7 +19,7 @@ import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { ClusterStarts } from './cluster-starts.ts';
 import { expectReset, formerQueueIdsOf } from './former-owners.ts';
-import { GroupMemberTable } from './group-members.ts';
+import { GroupMemberTable, type SharedClientId } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { watchInheritance } from './inherited-locks.ts';
 import { judgedIn } from './member-fence.ts';
@@ -94,6 +94,10 @@ export class Pulling {
   /** The pull members of the consumer group. */
   clientsOf(group: string): readonly string[] {
     return this.#members.clientsOf(group);
+  }
+
+  sharedClientIds(): readonly SharedClientId[] {
+    return this.#members.sharedClientIds();
   }
 
   handlers(): Handlers<Kind> {

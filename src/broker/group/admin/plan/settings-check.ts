@@ -36,9 +36,11 @@ export function sameSettingsCheck(
  * has made a choice, or stores such messages.
  */
 export function classicRepeatsCheck(healths: readonly NodeHealth[]): Check | undefined {
-  const rows = healths.flatMap(({ unrecorded }) => unrecorded?.settings ?? []);
-  if (!rows.some(({ key, value }) => key === 'classic-repeats' && value === 'drop'))
-    return undefined;
+  const values = healths.flatMap(({ unrecorded }) =>
+    unrecorded ? [unrecorded.settings.find(({ key }) => key === 'classic-repeats')?.value] : [],
+  );
+  // A member without the key has applied its record. The others are still copying the log.
+  if (values.includes(undefined) || !values.includes('drop')) return undefined;
   return checkOf('classicRepeats', 'warning', {
     observed: worded('repeatsStillDropped'),
     limit: worded('needsRecordedRepeats'),

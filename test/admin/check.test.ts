@@ -1,0 +1,30 @@
+/** `check` warns of what needs an operator, and not of a change that is under way. */
+import { deepEqual, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { allChecksOf } from '../../src/protocol/admin/admin-report.ts';
+import { AdminGroup, n } from './admin-group.ts';
+
+async function findingsOf(admins: AdminGroup): Promise<readonly string[]> {
+  const response = await admins.ask({ kind: 'check' });
+  ok(response.kind === 'check');
+  return allChecksOf(response.report).flatMap(({ id, verdict }) =>
+    verdict === 'ok' ? [] : `${verdict} ${id}`,
+  );
+}
+
+test('a member that has not yet copied the setting classic-repeats causes no warning', async (t) => {
+  const admins = await AdminGroup.started();
+  t.after(() => admins.stopAll());
+  const unrecorded = [{ key: 'classic-repeats', value: 'drop' }];
+  for (const number of [1, 2, 3]) admins.facts.set(n(number), { unrecorded });
+  deepEqual(await findingsOf(admins), ['warning classicRepeats']);
+  for (const number of [1, 2]) admins.facts.set(n(number), { unrecorded: [] });
+  deepEqual(await findingsOf(admins), []);
+});
+
+test('consumers that share a client id cause a warning', async (t) => {
+  const admins = await AdminGroup.started();
+  t.after(() => admins.stopAll());
+  admins.sharedClientIds = [{ group: 'billing', clientId: '172.17.0.2@1' }];
+  deepEqual(await findingsOf(admins), ['warning uniqueClientIds']);
+});
