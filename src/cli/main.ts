@@ -12,6 +12,7 @@ import {
   type ErrorReport,
   errorReportOf,
   errorText,
+  isTransient,
   usageError,
 } from './invocation/cli-error.ts';
 import { type CliEnvironment, Interrupted } from './invocation/environment.ts';
@@ -88,8 +89,9 @@ async function runCommand(
   }
 }
 
-function report(problem: ErrorReport, { stderr }: CliEnvironment): CliExit {
-  stderr.write(errorText(problem, stderr.isTty ? stderr.columns : null));
+function report(problem: ErrorReport, { stderr, onTransientError }: CliEnvironment): CliExit {
+  if (onTransientError && isTransient(problem)) onTransientError(problem.what);
+  else stderr.write(errorText(problem, stderr.isTty ? stderr.columns : null));
   return problem.exit;
 }
 

@@ -30,3 +30,13 @@ test('group create leaves the settings of an existing group as they are', async 
   equal((await runAt(fixture, 'group', 'create', 'g')).exit, 0);
   deepEqual(fixture.replica.state.group('g'), before);
 });
+
+test('topic create says what it has changed in an existing topic', async (t) => {
+  const fixture = await openBroker();
+  t.after(() => fixture.broker.close());
+  const create = async (...flags: string[]) =>
+    (await runAt(fixture, 'topic', 'create', 'few', ...flags)).stdout;
+  await create('--queues', '2');
+  equal(await create('--queues', '10'), 'topic few extended from 2 to 10 queues\n');
+  match(await create('--keep-unconsumed'), /^topic few updated, /);
+});

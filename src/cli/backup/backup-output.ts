@@ -150,11 +150,17 @@ export function manifestJson(manifest: Manifest) {
   };
 }
 
+/** The flag by which commands reach the restored cluster. */
+export function restoredTarget({ members }: RestorePlan, context: string | null): string {
+  return context === null
+    ? `--endpoints ${shellWord(members[0]?.raftAddress ?? '')}`
+    : `--context ${context}`;
+}
+
 /** @param context name of the context for the new cluster; null if none was written */
 export function restoreText(plan: RestorePlan, columns: number, context: string | null): string {
   const { manifest, clusterId, term, members, made } = plan;
-  const target =
-    context === null ? `--endpoints ${members[0]?.raftAddress}` : `--context ${context}`;
+  const target = restoredTarget(plan, context);
   const old = manifest.identity.clusterId;
   const directories = made.map(({ directory }) => directory).join(', ');
   const size = `${sizeText(sizeOf(manifest))} each, and the rest of the last segment`;

@@ -77,7 +77,7 @@ export function addBackupCommand(program: Command, run: Run): Command {
       parseRate,
     )
     .option('--wait', 'wait indefinitely for a leader and for nodes')
-    .option('--group <id>', 'only this broker group')
+    .option('--broker-group, --group <id>', 'only this broker group')
     .option('--key-file <path>', 'encrypt it with this key; it then has the form of an archive')
     .option(...SIGNING_KEY_OPTION)
     .addHelpText('after', HELP)

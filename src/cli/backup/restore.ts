@@ -32,13 +32,19 @@ import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION, randomSuffix } from '../in
 import { parseAddresses } from '../invocation/target.ts';
 import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
-import { addProductionOptions, type ProductionFlags } from '../production/joining.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
+import { addProductionOptions, type ProductionFlags } from '../production/production-flags.ts';
 import { restoredFolders } from '../production/restoring.ts';
 import { neededFiles, type Protection, protectionOfBackup } from '../production/security-flags.ts';
 import { ADD_NAME_SERVERS } from '../production/serving-flags.ts';
 import { explainBackupError, manifestIn, plainDirectory } from './backup-directory.ts';
-import { CopyMeter, restoreJson, restoreText, startLines } from './backup-output.ts';
+import {
+  CopyMeter,
+  restoredTarget,
+  restoreJson,
+  restoreText,
+  startLines,
+} from './backup-output.ts';
 import { groupsOfBackup, requireWithinDay } from './cluster-backup.ts';
 
 interface RestoreOptions extends ProductionFlags, KeyOptions {
@@ -100,7 +106,7 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
     .option('--node-id <id>', 'create the directory of this member only')
     .option('--cluster-id <id>', 'id of the new cluster (default: a new one)')
-    .option('--group <id>', 'broker group, in a backup of several')
+    .option('--broker-group, --group <id>', 'broker group, in a backup of several')
     .option(...REJOIN_OPTION)
     .option(...ADMIN_FROM_OPTION)
     .option('--paused', 'also hold delayed messages and transaction checks')
@@ -188,7 +194,8 @@ interface Restored {
   readonly adminFrom: readonly string[];
 }
 
-function printStart({ output, print, note }: Invocation, restored: Restored): void {
+function printStart(invocation: Invocation, restored: Restored): void {
+  const { output, print, note } = invocation;
   const { plan, machines, protection, nameServers, adminFrom } = restored;
   const adminFlag = adminFrom.length === 0 ? '' : ` --admin-from ${adminFrom.join(',')}`;
   const start =
@@ -203,11 +210,20 @@ function printStart({ output, print, note }: Invocation, restored: Restored): vo
   }
   print(`done: the backup and every new directory are intact. Start the members:\n`);
   for (const line of start) print(`  ${line}\n`);
+  if (machines === null) printStartNeeds(invocation, restored, start);
+  const target = restoredTarget(plan, machines === null ? null : clusterNameOf(plan.clusterId));
+  print(`Once they run, check them, then end the pause. Messages past their retention expire then:
+  mq-raft status ${target}
+  mq-raft resume ${target}
+`);
   if (hasSuffix(plan.clusterId)) note(REJOIN_NOTE);
-  if (machines !== null) {
-    print(`When they run:\n  mq-raft status --context ${clusterNameOf(plan.clusterId)}\n`);
-    return;
-  }
+}
+
+function printStartNeeds(
+  { print, note }: Invocation,
+  { plan, protection, adminFrom }: Restored,
+  start: readonly string[],
+): void {
   if (!start.every((line) => line.includes('--namesrv')))
     note(rejoins(plan) ? ADD_NAME_SERVERS : `${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
   if (protection !== null) {

@@ -22,7 +22,7 @@ import {
   type Plan,
   type PlanStep,
 } from '../../protocol/admin/admin-plan.ts';
-import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CliError, errorReportOf, isTransient, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import {
   brokenFor,
@@ -45,9 +45,7 @@ import {
   ticketText,
 } from './plan-output.ts';
 
-const POLL_INTERVAL_MS = 1_000;
-/** Polls may fail during an election or after a lost connection. */
-const POLL_FAILURES_MAX = 30;
+export const POLL_INTERVAL_MS = 1_000;
 const WAIT_DEFAULT_MS = 5 * 60_000;
 /** Copying a whole log can take hours. */
 export const WAIT_COPY_MS = 24 * 3_600_000;
@@ -103,7 +101,7 @@ export function addAllowOption(command: Command): Command {
 }
 
 export function brokerGroupOption(): Option {
-  return new Option('--group <id>', 'broker group, where the cluster has several');
+  return new Option('--broker-group, --group <id>', 'broker group, where the cluster has several');
 }
 
 /** Parses a repeatable --allow. A custom parser replaces commander's check of the choices, so it is repeated here. */
@@ -163,7 +161,7 @@ function allowancesOf(flags: ChangeFlags, kind: ChangeKind): readonly Allowance[
   return [...new Set([...(kind.allow ?? []), ...(flags.allow ?? [])])];
 }
 
-function waitOf({ wait }: ChangeFlags, { waitMs }: ChangeKind): number | null {
+export function waitOf({ wait }: ChangeFlags, { waitMs }: ChangeKind): number | null {
   if (wait === false) return null;
   return typeof wait === 'number' ? wait : (waitMs ?? WAIT_DEFAULT_MS);
 }
@@ -256,8 +254,10 @@ function refused(invocation: Invocation, outcome: PlanOutcome): CliExit {
   const { environment, output, print, paint } = invocation;
   const { plan, checks } = outcome;
   const failed = checks.filter(({ verdict }) => verdict === 'failed');
+  // Only the operator can tell whether a slow disk will stay slow.
+  const isPassing = failed.every(({ id }) => PASSING.includes(id) && id !== 'targetDiskSpeed');
   if (output === 'json') print(planJsonLine({ ...outcome, kind: 'refused' }));
-  else {
+  else if (!isPassing || environment.onTransientError === undefined) {
     const { stderr } = environment;
     const plain = stderr.isTty ? paint : (text: string): string => text;
     const text = planText(plan, stderr.columns, plain) + checksText(checks, stderr.columns, plain);
@@ -272,6 +272,7 @@ function refused(invocation: Invocation, outcome: PlanOutcome): CliExit {
       .map(({ id, observed }) => (output === 'json' ? `${id}: ${observed}` : id))
       .join(output === 'json' ? '; ' : ', '),
     todo: failed.find(({ remedy }) => remedy !== '')?.remedy ?? null,
+    isTransient: isPassing,
   });
 }
 
@@ -311,6 +312,8 @@ function finished(
     if (ticket !== null)
       print(welcomeText(invocation, ticket, machine, environment.stdout.columns));
   }
+  // A command that runs this one as a step says itself what comes next.
+  if (environment.onTransientError !== undefined) return CLI_EXIT.ok;
   if (state === 'pending')
     note(
       `rerun the command to resume; \`mq-raft unlock${groupFlag(invocation)}${invocation.targetFlags}\` abandons it`,
@@ -334,6 +337,7 @@ function welcomeText(
 /** Checks whose failure is transient once an operation has started: an election, a lagging learner, a slow disk. */
 const PASSING: readonly Check['id'][] = [
   'ownTermCommitted',
+  'noChangeInFlight',
   'noTransferInProgress',
   'targetCaughtUp',
   'targetLive',
@@ -348,7 +352,8 @@ class Waiting {
   readonly #options: ChangeOptions;
   readonly #kind: ChangeKind;
   #shownTicket: JoinTicket | null = null;
-  #failures = 0;
+  /** The error of the last poll. It is reported if the wait ends without another answer. */
+  #failure: unknown = null;
   #waitedFor = '';
 
   constructor(
@@ -396,7 +401,7 @@ class Waiting {
       const response = await this.#invocation
         .admin()
         .change(this.#change, this.#options, { signal });
-      this.#failures = 0;
+      this.#failure = null;
       if (response.kind !== 'refused') return changedOnly(response);
       const failed = response.checks.filter(({ verdict }) => verdict === 'failed');
       if (failed.every(({ id }) => PASSING.includes(id))) {
@@ -407,9 +412,9 @@ class Waiting {
       refused(this.#invocation, response);
       return null;
     } catch (error) {
-      const isForNow = error instanceof AdminError && ['timeout', 'busy'].includes(error.code);
-      if (!isForNow || this.#failures >= POLL_FAILURES_MAX) throw error;
-      this.#failures++;
+      if (!isTransient(errorReportOf(error, this.#invocation.doing()))) throw error;
+      if (this.#failure === null) progress.say('waiting for the broker group to answer');
+      this.#failure = error;
       return null;
     }
   }
@@ -423,6 +428,7 @@ class Waiting {
   }
 
   #late(latest: ChangedResponse): CliExit {
+    if (this.#failure !== null) throw this.#failure;
     finished(this.#invocation, latest, this.#kind);
     return CLI_EXIT.pending;
   }

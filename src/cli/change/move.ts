@@ -6,7 +6,7 @@ import { type Command, Option } from 'commander';
 import { delay } from '../../io/pause.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { MovePlan, MoveProgress, Wish } from '../../protocol/requests/moves.ts';
-import { CliError } from '../invocation/cli-error.ts';
+import { CliError, errorReportOf, isTransient } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseDurationMs } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
@@ -26,8 +26,6 @@ import {
 } from './move-output.ts';
 
 const POLL_INTERVAL_MS = 250;
-/** Polls may fail during an election or after a lost connection. */
-const POLL_FAILURES_MAX = 30;
 const WAIT_DEFAULT_MS = 5 * 60_000;
 /** A plan asks every broker group, and waits for silent ones. */
 const PLAN_TIMEOUT_MS = 30_000;
@@ -181,16 +179,15 @@ async function watch(invocation: Invocation, wish: Wish, waitMs: number): Promis
   const { clock, stderr } = environment;
   const deadlineAtMs = clock.monotonicMs() + waitMs;
   let latest: MoveProgress = { isDone: false, topicCount: 1, waits: [], heir: '' };
-  let [failureCount, said] = [0, new Set<string>()];
+  let said = new Set<string>();
   const line = new Progress(stderr, clock, () => `${progressText(wish, latest)} ...`);
   try {
     for (;;) {
       try {
         latest = await client().askCatalogue({ kind: 'moveProgress', ...wish }, { signal });
-        failureCount = 0;
       } catch (error) {
-        const isForNow = error instanceof BrokerError && ['timeout', 'busy'].includes(error.code);
-        if (!isForNow || failureCount++ >= POLL_FAILURES_MAX) throw error;
+        if (!isTransient(errorReportOf(error, invocation.doing()))) throw error;
+        if (waitMs > 0 && clock.monotonicMs() >= deadlineAtMs) throw error;
       }
       if (latest.isDone || clock.monotonicMs() >= deadlineAtMs) return latest;
       // Each cause is printed once, not again whenever its counts change.

@@ -59,7 +59,7 @@ Examples:
     void command
       .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
       .requiredOption('--cluster-id <id>', 'name of the cluster')
-      .option('--group-id <id>', 'name of the broker group', FIRST_GROUP_ID)
+      .option('--broker-group, --group-id <id>', 'name of the broker group', FIRST_GROUP_ID)
       .option('--regions <list>', 'the region of each founder: n1=east,n2=east,...')
       .option('--zones <list>', 'the zone of each founder: n1=east-1,n2=east-2,...')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')

@@ -60,7 +60,7 @@ Examples:
       .option('--server <which>', 'broker or namesrv (default: by the name of the file)')
       .option('--node-id <name>', 'name of the node (default: dLegerSelfId, or n and brokerId)')
       .option('--cluster-id <id>', 'instead of brokerClusterName', parseName('--cluster-id'))
-      .option('--group-id <id>', 'instead of brokerName', parseName('--group-id'))
+      .option('--broker-group, --group-id <id>', 'instead of brokerName', parseName('--group-id'))
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option('--out <file>', 'output file (default: NODE.yaml, namesrv.yaml or users.yaml)')
       .option('--dry-run', 'print it instead')

@@ -96,7 +96,10 @@ export function addImportCommand(program: Command, run: Run): Command {
     .option('--rate <number>', 'messages per second at most', parseCount('--rate', 1, RATE_MAX))
     .option('--once', 'copy the existing messages and exit')
     .option('--leave-out-large', 'skip messages that are too large for this cluster')
-    .option('--group <name>', 'broker group that gets the messages, where there are several')
+    .option(
+      '--broker-group, --group <name>',
+      'broker group that gets the messages, where there are several',
+    )
     .addOption(
       new Option('--users', 'write its users and rules to a file instead').conflicts(
         MESSAGE_OPTIONS,

@@ -6,6 +6,7 @@
 import { GroupUnclear } from '../../client/admin-client.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { isReplacement } from '../../client/with-ids.ts';
+import { hasReason } from '../../compat/failure-reasons.ts';
 import { AdminError, type AdminFailureCode } from '../../protocol/admin/admin.ts';
 import { BrokerError, type BrokerErrorCode } from '../../protocol/broker-api.ts';
 import { wrap } from '../output/text.ts';
@@ -18,6 +19,8 @@ export interface ErrorReport {
   /** null if `what` is enough. */
   readonly why: string | null;
   readonly todo: string | null;
+  /** The cause of this refusal usually ends by itself. */
+  readonly isTransient?: boolean;
 }
 
 export class CliError extends Error implements ErrorReport {
@@ -26,6 +29,7 @@ export class CliError extends Error implements ErrorReport {
   readonly what: string;
   readonly why: string | null;
   readonly todo: string | null;
+  readonly isTransient: boolean;
 
   constructor(problem: ErrorReport, options?: ErrorOptions) {
     super(problem.what, options);
@@ -33,11 +37,18 @@ export class CliError extends Error implements ErrorReport {
     this.what = problem.what;
     this.why = problem.why;
     this.todo = problem.todo;
+    this.isTransient = problem.isTransient === true;
   }
 }
 
 export function usageError(what: string, todo: string | null = null): CliError {
   return new CliError({ exit: CLI_EXIT.usage, what, why: null, todo });
+}
+
+/** Whether a command that waits should try again after this error. */
+export function isTransient(report: ErrorReport | null): report is ErrorReport {
+  const isUnanswered = report?.exit === CLI_EXIT.unknown || report?.exit === CLI_EXIT.unavailable;
+  return isUnanswered || report?.isTransient === true;
 }
 
 /** What the user was doing, for the error message. */
@@ -64,6 +75,13 @@ export function errorReportOf(error: unknown, doing: Doing): ErrorReport | null 
       why: error.message,
       todo: doing.findTodo,
     };
+  }
+  if (
+    (error instanceof BrokerError || error instanceof AdminError) &&
+    hasReason(error, 'noUsersYet')
+  ) {
+    const what = `${doing.what}: the broker group is not ready`;
+    return { exit: CLI_EXIT.refused, what, why: error.message, todo: null, isTransient: true };
   }
   if (error instanceof BrokerError) return reportOfBrokerError(error, doing);
   if (error instanceof UserFileError) {
@@ -123,7 +141,7 @@ function reportOfBrokerError(error: BrokerError, doing: Doing): ErrorReport {
   }
   if (code === 'busy') {
     const todo = `nothing was stored; try again, and look at \`${program} status\``;
-    return { exit, what: `${doing.what}: refused for now`, why: message, todo };
+    return { exit, what: `${doing.what}: refused for now`, why: message, todo, isTransient: true };
   }
   if (code === 'quotaExceeded') {
     const todo = `slow down, or look at \`${program} quota list\``;
@@ -172,6 +190,7 @@ function reportOfAdminError(error: unknown, doing: Doing): ErrorReport | null {
     what: `${doing.what}: ${ADMIN_WHAT_OF[code]}`,
     why: message,
     todo: ADMIN_TODO_OF[code],
+    isTransient: code === 'busy' || code === 'underRepair',
   };
 }
 

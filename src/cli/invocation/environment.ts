@@ -117,6 +117,8 @@ export interface CliEnvironment {
   devRecord(): DevRecord | null;
   /** @returns the exit code */
   runDev(options: DevOptions): Promise<number>;
+  /** Set by a command that runs others and retries them. It gets their transient errors, which are then not printed. */
+  readonly onTransientError?: ((what: string) => void) | undefined;
 }
 
 export class Interrupted extends Error {

@@ -4,11 +4,11 @@ import { usageError } from './cli-error.ts';
 
 export const REJOIN_OPTION = [
   '--rejoin',
-  'stay one of the broker groups of the cluster, and replace the former nodes for good',
+  'keep the broker group in its cluster, and permanently replace its former nodes',
 ] as const;
 
 export const REJOIN_NOTE =
-  'When it runs with the name servers of its cluster, `mq-raft resume` takes it in among the other broker groups.';
+  'Start the broker group with the name servers of its cluster. `mq-raft resume` then rejoins it to the cluster.';
 
 const SUFFIX_LENGTH = 8;
 

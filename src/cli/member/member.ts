@@ -1,6 +1,6 @@
 /** `mq-raft member`: lists and changes the members of a broker group. */
 
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { NODE_ID, NodeId } from '../../base/units.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
@@ -14,8 +14,10 @@ import type { Invocation, Run } from '../invocation/invocation.ts';
 import { groupFlag } from '../invocation/invocation.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
-import { addProductionOptions, joinerFolder, type ProductionFlags } from '../production/joining.ts';
+import { addProductionOptions, type ProductionFlags } from '../production/production-flags.ts';
+import { joinerFolder } from './joiner-folder.ts';
 import { membersJson, membersText } from './members-output.ts';
+import { replaceInPlace } from './replace-in-place.ts';
 
 const list: Verb = {
   name: 'list',
@@ -61,7 +63,7 @@ Examples:
     ).action((name: string, options: AddOptions, self: Command) =>
       run(
         self,
-        (invocation) => {
+        async (invocation) => {
           const raftAddress = addressOf(options.addr);
           const change = {
             kind: 'add' as const,
@@ -76,7 +78,7 @@ Examples:
           const next = options.asStandby
             ? `\`mq-raft status${where}\` shows how far ${name} is behind`
             : `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
-          const writeFolder = joinerFolder(invocation, options, change);
+          const writeFolder = await joinerFolder(invocation, options, change);
           return runChange(invocation, change, options, {
             confirm: null,
             typed,
@@ -177,6 +179,7 @@ Examples:
 interface ReplaceOptions extends JoinFlags {
   readonly addr?: string;
   readonly planned?: true;
+  readonly inPlace?: true;
   readonly allowSlowDisk?: true;
 }
 
@@ -186,22 +189,31 @@ const replace: Verb = {
   description: 'replace a member: learner, catch up, one joint change; can be resumed',
   help: `Adds NEW, prints the line to run on its machine, waits until it has the log, and
 exchanges the two in one change. If interrupted, rerun the command to resume.
-Use --planned to replace a healthy member.
+Use --planned for a healthy member, and --in-place after a disk has failed.
 
 Examples:
   mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --dry-run
-  mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --yes`,
+  mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --yes
+  mq-raft member replace n3 n4 --in-place`,
   build: (command, run) =>
     void addJoinOptions(
       nodeArgument(command, 'the member to replace')
         .argument('<new>', 'name of the new node, never used before')
         .option('--addr <host:port>', 'raft address of NEW, unless it was added before')
+        .addOption(
+          new Option('--in-place', 'NEW takes the address of the dead member').conflicts([
+            'addr',
+            'region',
+            'zone',
+            'planned',
+          ]),
+        )
         .option('--planned', 'allow replacing a healthy member')
         .option('--allow-slow-disk', SLOW_DISK),
     ).action((old: string, name: string, options: ReplaceOptions, self: Command) =>
       run(
         self,
-        (invocation) => {
+        async (invocation) => {
           const change = {
             kind: 'replace' as const,
             oldNodeId: nodeIdOf(old),
@@ -213,9 +225,13 @@ Examples:
             planned: options.planned,
             slowDisk: options.allowSlowDisk,
           });
+          if (options.inPlace) {
+            const typed = `replace ${old} ${name} --in-place${typedFlags(options)}`;
+            return replaceInPlace(invocation, { ...change, typed, flags: options, allow });
+          }
           const next = `wipe the directory of ${old} before its machine is used again, and give it a new name`;
           const typed = `replace ${old} ${name}${options.addr === undefined ? '' : ` --addr ${options.addr}`}${typedFlags(options)}`;
-          const writeFolder = joinerFolder(invocation, options, {
+          const writeFolder = await joinerFolder(invocation, options, {
             ...change,
             nodeId: change.newNodeId,
           });

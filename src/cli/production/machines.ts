@@ -17,6 +17,8 @@ export interface Machine {
 export interface MachineBroker extends NewBroker {
   /** The directory that `restore` has made for the broker. */
   readonly restoredAt?: string;
+  /** Former members of its broker group. If the machine has run one of them, the new broker takes its place. */
+  readonly removedIds?: readonly string[];
 }
 
 /** One machine for each host. @throws CliError (usage) if a host is to run two servers of a kind */
@@ -99,7 +101,7 @@ function installScript({ host, broker, nameServer }: Machine): string {
   ];
   const guards = [
     ...(nameServer === null ? [] : ['same namesrv.yaml listen']),
-    ...(broker === null ? [] : ['same broker.yaml node-id', 'same broker.yaml cluster-id']),
+    ...(broker === null ? [] : [nodeIdGuard(broker), 'same broker.yaml cluster-id']),
   ];
   return `#!/bin/sh
 # Installs this folder and starts its servers. Run it as root on ${host}.
@@ -122,13 +124,30 @@ for pem in *.pem; do
 done
 
 id mq-raft >/dev/null 2>&1 || useradd --system --user-group mq-raft
-${broker === null ? '' : dataLines(broker)}install -d $etc
+${broker?.removedIds?.length ? STOP_REMOVED : ''}${broker === null ? '' : dataLines(broker)}install -d $etc
 install -m 600 -o mq-raft -g mq-raft access.key ./*.pem ./*.yaml $etc
 install -m 644 ca.crt $etc
 install -m 644 ./*.service /etc/systemd/system
 systemctl daemon-reload
 systemctl enable --now ${units.join(' ')}
 `;
+}
+
+/** The removed broker may still run, or have used up the unit's restarts. Its data directory is left alone. */
+const STOP_REMOVED = `if $replaces; then
+  systemctl stop mq-raft-broker
+  ! systemctl is-failed --quiet mq-raft-broker || systemctl reset-failed mq-raft-broker
+fi
+`;
+
+function nodeIdGuard({ removedIds = [] }: MachineBroker): string {
+  const guard = 'same broker.yaml node-id';
+  if (removedIds.length === 0) return guard;
+  return `if grep -qsxE 'node-id: (${removedIds.join('|')})' $etc/broker.yaml; then
+  replaces=true; same broker.yaml group-id
+else
+  replaces=false; ${guard}
+fi`;
 }
 
 function dataLines({ dataDir, nodeId, restoredAt }: MachineBroker): string {

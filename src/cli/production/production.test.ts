@@ -1,8 +1,11 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { test } from 'node:test';
-import { aChanged, aTicket, MemoryGroup } from '../../../test/cli/memory-group.ts';
+import { aChanged, aMembersReport, aTicket, MemoryGroup } from '../../../test/cli/memory-group.ts';
+import { NodeId } from '../../base/units.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { parseCommandLine } from '../../config/command-line.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
@@ -20,6 +23,8 @@ async function aFounded(): Promise<MemoryGroup> {
   const group = new MemoryGroup({
     changes: [aChanged({ ticket: { ...aTicket, clusterId: 'pay', token: 'T'.repeat(32) } })],
   });
+  const report = aMembersReport({ removed: [NodeId('n0')] });
+  group.answerQuestion = ({ kind }) => (kind === 'members' ? { kind, report } : null);
   equal(await group.run(...INIT, ...NAMESRV), 0, group.terminal.stderr.text);
   return group;
 }
@@ -138,6 +143,34 @@ test('add writes the folder of the new machine, and shows no token', async () =>
   match(group.terminal.stdout.text, /scp -rp \/pay\/mq-raft-n4 10\.0\.0\.4: && ssh/);
   doesNotMatch(group.terminal.stdout.text, /TTT|mq-raft-broker/);
   match(group.terminal.stderr.text, /mq-raft promote n4 .*--ca \/pay\/ca\/ca\.crt/);
+});
+
+test('the install script takes the place of a removed node, and of no other', async (t) => {
+  const group = await aFounded();
+  await group.run(...ADD);
+  const read = (name: string) => group.terminal.files.get(`/pay/mq-raft-n4/${name}`) ?? '';
+  const folder = mkdtempSync(`${tmpdir()}/mq-raft-install-`);
+  t.after(() => rmSync(folder, { recursive: true }));
+  // What follows the guards would change this machine.
+  const [guards = '', rest = ''] = read('install.sh').split('\nid mq-raft');
+  match(rest, /systemctl stop mq-raft-broker/);
+  writeFileSync(
+    `${folder}/install.sh`,
+    guards.replace(/^etc=.*/m, 'etc=./etc').replace(/-v mq-raft\S*/, '-v sh'),
+  );
+  writeFileSync(`${folder}/broker.yaml`, read('broker.yaml'));
+  mkdirSync(`${folder}/etc`);
+  const exitOver = (nodeId: string, groupId = 'broker-a') => {
+    writeFileSync(
+      `${folder}/etc/broker.yaml`,
+      `node-id: ${nodeId}\ncluster-id: pay\ngroup-id: ${groupId}\n`,
+    );
+    return spawnSync('sh', [`${folder}/install.sh`]).status;
+  };
+  deepEqual(
+    [exitOver('n0'), exitOver('n4'), exitOver('n1'), exitOver('n0', 'broker-b')],
+    [0, 0, 1, 1],
+  );
 });
 
 test('add changes nothing if it could not write the folder', async () => {

@@ -2,8 +2,8 @@
 import type { RestorePlan } from '../../store/offline/restore/restore-plan.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { planGroup, writeGroup } from './bootstrap.ts';
-import { dataDirOf, type ProductionFlags } from './joining.ts';
 import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';
+import { dataDirOf, type ProductionFlags } from './production-flags.ts';
 
 /**
  * Checks before anything is restored.

@@ -1,6 +1,6 @@
 /** `mq-raft topic create`. */
 import type { Command } from 'commander';
-import { BrokerError } from '../../protocol/broker-api.ts';
+import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -91,6 +91,7 @@ async function createTopic(
   const settings = { ...settingsOf(options), ...(fixed && { isFixed: true }) };
   const { signal, output } = invocation;
   const client = invocation.client();
+  const before = await describedOrNull(invocation, name);
   const { created, topic } =
     Object.keys(settings).length === 0
       ? {
@@ -102,12 +103,35 @@ async function createTopic(
           { topic: name, mayCreate: true, queueCount, messageTypes: [], ...settings },
           { signal },
         );
-  const verb = created ? 'created' : 'exists already';
+  const verb = created ? 'created,' : changeText(before, topic);
   const accepts = options.type === undefined ? '' : `, accepts ${typesText(topic)}`;
   const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
-  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${keeps}${declaredText(topic)}\n`;
+  const text = `topic ${name} ${verb} ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${keeps}${declaredText(topic)}\n`;
   invocation.print(output === 'json' ? topicJson(topic, created) : text);
   return CLI_EXIT.ok;
+}
+
+/** null also if the user may create the topic but not read it. */
+async function describedOrNull(
+  { client, signal }: Invocation,
+  name: string,
+): Promise<TopicDescription | null> {
+  try {
+    return await client().topicDescribe(name, { signal });
+  } catch (error) {
+    if (error instanceof BrokerError && ['topicNotFound', 'forbidden'].includes(error.code))
+      return null;
+    throw error;
+  }
+}
+
+/** The words before the number of queues. */
+function changeText(before: TopicDescription | null, after: TopicDescription): string {
+  if (before === null) return 'has';
+  if (after.queueCount > before.queueCount) return `extended from ${before.queueCount} to`;
+  const textOf = (topic: TopicDescription) =>
+    [topic.isFixed, typesText(topic), keepingText(topic), declaredText(topic)].join();
+  return textOf(before) === textOf(after) ? 'exists already,' : 'updated,';
 }
 
 async function previewCreation(
@@ -137,6 +161,8 @@ async function previewCreation(
         { kind: 'topicDescribe', topic: name },
         { signal },
       );
+      if (now.topic.isClosed && !now.topic.isFixed)
+        steps.add(`open ${subject}, unless it was moved away`);
       const text = settingsText(after.topic, settings);
       if (text !== settingsText(now.topic, settings))
         steps.add(`change ${subject} so that it ${text}`);

@@ -28,7 +28,7 @@ test('topic create says what there is now', async () => {
     return answered({ kind: 'topic', topic: orders });
   });
   equal(await terminal.run('topic', 'create', 'orders', '--queues', '2'), 0);
-  deepEqual(asked[0], { kind: 'topicPut', topic: 'orders', queueCount: 2 });
+  deepEqual(asked[1], { kind: 'topicPut', topic: 'orders', queueCount: 2 });
   equal(terminal.stdout.text, 'topic orders created, 2 queues\n');
 });
 

@@ -16,7 +16,7 @@ const PRODUCTION = 'docs/operations/production.md';
 const CLIENTS = `node ${fileURLToPath(new URL('../helpers/production-clients.js', import.meta.url))}`;
 const OPERATOR = 8;
 const MACHINES = [1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12, 13, 14, 15, 16];
-const EAST = { a1: 1, a2: 2, a4: 7, b1: 4, b2: 5, b3: 6 };
+const EAST = { a1: 1, a2: 2, a4: 7, b1: 4, b2: 5, b7: 6 };
 
 const ARCHIVE = 'servers/10.0.0.9/var-lib/mq-raft/archive';
 const EXPORT = `mq-raft archive export ${ARCHIVE} orders --key-file payments/archive.key`;
@@ -165,6 +165,11 @@ async function scenario(owner: Owner): Promise<void> {
     await run('mq-raft cluster apply cluster.yaml', 4),
     /line 12: a4 would replace a3 in broker-a, which needs --prune/,
   );
+  await operator.applyNext(1);
+
+  await run("ssh 10.0.0.6 'systemctl kill mq-raft-broker; rm -r /var/lib/mq-raft/b3'");
+  await site.until(OPERATOR, 'mq-raft cluster apply cluster.yaml; [ $? = 8 ]');
+  operator.edit();
   await operator.applyNext(1);
 
   operator.edit();

@@ -163,7 +163,7 @@ async function scenario(owner: Owner): Promise<void> {
   const restored = await operator.next((line) =>
     run(line.startsWith('mq-raft restore') ? `${live} ${line}` : line),
   );
-  await operator.follow(restored, 2);
+  await operator.follow(restored, 3);
   await operator.assertClosed([1, 2, 4, 5], [1, 2, 5]);
   await operator.next();
   equal(operator.blocksLeft, 0);

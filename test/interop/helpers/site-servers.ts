@@ -11,18 +11,21 @@ export const SERVICE_UID = 987;
 /** Starts what a unit's ExecStart says. It runs as root, because the checkout may be closed to other users. */
 const SYSTEMCTL = `
 verb=$1; shift
+[ "$verb" != is-failed ] || exit 1
 for unit; do
   [ "$unit" != --now ] || continue
   pid=$(cat "/var/lib/$unit.pid" 2>/dev/null || true)
   case $verb in
     restart) kill "$pid";;
     kill) kill -9 "$pid";;
+    stop) flock -n "/var/lib/$unit.lock" true || kill "$pid";;
     enable) [ -z "$pid" ] || continue;;
     *) exit 64;;
   esac
   # Its end, seen by the lock that it holds: nobody here collects a dead process.
   flock "/var/lib/$unit.lock" true
   [ "$verb" != kill ] || continue
+  [ "$verb" != stop ] || { rm -f "/var/lib/$unit.pid"; continue; }
   start=$(sed -n 's/^ExecStart=//p' "/etc/systemd/system/$unit.service")
   cd /
   setsid flock --no-fork "/var/lib/$unit.lock" $start >> "/var/lib/$unit.log" 2>&1 < /dev/null &

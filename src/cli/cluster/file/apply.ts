@@ -1,6 +1,8 @@
 /** `mq-raft cluster apply`: shows how a cluster differs from its file, and changes the cluster to match. */
 import type { Command } from 'commander';
 import { NoNodesKnown } from '../../../client/node-directory.ts';
+import type { LineProblem } from '../../../config/yaml-file.ts';
+import { NO_ARCHIVE } from '../../../protocol/archive-url.ts';
 import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change.ts';
 import { CliError, usageError } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
@@ -11,6 +13,7 @@ import {
 } from '../../invocation/invocation.ts';
 import { typedConfirmation } from '../../invocation/typed-confirmation.ts';
 import type { Verb } from '../../invocation/verb.ts';
+import { ADMINISTRATOR } from '../../production/production-directory.ts';
 import type { RunCli } from '../../support/support-files.ts';
 import { Applying, type Undertaking } from './applying.ts';
 import { ClusterAccess } from './cluster-access.ts';
@@ -18,9 +21,11 @@ import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
 import { Folders, type Founding } from './folders.ts';
 import type { Step } from './member-steps.ts';
+import { isDegraded, outagesOf } from './outages.ts';
 import { commandOf, printPlan, problemsError } from './output.ts';
 import { parseClusterFile } from './parse.ts';
 import { type Survey, survey } from './survey.ts';
+import { requireVacant } from './vacancy.ts';
 
 interface ApplyOptions
   extends GlobalOptions,
@@ -35,7 +40,8 @@ export function applyVerb(runCli: RunCli): Verb {
     short: null,
     description: 'create or change a cluster as one file describes it',
     help: `Shows the plan, writes a folder for each new machine, prints the line that
-installs it, and goes on as the machines come up. Repeat it to resume.
+installs it, and continues as the machines come up. Rerun it to resume.
+Exit code 8 if a voter is down.
 
 Examples:
   mq-raft cluster apply cluster.yaml --dry-run
@@ -81,6 +87,9 @@ async function apply(
   const directory = access.directoryFor(path, options.clusterDir);
   const all = new Folders(directory, file, invocation.environment);
   if (all.founding.isNew) access.keyPath = directory.keyPath;
+  const { variables } = invocation.environment;
+  const isReachGiven = (options.ca ?? variables['MQ_RAFT_CA']) !== undefined;
+  if (!isReachGiven && directory.hasIssued(ADMINISTRATOR)) access.directory = directory;
   const seen = await access.with(survey);
   const founding = foundingOf(file, seen, all, access);
   const prunes = options.prune === true;
@@ -92,11 +101,14 @@ async function apply(
   ];
   const job = { invocation, access, path, file, folders, founding, prunes, wordsOf };
   requireFeasible(job, drift, seen);
+  await requireVacantMachines(job, all.founding, seen);
   const isDryRun = options.dryRun === true;
   const steps = stepLines(job, drift);
-  printPlan(invocation, { cluster: file.cluster, steps, kept: drift.kept, isDryRun });
+  const outages = founding.groups.length > 0 ? [] : outagesOf(file, seen, drift, prunes);
+  printPlan(invocation, { cluster: file.cluster, steps, kept: drift.kept, outages, isDryRun });
+  if (steps.length === 0) return isDegraded(outages) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
   const exit = await checkSteps(job, drift, isDryRun);
-  if (isDryRun || steps.length === 0 || exit !== CLI_EXIT.ok) return exit;
+  if (isDryRun || exit !== CLI_EXIT.ok) return exit;
   await confirm(job, drift, options);
   if (founding.isNew) {
     directory.create();
@@ -104,7 +116,8 @@ async function apply(
   }
   // The founding is recorded first: with only the context, the cluster would look like one that is down.
   if (founding.groups.length > 0) all.founding = founding;
-  if (founding.isNew) directory.writeContext(file.cluster, access.nameServers);
+  if (founding.isNew || access.lacksContext)
+    directory.writeContext(file.cluster, access.nameServers);
   access.putContext([
     ...new Set([...access.nameServers, ...drift.nameServers.map(({ address }) => address)]),
   ]);
@@ -133,6 +146,40 @@ function foundingOf(
   return { groups: groups.map(({ name }) => name), isNew };
 }
 
+/** @param begun its machines may run already */
+async function requireVacantMachines(
+  { file, founding, invocation }: Undertaking,
+  begun: Founding,
+  seen: Survey,
+): Promise<void> {
+  const isNew = founding.isNew && !begun.isNew;
+  const groups = file.groups.filter(
+    ({ name }) => founding.groups.includes(name) && !begun.groups.includes(name),
+  );
+  // A name server that has answered knows no broker.
+  const nameServers = isNew ? seen.nameServers.filter(({ isReachable }) => !isReachable) : [];
+  const subject = isNew
+    ? `cluster ${file.cluster}`
+    : `broker group ${groups.map(({ name }) => name).join(', ')}`;
+  await requireVacant(invocation, subject, [
+    ...nameServers.map(({ address }) => address),
+    ...groups.flatMap(({ nodes }) => nodes.map(({ raftAddress }) => raftAddress)),
+  ]);
+}
+
+/** The file may omit an archiver that the operator runs, once that has reported to the cluster. */
+function missingArchiver(
+  { archiver, settings }: ClusterFile,
+  { groups }: Survey,
+): readonly LineProblem[] {
+  const { value: url = NO_ARCHIVE, line = 1 } = settings.find(({ key }) => key === 'archive') ?? {};
+  const isWritten = groups.some(({ archive }) => archive?.url === url && archive.isBegun);
+  if (archiver !== undefined || url === NO_ARCHIVE || isWritten) return [];
+  const what =
+    'no archiver writes this archive, so nothing would be archived and the disks would fill; add `archiver: HOST`, or start your own first (docs/operations/archive.md)';
+  return [{ line, what }];
+}
+
 function requireFeasible(
   { file, folders, founding, path }: Undertaking,
   drift: Drift,
@@ -141,6 +188,7 @@ function requireFeasible(
   const founded = drift.absent.filter(({ name }) => founding.groups.includes(name));
   const problems = [
     ...drift.problems,
+    ...(founded.length === drift.absent.length ? missingArchiver(file, seen) : []),
     ...(drift.newArchiver && folders === null
       ? [
           {
@@ -198,7 +246,7 @@ function flagsOf(
     case 'rule':
       return [...allowed, '--yes'];
     case 'retirement':
-      return ['--yes', ...(options.wait === false ? [] : ['--wait', `${WAIT_COPY_MS}ms`])];
+      return ['--yes'];
     case 'topic':
     case 'topicLoss':
       return [];
@@ -208,17 +256,21 @@ function flagsOf(
   }
 }
 
-function stepLines({ access, folders, founding }: Undertaking, drift: Drift): readonly string[] {
+function stepLines(
+  { access, file, folders, founding }: Undertaking,
+  drift: Drift,
+): readonly string[] {
   const addresses = drift.nameServers.map(({ address }) => address);
   const founded = drift.absent.map(({ name, nodes }) => {
     const voters = nodes.filter(({ isStandby }) => !isStandby).map(({ nodeId }) => nodeId);
-    return `found broker group ${name} with ${voters.join(', ')}`;
+    return `create broker group ${name} with ${voters.join(', ')}`;
   });
   const [{ context }, archiver] = [access, folders?.archiverToInstall(drift)];
   return [
     ...drift.newNameServers.map((address) => `start name server ${address}`),
     ...founded,
     ...(founding.isNew ? ['add the user admin, and a context for it'] : []),
+    ...(!founding.isNew && access.lacksContext ? [`add the context ${file.cluster}`] : []),
     ...(access.contextDiffers(addresses)
       ? [`give context ${context?.name} the name servers ${addresses.join(', ')}`]
       : []),

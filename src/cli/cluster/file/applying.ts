@@ -1,6 +1,7 @@
 /** Carries out a cluster file: looks at what runs, does the next step that can be done, and looks again. */
 
 import { delay } from '../../../io/pause.ts';
+import { errorReportOf, isTransient } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import { writeArchiver } from '../../production/archiver-machine.ts';
@@ -11,10 +12,13 @@ import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
 import { type Folders, type Founding, NO_FOUNDING } from './folders.ts';
 import { addStep, type Step } from './member-steps.ts';
+import { isDegraded, outagesOf } from './outages.ts';
 import { commandOf, printEnd, printInstall, problemsError } from './output.ts';
 import { type Survey, survey } from './survey.ts';
 
 const POLL_INTERVAL_MS = 1_000;
+/** A node that has just joined, or has a new leader, counts as down for a moment. */
+const OUTAGE_POLL_COUNT = 5;
 
 export interface Undertaking {
   readonly invocation: Invocation;
@@ -31,11 +35,15 @@ export interface Undertaking {
 
 export class Applying {
   readonly #job: Undertaking;
-  /** Each command runs once. If the difference stays, its effect is still on the way. */
+  /** Each command runs until it is accepted. If the difference stays, its effect is still on the way. */
   readonly #begun = new Set<string>();
-  /** The nodes and name servers whose install line was printed. */
+  /** The machines whose install line was printed, and the commands that were named. */
   readonly #announced = new Set<string>();
   #founding: Founding;
+  /** null with --no-wait. */
+  #deadlineAtMs: number | null = null;
+  /** The transient error of this round. The next round tries again. */
+  #setback: string | null = null;
 
   constructor(job: Undertaking) {
     this.#job = job;
@@ -47,20 +55,32 @@ export class Applying {
     const { access, file, invocation, path, prunes } = this.#job;
     const { clock } = invocation.environment;
     const deadlineAtMs = clock.monotonicMs() + (waitMs ?? 0);
+    this.#deadlineAtMs = waitMs === null ? null : deadlineAtMs;
     let said = '';
+    let outageCount = 0;
     for (let seen = first; ; seen = await access.with(survey)) {
       const drift = driftOf(file, seen, this.#founding.groups, prunes);
       if (drift.problems.length > 0) throw problemsError(path, CLI_EXIT.conflict, drift.problems);
       const exit = await this.#advance(drift);
       if (exit === CLI_EXIT.ok) continue;
       if (exit !== null) return exit;
-      const waits = waitsOf(drift, seen);
-      if (waits.length === 0) access.putContext(drift.nameServers.map(({ address }) => address));
-      if (waits.length === 0 || clock.monotonicMs() >= deadlineAtMs) {
-        printEnd(invocation, file.cluster, waits);
-        return waits.length === 0 || waitMs === null ? CLI_EXIT.ok : CLI_EXIT.pending;
+      const waits =
+        this.#setback === null
+          ? waitsOf(drift, seen, this.#founding)
+          : [`a retry (${this.#setback})`];
+      if (waits.length === 0) {
+        access.putContext(drift.nameServers.map(({ address }) => address));
+        const outages = outagesOf(file, seen, drift, prunes);
+        const isFinal = outages.length === 0 || ++outageCount >= OUTAGE_POLL_COUNT;
+        if (isFinal) {
+          printEnd(invocation, file.cluster, [], outages);
+          return isDegraded(outages) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+        }
+      } else if (clock.monotonicMs() >= deadlineAtMs) {
+        printEnd(invocation, file.cluster, waits, []);
+        return waitMs === null && this.#setback === null ? CLI_EXIT.ok : CLI_EXIT.pending;
       }
-      const text = `waits for ${waits.join('; ')}`;
+      const text = waits.length === 0 ? said : `waiting for ${waits.join('; ')}`;
       if (text !== said) invocation.note(text);
       said = text;
       await delay(clock, POLL_INTERVAL_MS, invocation.signal);
@@ -69,35 +89,64 @@ export class Applying {
 
   /** @returns the exit code of the command that was run; null if nothing can run */
   async #advance(drift: Drift): Promise<number | null> {
-    const { access, folders, wordsOf } = this.#job;
+    const { folders, wordsOf } = this.#job;
+    this.#setback = null;
+    // While a broker group is silent, servers that run would look new.
+    if (drift.absent.some(({ name }) => !this.#founding.groups.includes(name))) return null;
     if (this.#founding.groups.length > 0 && drift.absent.length === 0 && folders !== null) {
       const exit = this.#founding.isNew ? await this.#addAdministrator() : CLI_EXIT.ok;
       if (exit !== CLI_EXIT.ok) return exit;
       [this.#founding, folders.founding] = [NO_FOUNDING, NO_FOUNDING];
     }
     const exit = await this.#announce(drift);
-    if (exit !== null) return exit;
+    if (exit !== null || this.#setback !== null) return exit;
     const step = drift.steps.find(
       (each) => each.awaits === null && !this.#begun.has(commandOf(each)),
     );
     if (step === undefined) return null;
-    this.#begun.add(commandOf(step));
-    this.#job.invocation.note(`runs ${commandOf(step)}`);
-    return access.run(wordsOf(step));
+    if (this.#isNews(commandOf(step))) this.#job.invocation.note(`running ${commandOf(step)}`);
+    const outcome = await this.#try([...wordsOf(step), ...this.#waitFlags(step)]);
+    if (outcome !== null) this.#begun.add(commandOf(step));
+    return outcome === CLI_EXIT.pending ? null : outcome;
   }
 
-  async #addAdministrator(): Promise<number> {
-    const { access } = this.#job;
-    const users = await access.with(({ client, signal }) => client().users({ signal }));
-    if (users.some(({ user }) => user === ADMINISTRATOR)) return CLI_EXIT.ok;
-    return access.run(['user', 'add', ADMINISTRATOR, '--super']);
+  /** A step waits no longer than `apply` itself. */
+  #waitFlags({ kind, words }: Step): readonly string[] {
+    if (kind !== 'retirement' && words[0] !== 'member') return [];
+    if (this.#deadlineAtMs === null) return ['--no-wait'];
+    const leftMs = this.#deadlineAtMs - this.#job.invocation.environment.clock.monotonicMs();
+    return ['--wait', `${Math.max(1, Math.floor(leftMs))}ms`];
+  }
+
+  /** @returns the exit code; null after a transient error */
+  async #try(words: readonly string[], onOutput?: (text: string) => void): Promise<number | null> {
+    const exit = await this.#job.access.run(words, onOutput, (what) => {
+      this.#setback = what;
+    });
+    return this.#setback === null ? exit : null;
+  }
+
+  readonly #isNews = (name: string): boolean =>
+    !this.#announced.has(name) && !!this.#announced.add(name);
+
+  async #addAdministrator(): Promise<number | null> {
+    const { access, invocation } = this.#job;
+    try {
+      const users = await access.with(({ client, signal }) => client().users({ signal }));
+      if (users.some(({ user }) => user === ADMINISTRATOR)) return CLI_EXIT.ok;
+    } catch (error) {
+      const report = errorReportOf(error, invocation.doing());
+      if (!isTransient(report)) throw error;
+      this.#setback = report.what;
+      return null;
+    }
+    return this.#try(['user', 'add', ADMINISTRATOR, '--super']);
   }
 
   /** Adds the new nodes, and prints the lines of all machines that can be installed now. */
   async #announce(drift: Drift): Promise<number | null> {
-    const { access, folders, invocation, wordsOf } = this.#job;
-    const isNews = (name: string): boolean =>
-      !this.#announced.has(name) && !!this.#announced.add(name);
+    const { folders, invocation, wordsOf } = this.#job;
+    const isNews = this.#isNews;
     const adding = drift.steps.filter(({ adds, awaits }) => adds !== undefined && awaits === null);
     const joining = drift.joining.map(({ group, node }) => addStep(group, node, null));
     const machines: WrittenMachine[] = [];
@@ -105,15 +154,17 @@ export class Applying {
     for (const step of [...adding, ...joining]) {
       if (step.adds === undefined || !isNews(step.adds.raftAddress)) continue;
       const waiting = joining.includes(step) ? folders?.waiting(step.adds) : null;
-      if (!waiting && folders === null) exit = await access.run(wordsOf(step));
-      else if (!waiting) exit = await access.run([...wordsOf(step), '-o', 'json'], () => {});
-      if (exit !== null && exit !== CLI_EXIT.ok) break;
+      if (!waiting && folders === null) exit = await this.#try(wordsOf(step));
+      else if (!waiting) exit = await this.#try([...wordsOf(step), '-o', 'json'], () => {});
+      if (this.#setback !== null) this.#announced.delete(step.adds.raftAddress);
+      if (this.#setback !== null || (exit ?? CLI_EXIT.ok) !== CLI_EXIT.ok) break;
       machines.push(...[waiting ?? folders?.waiting(step.adds) ?? []].flat());
     }
     const groups = drift.absent.filter(
       ({ name }) => this.#founding.groups.includes(name) && isNews(name),
     );
-    const alone = drift.newNameServers
+    // After a failed addition it is not known which name servers come with a broker.
+    const alone = (this.#setback === null ? drift.newNameServers : [])
       .filter(isNews)
       .filter((address) => machines.every(({ host }) => host !== machineHostOf(address)));
     const all = drift.nameServers.map(({ address }) => address);
@@ -132,12 +183,19 @@ export class Applying {
   }
 }
 
-function waitsOf(drift: Drift, { silent }: Survey): readonly string[] {
+function waitsOf(drift: Drift, { silent }: Survey, founding: Founding): readonly string[] {
   const groups = drift.absent.map(({ name }) => {
     const error = silent.get(name);
+    const code = error !== undefined && 'code' in error ? error.code : 'timeout';
+    // A new broker group refuses every user until it has copied them.
+    if (
+      founding.groups.includes(name) &&
+      !founding.isNew &&
+      (code === 'forbidden' || code === 'unauthenticated')
+    )
+      return `all nodes of broker group ${name} to start, and copy the cluster's users`;
     // The message of a timeout counts attempts, so it would be new every time.
-    const isLasting = error !== undefined && 'code' in error && error.code !== 'timeout';
-    return `broker group ${name} to serve${isLasting ? ` (${error.message})` : ''}`;
+    return `broker group ${name} to serve${code === 'timeout' ? '' : ` (${error?.message})`}`;
   });
   const nodeIds = drift.joining.map(({ node }) => node.nodeId).join(', ');
   const first = [
@@ -149,5 +207,5 @@ function waitsOf(drift: Drift, { silent }: Survey): readonly string[] {
   const [step] = drift.steps;
   return first.length > 0 || step === undefined
     ? first
-    : [step.awaits ?? `the effect of ${commandOf(step)}`];
+    : [step.awaits ?? `\`${commandOf(step)}\` to complete`];
 }

@@ -8,7 +8,7 @@ import {
   openInvocation,
 } from '../../invocation/invocation.ts';
 import { parseAddresses } from '../../invocation/target.ts';
-import { ProductionDirectory } from '../../production/production-directory.ts';
+import { ADMINISTRATOR, ProductionDirectory } from '../../production/production-directory.ts';
 import type { RunCli } from '../../support/support-files.ts';
 import type { ClusterFile } from './cluster-file.ts';
 
@@ -19,6 +19,8 @@ export class ClusterAccess {
   readonly nameServers: readonly string[];
   /** The cluster key stands in while the cluster has no administrator. */
   keyPath: string | undefined;
+  /** Its authority and administrator stand in for a missing context, as on a colleague's machine. */
+  directory: ProductionDirectory | undefined;
   readonly #outer: Invocation;
   readonly #options: GlobalOptions;
   readonly #cluster: string;
@@ -62,6 +64,10 @@ export class ClusterAccess {
     return known ?? new ProductionDirectory(join(dirname(path), this.#cluster), environment);
   }
 
+  get lacksContext(): boolean {
+    return this.context === null && this.directory !== undefined;
+  }
+
   contextDiffers(addresses: readonly string[]): boolean {
     const known = this.context?.addresses ?? addresses;
     return known.toSorted().join() !== addresses.toSorted().join();
@@ -86,7 +92,11 @@ export class ClusterAccess {
   }
 
   /** @param onOutput takes the command's standard output instead of the terminal @returns its exit code */
-  run(words: readonly string[], onOutput?: (text: string) => void): Promise<number> {
+  run(
+    words: readonly string[],
+    onOutput?: (text: string) => void,
+    onTransientError?: (what: string) => void,
+  ): Promise<number> {
     const { environment } = this.#outer;
     const { timeout, tls, output, ...options } = this.#targetOptions();
     const flags = [
@@ -100,6 +110,7 @@ export class ClusterAccess {
     const { stdout } = environment;
     return this.#runCli([...words, ...flags], {
       ...environment,
+      onTransientError,
       stdout: onOutput === undefined ? stdout : { ...stdout, write: onOutput },
     });
   }
@@ -107,7 +118,12 @@ export class ClusterAccess {
   #targetOptions(): GlobalOptions {
     const { namesrv: _, credentials = this.keyPath, ...options } = this.#options;
     const { context } = this;
+    const authority = context === null ? this.directory?.authority : undefined;
     return {
+      ...(authority && {
+        ca: authority.trustPath,
+        credentials: authority.issuedPath(ADMINISTRATOR),
+      }),
       ...options,
       ...(context === null ? { namesrv: this.nameServers.join() } : { context: context.name }),
       ...(credentials !== undefined && { credentials }),

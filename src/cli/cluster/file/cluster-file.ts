@@ -33,7 +33,11 @@ export interface ClusterFile {
   /** The machine that writes the archive of the setting `archive`. */
   readonly archiver?: { readonly host: string; readonly url: string } | undefined;
   /** Values have the form that the log stores. */
-  readonly settings: readonly { readonly key: SettingKey; readonly value: string }[];
+  readonly settings: readonly {
+    readonly key: SettingKey;
+    readonly value: string;
+    readonly line?: number;
+  }[];
   /** By topic name; omitted topics and settings stay as they are. */
   readonly topics: ReadonlyMap<string, TopicSettings>;
 }

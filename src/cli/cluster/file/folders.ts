@@ -45,6 +45,8 @@ export class Folders {
   }
 
   get founding(): Founding {
+    // A clone of the folder may have the record without the secrets.
+    if (!this.directory.exists) return NO_FOUNDING;
     const value = parsedJson(this.#environment.files.read(this.#foundingPath) ?? '');
     if (typeof value !== 'object' || value === null || !('groups' in value)) return NO_FOUNDING;
     const groups = Array.isArray(value.groups) ? value.groups.map(String) : [];

@@ -2,6 +2,7 @@
 import type { LineProblem } from '../../../config/yaml-file.ts';
 import type { MemberReport } from '../../../protocol/admin/admin-report.ts';
 import { locationFlags, type PolicyChange, policyFlags } from '../../../protocol/requests/sites.ts';
+import { IN_PLACE_RISKS } from '../../member/replace-in-place.ts';
 import type { FileGroup, FileNode } from './cluster-file.ts';
 import type { RunningGroup } from './survey.ts';
 
@@ -62,15 +63,17 @@ export function compareGroup(
 ): void {
   const { name, nodes } = wanted;
   const { members, removed } = running.report;
-  const steps: Step[] = [];
   const problemCount = changes.problems.length;
+  const displaced = displacedIn(wanted, running, prunes, changes);
+  const steps: Step[] = displaced.length === 0 ? [] : [displacementStep(name, displaced)];
+  const awaitsRoom = displaced.length === 0 ? null : 'the previous step';
   for (const node of nodes) {
     const member = members.find(({ nodeId }) => nodeId === node.nodeId);
     const what = removed.some((id) => id === node.nodeId)
       ? `${node.nodeId} was removed from ${name}, and an id is never used again; give the machine a new one, or take the present state with \`mq-raft cluster export\``
       : member && contradiction(node, member, name);
     if (what) changes.problems.push({ line: node.line, what });
-    else if (member === undefined) steps.push(addStep(name, node, null));
+    else if (member === undefined) steps.push(addStep(name, node, awaitsRoom));
     else if (member.isJoining) changes.joining.push({ group: name, node });
     else if (
       (node.region ?? member.region) !== member.region ||
@@ -88,12 +91,54 @@ export function compareGroup(
     }
   }
   if (changes.problems.length > problemCount) return;
-  steps.push(...voterSteps(wanted, running, prunes, changes));
+  const report = {
+    ...running.report,
+    members: members.filter((each) => !displaced.includes(each)),
+  };
+  steps.push(...voterSteps(wanted, { ...running, report }, prunes, changes));
   const isSettled = steps.length === 0 && changes.joining.every(({ group }) => group !== name);
   changes.steps.push(
     ...steps,
     ...sitesSteps(wanted, running.policy, isSettled ? null : `the members of ${name}`),
   );
+}
+
+/** The members whose address the file gives to a new node, as after the loss of a disk. */
+function displacedIn(
+  { name, nodes }: FileGroup,
+  { report }: RunningGroup,
+  prunes: boolean,
+  changes: Changes,
+): readonly MemberReport[] {
+  const displaced: MemberReport[] = [];
+  for (const member of report.members) {
+    const { nodeId, raftAddress, isLive } = member;
+    const heir = nodes.find((node) => node.raftAddress === raftAddress);
+    if (heir === undefined || nodes.some((node) => node.nodeId === nodeId)) continue;
+    // An id that is not new is a problem of its own.
+    if (
+      [...report.removed, ...report.members.map((each) => each.nodeId)].some(
+        (id) => id === heir.nodeId,
+      )
+    )
+      continue;
+    const what = isLive
+      ? `${nodeId} is running at ${raftAddress}; stop it, or give ${heir.nodeId} another machine`
+      : `${heir.nodeId} would replace ${nodeId} in ${name}, which needs --prune`;
+    if (isLive || !prunes) changes.problems.push({ line: heir.line, what });
+    else displaced.push(member);
+  }
+  return displaced;
+}
+
+function displacementStep(group: string, members: readonly MemberReport[]): Step {
+  const risks = members.some(({ role }) => role === 'voter') ? IN_PLACE_RISKS : [];
+  const flags = [...risks.flatMap((risk) => ['--allow', risk]), '--group', group];
+  return {
+    words: ['member', 'remove', ...members.map(({ nodeId }) => nodeId), ...flags],
+    awaits: null,
+    kind: 'removal',
+  };
 }
 
 function contradiction(node: FileNode, member: MemberReport, group: string): string | null {
@@ -134,7 +179,7 @@ function voterSteps(
   };
   const steps: Step[] = [];
   const push = (kind: Step['kind'], words: readonly string[], needed = newcomers): void => {
-    const awaits = lacking(needed) ?? (steps.length === 0 ? null : 'the step before');
+    const awaits = lacking(needed) ?? (steps.length === 0 ? null : 'the previous step');
     steps.push({ words: ['member', ...words, '--group', name], awaits, kind });
   };
   const pairs = prunes ? pairsOf(leavers, newcomers, running.report.lock?.action) : [];

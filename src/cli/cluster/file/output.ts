@@ -5,9 +5,10 @@ import { shellWord } from '../../invocation/command-words.ts';
 import type { CliExit } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import { jsonLine } from '../../output/json.ts';
-import { plural, printable } from '../../output/text.ts';
+import { type Paint, plural, printable } from '../../output/text.ts';
 import { installText, type WrittenMachine } from '../../production/production-directory.ts';
 import type { Step } from './member-steps.ts';
+import { isDegraded, type Outage } from './outages.ts';
 
 const PROBLEMS_SHOWN_MAX = 50;
 
@@ -32,11 +33,12 @@ export interface PlanView {
   readonly cluster: string;
   readonly steps: readonly string[];
   readonly kept: readonly string[];
+  readonly outages: readonly Outage[];
   readonly isDryRun: boolean;
 }
 
 export function printPlan({ output, paint, print }: Invocation, plan: PlanView): void {
-  const { cluster, steps, kept } = plan;
+  const { cluster, steps, kept, outages } = plan;
   if (output === 'json') {
     print(jsonLine({ kind: 'clusterPlan', ...plan, hasDrift: steps.length + kept.length > 0 }));
     return;
@@ -44,12 +46,31 @@ export function printPlan({ output, paint, print }: Invocation, plan: PlanView):
   const width = String(steps.length).length;
   const lines = [
     steps.length === 0
-      ? `${paint('nothing to do', 'good')}: cluster ${cluster} has all that the file says`
+      ? matchText('nothing to do', cluster, outages, paint)
       : paint(`Plan for cluster ${cluster}:`, 'bold'),
     ...steps.map((step, at) => `  ${String(at + 1).padStart(width)}. ${step}`),
     ...(kept.length === 0 ? [] : [`Not in the file, and kept without --prune: ${kept.join(', ')}`]),
+    ...outageLines(outages),
   ];
   print(`${lines.join('\n')}\n`);
+}
+
+function matchText(
+  word: string,
+  cluster: string,
+  outages: readonly Outage[],
+  paint: Paint,
+): string {
+  return isDegraded(outages)
+    ? `${paint('degraded', 'bad')}: cluster ${cluster} matches the file, but a voter is down`
+    : `${paint(word, 'good')}: cluster ${cluster} matches the file`;
+}
+
+function outageLines(outages: readonly Outage[]): readonly string[] {
+  const hasNode = outages.some(({ role }) => role === 'voter' || role === 'standby');
+  const todo =
+    'Start the broker. If its disk or machine is lost, give it a new node id in the file, and apply with --prune.';
+  return [...outages.map(({ what }) => `warning: ${what}`), ...(hasNode ? [todo] : [])];
 }
 
 export function printInstall(
@@ -57,7 +78,10 @@ export function printInstall(
   machines: readonly WrittenMachine[],
 ): void {
   if (machines.length === 0) return;
-  const head = paint('Install each folder on its machine, which starts its servers:', 'bold');
+  const head = paint(
+    'Run these lines in another terminal. Each installs and starts the servers of one machine:',
+    'bold',
+  );
   print(
     output === 'json'
       ? jsonLine({ kind: 'install', machines })
@@ -69,15 +93,22 @@ export function printEnd(
   { output, paint, print }: Invocation,
   cluster: string,
   waits: readonly string[],
+  outages: readonly Outage[],
 ): void {
   if (output === 'json') {
     print(
-      jsonLine({ kind: 'applied', cluster, state: waits.length === 0 ? 'done' : 'pending', waits }),
+      jsonLine({
+        kind: 'applied',
+        cluster,
+        state: waits.length === 0 ? 'done' : 'pending',
+        waits,
+        outages,
+      }),
     );
   } else if (waits.length === 0)
-    print(`${paint('done', 'good')}: cluster ${cluster} has all that the file says\n`);
+    print(`${[matchText('done', cluster, outages, paint), ...outageLines(outages)].join('\n')}\n`);
   else
     print(
-      `${paint('under way', 'accent')}: waits for ${waits.join('; ')}\nRepeat the command to go on.\n`,
+      `${paint('under way', 'accent')}: waiting for ${waits.join('; ')}\nRerun the command to continue.\n`,
     );
 }

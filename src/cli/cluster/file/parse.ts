@@ -235,7 +235,7 @@ function settingsOf(part: Part): ClusterFile['settings'] {
     if (text === undefined) return [];
     const value = settingValueOf(key, text);
     const problem = valueProblem(key, value);
-    if (problem === null) return { key, value: String(value) };
+    if (problem === null) return { key, value: String(value), line: setting.line };
     return setting.fail(`${key} ${problem}, ${example}`) ?? [];
   });
 }

@@ -1,6 +1,7 @@
 /** The running cluster, as far as a cluster file describes it. */
 
 import { mapBounded } from '../../../base/map-bounded.ts';
+import { GroupUnclear } from '../../../client/admin-client.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { type NameServerReport, NoNodesKnown } from '../../../client/node-directory.ts';
 import { AdminError, type AdminQuestion, isAdminAnswerTo } from '../../../protocol/admin/admin.ts';
@@ -57,6 +58,7 @@ export async function survey(invocation: Invocation): Promise<Survey> {
       const isExpected =
         error instanceof AdminError ||
         error instanceof BrokerError ||
+        error instanceof GroupUnclear ||
         error instanceof NoNodesKnown;
       if (!isExpected) throw error;
       silent.set(name, error);

@@ -1,52 +1,34 @@
 /** The folder of a node that `add` or `replace` brings into a production cluster. */
 
-import type { Command } from 'commander';
 import { clusterNameOf } from '../../base/cluster-name.ts';
 import type { JoinTicket } from '../../protocol/admin/admin.ts';
-import { usageError } from '../invocation/cli-error.ts';
+import { askGroup } from '../change/admin-question.ts';
 import { readContexts } from '../invocation/contexts.ts';
 import type { Invocation } from '../invocation/invocation.ts';
-import { checkDataDir } from './bootstrap.ts';
-import { machineHostOf, machinesOf } from './machines.ts';
-import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';
-import { STATE_DIRECTORY } from './units.ts';
-
-export interface ProductionFlags {
-  readonly clusterDir?: string;
-  readonly dataDir?: string;
-}
-
-export function addProductionOptions(command: Command, byDefault = ''): Command {
-  return command
-    .option(
-      '--cluster-dir <directory>',
-      `write machine folders into this directory of \`init --production\`${byDefault}`,
-    )
-    .option('--data-dir <path>', `where those machines keep data (default: ${STATE_DIRECTORY})`);
-}
-
-export function dataDirOf({ dataDir }: ProductionFlags, isProduction: boolean): string {
-  if (dataDir === undefined) return STATE_DIRECTORY;
-  if (!isProduction) throw usageError('--data-dir needs --cluster-dir');
-  checkDataDir(dataDir);
-  return dataDir;
-}
+import { machineHostOf, machinesOf } from '../production/machines.ts';
+import { ProductionDirectory, type WrittenMachine } from '../production/production-directory.ts';
+import { dataDirOf, type ProductionFlags } from '../production/production-flags.ts';
 
 /**
  * Validates before the group is changed, because a token is shown only once.
  *
  * @param raftAddress empty if the node was added before
+ * @param leavingIds nodes that are removed before the folder is written
  * @returns the function that writes the folder; null without a production directory
  */
-export function joinerFolder(
+export async function joinerFolder(
   invocation: Invocation,
   flags: ProductionFlags,
   { nodeId, raftAddress }: Pick<JoinTicket, 'nodeId' | 'raftAddress'>,
-): ((ticket: JoinTicket) => WrittenMachine) | null {
+  leavingIds: readonly string[] = [],
+): Promise<((ticket: JoinTicket) => WrittenMachine) | null> {
   const directory = directoryOf(invocation, flags);
   const dataDir = dataDirOf(flags, directory !== null);
   if (directory === null) return null;
   if (raftAddress !== '') directory.checkName(nodeId, machineHostOf(raftAddress));
+  const { report } = await askGroup(invocation, { kind: 'members' });
+  // An uncommitted removal may still be undone.
+  const removedIds = [...(report.isCommitted ? report.removed : []), ...leavingIds];
   return (ticket) => {
     const namesrv = nameServersOf(invocation, clusterNameOf(ticket.clusterId));
     const origin = {
@@ -58,7 +40,7 @@ export function joinerFolder(
     // A reinstalled machine needs its name server again.
     const beside = namesrv.filter((address) => machineHostOf(address) === host).slice(0, 1);
     const [machine] = machinesOf(
-      [{ ...ticket, settings: ticket.settings ?? [], dataDir, namesrv, origin }],
+      [{ ...ticket, settings: ticket.settings ?? [], dataDir, namesrv, origin, removedIds }],
       beside,
     );
     return directory.write(machine!); // one host
