@@ -2,16 +2,15 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-test('the Java program about transactions is the one that the tests run', () => {
-  const program = readFileSync('docs/examples/java/PayInTransaction.java', 'utf8');
-  ok(readFileSync('docs/messages.md', 'utf8').includes(`\`\`\`java\n${program}\`\`\`\n`));
+test("the Java program of the developer's guide is the one that the tests run", () => {
+  const program = readFileSync('docs/examples/java/HelloMessages.java', 'utf8');
+  ok(readFileSync('docs/developing.md', 'utf8').includes(`\`\`\`java\n${program}\`\`\`\n`));
 });
 
-test('the first Java program of the README is the one that the tests run', () => {
-  const program = readFileSync('docs/examples/java/HelloMessages.java', 'utf8');
-  const shown = /^```java\n(.*?)^```$/ms.exec(readFileSync('README.md', 'utf8'))?.[1];
-  // A README without a Java program says nothing wrong.
-  equal(shown ?? program, program);
+test('the Chinese README has the transcript of the English one, with its output', () => {
+  const transcriptOf = (page: string) =>
+    /^```console\n.*?^```$/ms.exec(readFileSync(page, 'utf8'))?.[0];
+  equal(transcriptOf('README.zh-CN.md'), transcriptOf('README.md'));
 });
 
 // Other tests run the blocks of the English pages.

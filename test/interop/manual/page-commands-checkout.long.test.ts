@@ -45,7 +45,10 @@ pageTests(import.meta.url)('README.md', whyNoContainers(), async (owner, runNext
     return '';
   });
   match(output, /: passed in/);
-  match(await runNext((line) => site.run(1, line)), /SEND_OK[\s\S]*hello +\(acked\)/);
+  const mqRaft = (words: string) => site.run(1, `node dist/src/bin/mq-raft.js ${words}`);
+  await mqRaft('topic create orders');
+  match(await mqRaft('send orders hello'), /SEND_OK/);
+  match(await mqRaft('consume orders --group demo --max 1'), /hello +\(acked\)/);
 });
 
 for (const page of [
