@@ -309,24 +309,6 @@ export const HAZARDS: readonly Hazard[] = [
 
 /** Rows of the table in docs/testing/hazards.md. */
 export function hazardTable(): string {
-  const cell = (evidence: readonly Evidence[]): string =>
-    evidence.length === 0 ? '-' : [...fileNames(evidence)].join(', ');
-  const rows = HAZARDS.map(({ id, what, scenarios, processes }) => {
-    return `| ${id} | ${what} | ${cell(scenarios)} | ${cell(processes)} |`;
-  });
-  return ['| hazard | | scenario | process test |', '| --- | --- | --- | --- |', ...rows].join(
-    '\n',
-  );
-}
-
-/** Each file with the words by which its tests are found. */
-function fileNames(evidence: readonly Evidence[]): Iterable<string> {
-  const testsOf = new Map<string, string[]>();
-  for (const { file, test } of evidence) {
-    testsOf.set(file, [...(testsOf.get(file) ?? []), ...(file.endsWith('.ts') ? [test] : [])]);
-  }
-  return [...testsOf].map(([file, tests]) => {
-    const words = tests.map((test) => `"${test}"`).join(', ');
-    return words === '' ? `\`${file}\`` : `\`${file}\` ${words}`;
-  });
+  const rows = HAZARDS.map(({ id, what }) => `| ${id} | ${what} |`);
+  return ['| Hazard | Description |', '|---|---|', ...rows].join('\n');
 }

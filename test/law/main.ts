@@ -7,6 +7,8 @@
  *
  * A seed is one run, and draws its form (forms.ts) unless --groups or --only chooses. --only and --without take names of
  * features, with commas between them. --backend is `ideal` (one log for a group) or `replicas` (real ones).
+ * --pace N makes a run N times shorter and denser. --story PATTERN also prints the lines that match, and --marks the
+ * situations that a run has not reached.
  * Exit code 1 after a violation.
  */
 import { availableParallelism } from 'node:os';

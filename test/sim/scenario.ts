@@ -1,7 +1,6 @@
 /**
  * Runs a scenario text: lines that start with `> ` are commands, what follows is the full expected
- * trace. `quietly` before a command leaves its trace out. The commands are in scenario-commands.ts and
- * in docs/testing/scenarios.md.
+ * trace. `quietly` before a command leaves its trace out. The commands are in scenario-commands.ts.
  */
 import { assert, InvariantError } from '../../src/base/assert.ts';
 import { Violation } from './checkers/violation.ts';
