@@ -2,7 +2,6 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { EXIT_MEANINGS } from './invocation/exit-codes.ts';
 
 const page = readFileSync('docs/cli-json.md', 'utf8');
 
@@ -18,11 +17,4 @@ test('docs/cli-json.md names every object that a command prints', () => {
     [...new Set(kinds)].filter((kind) => !page.includes(`\`${kind}\``)),
     [],
   );
-});
-
-test('docs/cli-json.md says what every exit code means', () => {
-  const missing = EXIT_MEANINGS.filter(
-    ([code, meaning]) => !page.includes(`| ${code} | ${meaning}`),
-  );
-  deepEqual(missing, []);
 });

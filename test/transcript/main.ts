@@ -18,6 +18,7 @@ import { Producer } from './producer.ts';
 import { type Shown, Terminal } from './terminal.ts';
 
 const PAGES = ['docs/operations/replace.md', 'docs/operations/recover.md'] as const;
+const SHOWN_IN_PAGES: readonly string[] = ['plan', 'loss'];
 const COLUMNS_OF_PAGE = 80;
 const FILL_SIZE_BYTES = 64 * 1024 * 1024;
 /** Somebody wakes up, and reads. */
@@ -178,7 +179,7 @@ if (values.write) {
   assert.equal(columns, COLUMNS_OF_PAGE, 'the pages are as wide as a terminal is by habit');
   const pages = withBlocks(
     PAGES.map((path) => readFileSync(path, 'utf8')),
-    night.blocks,
+    new Map([...night.blocks].filter(([name]) => SHOWN_IN_PAGES.includes(name))),
   );
   for (const [i, path] of PAGES.entries()) writeFileSync(path, pages[i]!); // one for each
 } else {

@@ -100,8 +100,7 @@ pageTest('stuck-group', async ({ node, owner, shell }) => {
       suspendTimeoutMillis: 0,
     });
   }
-  await shell.show(
-    'filters',
+  await shell.expect(
     "group describe ledger | sed -n '/^member/,$p'",
     /JAVA.*holds +orders\/0.*orders differ/s,
   );
@@ -121,7 +120,7 @@ pageTest('lost-order', async ({ node, owner, shell }) => {
   }
   await shell.show('find', 'message find A-1042', /payed.*billing +done.*shipping +done/s);
   await shell.show('trace', 'message trace A-1042', /acknowledged.*filtered/s);
-  await shell.show('peek', 'message peek orders', /A-1042.*A-1043/s);
+  await shell.expect('message peek orders', /A-1042.*A-1043/s);
 });
 
 pageTest('dead-letters', async ({ cwd, node, owner, shell }) => {
@@ -137,7 +136,7 @@ pageTest('dead-letters', async ({ cwd, node, owner, shell }) => {
   await shell.until('dlq list', /billing/);
   await shell.show('list', 'dlq list', /billing/);
   await shell.show('list', 'dlq list billing', /orders\/0@0 +2 /);
-  await shell.show('show', 'dlq show billing 0', /CHF/);
+  await shell.expect('dlq show billing 0', /CHF/);
   isFixed = true;
   await shell.show('replay', 'dlq replay billing --all --dry-run', /would/);
   equal(consumedCount, 0);
@@ -145,7 +144,7 @@ pageTest('dead-letters', async ({ cwd, node, owner, shell }) => {
   await waitFor('the replayed message', async () => consumedCount === 1 || null);
   await shell.until('group describe billing', / 0 messages/);
   await closeClients(owner);
-  await shell.show('verify', 'group describe billing | head -1', /0 messages/);
+  await shell.expect('group describe billing | head -1', /0 messages/);
   await shell.show('edit', 'dlq export billing > letters.jsonl', /^$/);
   match(readFileSync(join(cwd, 'letters.jsonl'), 'utf8'), /CHF/);
   await shell.show('edit', 'send orders @letters.jsonl --each json --dry-run', /1 message/);
@@ -160,10 +159,10 @@ pageTest('tools', async ({ cwd, node, shell }) => {
   await shell.show('apply', 'definitions apply mq.yaml --check', /3 unchanged/);
   await shell.run('send orders PLANTED-body --key PLANTED-key --count 120');
   await shell.run('consume orders --group billing --max 1');
-  await shell.show('bench', 'bench end-to-end --rate 100 --duration 2s --dry-run', /temporary/);
+  await shell.expect('bench end-to-end --rate 100 --duration 2s --dry-run', /temporary/);
   match((await shell.run('bench end-to-end --count 200')).stdout, /received +200 .*^0 missing/ms);
-  await shell.show('top', "top --once | sed '/^  node/,/^$/d'", /billing +\d +0 +0 +119 /);
-  await shell.show('bundle', 'support-bundle case.tar.gz', /^wrote/);
+  await shell.expect("top --once | sed '/^  node/,/^$/d'", /billing +\d +0 +0 +119 /);
+  await shell.expect('support-bundle case.tar.gz', /^wrote/);
   const tar = gunzipSync(readFileSync(join(cwd, 'case.tar.gz'))).toString();
   match(tar, /n3\/log\.jsonl.*log\.opened.*mqraft_.*"access-key-file"/s);
   doesNotMatch(tar, /PLANTED/);

@@ -38,10 +38,16 @@ export class TaskShell {
     );
   }
 
-  /** Appends the command and its standard output to a block. @param claim what the page says about the output */
-  async show(block: string, words: string, claim: RegExp): Promise<void> {
+  /** @returns the command's standard output, which must match */
+  async expect(words: string, claim: RegExp): Promise<string> {
     const { stdout } = await this.run(words);
     match(stdout, claim);
+    return stdout;
+  }
+
+  /** Appends the command and its standard output to a block. @param claim what the page says about the output */
+  async show(block: string, words: string, claim: RegExp): Promise<void> {
+    const stdout = await this.expect(words, claim);
     // Client ids start with the name of the machine.
     const text = `$ mq-raft ${words}\n${stdout.replaceAll(`${hostname()}@`, 'app@')}`.trimEnd();
     this.blocks.set(block, [this.blocks.get(block) ?? [], text].flat().join('\n'));

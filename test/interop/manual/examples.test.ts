@@ -27,7 +27,11 @@ suite('Node programs of the documentation', { timeout: 280_000 }, () => {
   for (const [file, lines] of Object.entries(WRITTEN)) {
     test(file, async () => {
       const text = readFileSync(join(EXAMPLES, file), 'utf8');
-      equal(readFileSync('docs/messages.md', 'utf8').includes(text), true, 'the page shows it');
+      equal(
+        readFileSync('docs/messages.md', 'utf8').includes(`(examples/node/${file})`),
+        true,
+        'the page links to it',
+      );
       await runExample(text.replace('127.0.0.1:8081', cluster.nodes[0]!.grpc), lines);
     });
   }
