@@ -65,7 +65,7 @@ async function groupStatus(
   const statusOf = (node: KnownNode) =>
     memberStatus(client, node, signal).catch((error: unknown): MemberStatus => {
       if (!(error instanceof BrokerError) || error.code !== 'unauthenticated') throw error;
-      refusals.push(error);
+      if (!client.directory.hasSeveral || error.reason?.code !== 'noUsersYet') refusals.push(error);
       const { raft, grpc, http } = node;
       return {
         nodeId: node.nodeId ?? raft,

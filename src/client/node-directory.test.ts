@@ -57,3 +57,19 @@ test('a lookup ends with its patience, at the limit, and at once when it is refu
     equal(names.askedCount, askedCount);
   }
 });
+
+test('of two nodes at one address, the one that registered last is known', async () => {
+  const route = aGroupRoute(['old', 'new']);
+  const nodes = route.nodes.map((node, at) => ({
+    ...node,
+    addresses: route.nodes[0]!.addresses,
+    silentMs: 9 - at,
+  }));
+  const nameServers = [new MemoryNameServer('names:1', [{ ...route, nodes }])];
+  const [group] = await new NodeDirectory({
+    nameServers,
+    endpoints: [],
+    clock: new ManualClock(),
+  }).groups();
+  equal(group?.nodes.map(({ nodeId }) => nodeId).join(), 'new');
+});

@@ -247,6 +247,13 @@ function mergedGroups(routes: readonly GroupRoute[]): readonly KnownGroup[] {
       nodes.set(nodeId, { node, silentMs });
     }
     if (nodes.size === 0) continue;
+    // A node that was replaced in place stays registered for a while at the address of its successor.
+    for (const [nodeId, { node, silentMs }] of nodes) {
+      if (
+        [...nodes.values()].some((each) => each.node.raft === node.raft && each.silentMs < silentMs)
+      )
+        nodes.delete(nodeId);
+    }
     const master = ofHighest.find((view) => view.master !== null)?.master ?? null;
     const masterSilentMs = master === null ? undefined : nodes.get(master)?.silentMs;
     groups.push({

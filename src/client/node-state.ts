@@ -21,7 +21,8 @@ export type NodeState =
   | 'unreachable';
 
 export function stateOf({ report, reason }: MemberStatus, leader: NodeReport | null): NodeState {
-  if (report === null && reason?.code === 'starting') return 'starting';
+  if (report === null && (reason?.code === 'starting' || reason?.code === 'noUsersYet'))
+    return 'starting';
   if (report === null && reason?.code === 'staleRules') return 'catching up';
   if (report === null) return reason?.code === 'underRepair' ? 'under repair' : 'unreachable';
   if (report.checkpoints.divergence !== null) return 'diverged';

@@ -71,6 +71,7 @@ export interface StateUpdate {
 
 export interface UsersView {
   user(name: string): User | null;
+  isEmpty?(): boolean;
   /** The listener runs after users have changed. */
   watch?(listener: () => void): void;
 }

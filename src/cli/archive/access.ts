@@ -165,7 +165,8 @@ function pemKeyIn(
 
 export function masterKeyIn(invocation: Invocation, path: string | undefined): Uint8Array | null {
   if (path === undefined) return null;
-  const todo = 'a key file is made with: openssl rand -base64 32';
+  const todo =
+    'an existing archive needs its own key file. To create a new key: openssl rand -base64 32';
   const text = textIn(invocation, path, todo);
   // Decoding bytes that are not text would map different keys to the same one.
   if (text.length < KEY_LENGTH_MIN || !/^[!-~]+$/.test(text))

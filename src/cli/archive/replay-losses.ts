@@ -5,8 +5,8 @@ import type { Located } from '../../client/every-group.ts';
 import { BrokerError, type PurgePlan } from '../../protocol/broker-api.ts';
 import { ACCOUNT_LIMITS } from '../../protocol/requests/account.ts';
 import { isoOf } from '../../store/archive/read/moment.ts';
-import { shellWord } from '../invocation/command-words.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { archiveCommand } from '../production/archiver-machine.ts';
 
 /** @param group null: all consumer groups @throws BrokerError */
 export async function readPurges(invocation: Invocation, topic: string, group: string | null) {
@@ -50,7 +50,6 @@ export async function undoCommandsOf(
       `archive replay --purged can undo this; its losses could not be read: ${error.message}`,
     );
   }
-  const { environment, targetFlags } = invocation;
   return [...times].map(([group, [fromMs, toMs]]) => {
     const words = [
       ...[
@@ -65,8 +64,7 @@ export async function undoCommandsOf(
         isoOf(toMs),
       ],
       ...(group === '' ? [] : ['--consumer-group', group]),
-      ...(keyFile === '' ? [] : ['--key-file', keyFile]),
     ];
-    return `${environment.program} ${words.map(shellWord).join(' ')}${targetFlags}`;
+    return archiveCommand(invocation, words, { url, keyFile });
   });
 }

@@ -271,9 +271,16 @@ function refused(invocation: Invocation, outcome: PlanOutcome): CliExit {
     why: failed
       .map(({ id, observed }) => (output === 'json' ? `${id}: ${observed}` : id))
       .join(output === 'json' ? '; ' : ', '),
-    todo: failed.find(({ remedy }) => remedy !== '')?.remedy ?? null,
+    todo: inPlaceHint(plan, failed) ?? failed.find(({ remedy }) => remedy !== '')?.remedy ?? null,
     isTransient: isPassing,
   });
+}
+
+function inPlaceHint({ action }: Plan, failed: readonly Check[]): string | null {
+  const isOwnAddress = failed.some(
+    ({ id, subject }) => id === 'addressUnused' && action.startsWith(`replace ${subject} `),
+  );
+  return isOwnAddress ? 'to keep the address, give --in-place instead of --addr' : null;
 }
 
 async function confirm(

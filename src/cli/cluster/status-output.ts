@@ -104,6 +104,10 @@ function groupLines(
   );
   const title = group.group === '' ? 'group unknown' : `group ${group.group} of ${group.cluster}`;
   if (rows.length === 0) return [`${title}, ${paint(NO_NODE_REGISTERED, 'bad')}`];
+  if (group.nodes.some(({ reason }) => reason?.code === 'noUsersYet') && leader === null)
+    return [
+      `${title}, ${paint('joining the cluster', 'accent')}: it serves once all its nodes run`,
+    ];
   const table = fittingTable(COLUMNS, rows, { dispensable: DISPENSABLE }, columns, paint);
   const hasMembers = leader !== null && members?.isFromLeader === true;
   const head = hasMembers ? membersHeadline(members, columns, paint) : [`${title}, ${who}`];

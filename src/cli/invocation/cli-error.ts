@@ -76,10 +76,7 @@ export function errorReportOf(error: unknown, doing: Doing): ErrorReport | null 
       todo: doing.findTodo,
     };
   }
-  if (
-    (error instanceof BrokerError || error instanceof AdminError) &&
-    hasReason(error, 'noUsersYet')
-  ) {
+  if (error instanceof Error && hasNoUsersYet(error)) {
     const what = `${doing.what}: the broker group is not ready`;
     return { exit: CLI_EXIT.refused, what, why: error.message, todo: null, isTransient: true };
   }
@@ -93,6 +90,12 @@ export function errorReportOf(error: unknown, doing: Doing): ErrorReport | null 
     };
   }
   return reportOfAdminError(error, doing);
+}
+
+export function hasNoUsersYet(error: unknown): boolean {
+  return (
+    (error instanceof BrokerError || error instanceof AdminError) && hasReason(error, 'noUsersYet')
+  );
 }
 
 /** Follows the advice for a broker group that has not answered. */
@@ -155,9 +158,12 @@ function reportOfBrokerError(error: BrokerError, doing: Doing): ErrorReport {
 }
 
 /** @param columns width to wrap at; null: no wrapping, for programs */
-export function errorText({ what, why, todo }: ErrorReport, columns: number | null): string {
+export function errorText(
+  { exit, isTransient: isPassing, what, why, todo }: ErrorReport,
+  columns: number | null,
+): string {
   const parts = [
-    ['error: ', what],
+    [isPassing && exit === CLI_EXIT.pending ? 'under way: ' : 'error: ', what],
     ['  why:   ', why],
     ['  to do: ', todo],
   ] as const;

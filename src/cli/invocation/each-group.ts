@@ -7,7 +7,7 @@ import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { withBrokerGroup } from '../output/json.ts';
-import { CliError, errorReportOf } from './cli-error.ts';
+import { CliError, errorReportOf, hasNoUsersYet } from './cli-error.ts';
 import type { Output } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 import type { Invocation, Run } from './invocation.ts';
@@ -118,7 +118,12 @@ export async function inGroups(
       if (problem === null || problem.exit === CLI_EXIT.usage) throw error;
       const why = [problem.what, problem.why, problem.todo].filter((part) => part !== null);
       if (problem.exit === CLI_EXIT.notFound) absences.push(error);
-      else silentGroups.set(name, { exit: problem.exit, why: why.join('\n  ') });
+      else
+        silentGroups.set(name, {
+          exit: problem.exit,
+          why: why.join('\n  '),
+          isJoining: hasNoUsersYet(error),
+        });
       return CLI_EXIT.ok;
     } finally {
       sections.close(at);

@@ -12,7 +12,7 @@ import type { AdminClient } from '../../client/admin-client.ts';
 import type { OnSilentGroup } from '../../client/every-group.ts';
 import type { CallOptions, MqClient } from '../../client/mq-client.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
-import { type Doing, errorReportOf, usageError } from './cli-error.ts';
+import { type Doing, errorReportOf, hasNoUsersYet, usageError } from './cli-error.ts';
 import { shellWord } from './command-words.ts';
 import type { Context } from './contexts.ts';
 import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
@@ -31,6 +31,8 @@ const UNCONFIRMED_WARNING =
 export interface GroupFailure {
   readonly exit: CliExit;
   readonly why: string;
+  /** The broker group is new, and has not copied the cluster's users yet. */
+  readonly isJoining?: boolean;
 }
 
 export interface Invocation {
@@ -195,7 +197,7 @@ function gapsOf(
     // A group of an older version has answered. The command decides whether it can do without that part.
     if (error.code === 'unsupported') throw error;
     const exit = errorReportOf(error, doing())?.exit ?? CLI_EXIT.failure;
-    silentGroups.set(brokerGroup, { exit, why: error.message });
+    silentGroups.set(brokerGroup, { exit, why: error.message, isJoining: hasNoUsersYet(error) });
   };
   return {
     ...given,

@@ -1,6 +1,6 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { aGroupRoute, MemoryNameServer } from '../../../test/cli/memory-cluster.ts';
+import { aGroupRoute, aNodeReport, MemoryNameServer } from '../../../test/cli/memory-cluster.ts';
 import { answered, failed, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { BrokerReply, BrokerRequest } from '../../protocol/broker-api.ts';
@@ -26,6 +26,22 @@ test('a view shows the groups that answer, names the other, and does not exit wi
   equal(await terminal.run('topic', 'list', '-o', 'json'), 6);
   equal(JSON.parse(terminal.stdout.text).topics.length, 1);
   match(terminal.stderr.text, /topic list: incomplete, without broker group b\n.*b: .*no leader/s);
+});
+
+test('a broker group that is still joining is shown as progress', async () => {
+  const reason = { code: 'noUsersYet', values: {} };
+  const terminal = withSilentGroup(
+    ({ kind }) =>
+      kind === 'status'
+        ? answered({ kind, status: aNodeReport('n1', { groupId: 'a', serving: true }) })
+        : answered({ kind: 'topicList', topics: [topic] }),
+    () => ({ kind: 'failure', code: 'unauthenticated', message: 'no users', reason }),
+  );
+  equal(await terminal.run('topic', 'list'), 7);
+  match(terminal.stderr.text, /^under way: broker group b is joining/);
+  await terminal.run('status');
+  match(terminal.stdout.text, /leader n1.*group b of dev, joining the cluster/s);
+  doesNotMatch(terminal.stderr.text, /error/);
 });
 
 test('a list in pages is the line of the whole list, beside a group that knows no pages, and asks a silent one once', async () => {

@@ -49,6 +49,11 @@ export function requireAllGroups({ doing, environment, silentGroups }: Invocatio
   if (first === undefined) return;
   const failures = [...silentGroups].sort(([a], [b]) => (a < b ? -1 : 1));
   const names = failures.map(([name]) => name).join(', ');
+  if (failures.every(([, { isJoining }]) => isJoining)) {
+    const what = `broker group ${names} is joining the cluster, and is not included`;
+    const todo = 'rerun the command once all its nodes run';
+    throw new CliError({ exit: CLI_EXIT.pending, what, why: null, todo, isTransient: true });
+  }
   throw new CliError({
     // `unavailable` promises that nothing was changed, but the other groups may have been.
     exit: first.exit === CLI_EXIT.unavailable ? CLI_EXIT.unknown : first.exit,

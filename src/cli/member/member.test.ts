@@ -423,3 +423,10 @@ test('a name that no node can have is wrong usage', async () => {
   equal(await group.run('promote', 'n 4'), 2);
   equal(await group.run('add', 'n4', '--addr', 'nowhere'), 2);
 });
+
+test('a replacement at the address of the old node is pointed to --in-place', async () => {
+  const checks = [aCheck({ id: 'addressUnused', verdict: 'failed', subject: NodeId('n3') })];
+  const group = new MemoryGroup({ checks });
+  equal(await group.run(...REPLACE), 4);
+  match(group.terminal.stderr.text, /to do: .*--in-place/);
+});

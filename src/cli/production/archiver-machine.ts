@@ -1,8 +1,10 @@
 /** What the machine of an archiver gets. Its keys stay in the production directory, for restores. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { shellWord } from '../invocation/command-words.ts';
 import type { UserFiles } from '../invocation/environment.ts';
-import type { ProductionDirectory, WrittenMachine } from './production-directory.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';
 import { ARCHIVE_CONFIG_DIRECTORY, archiverUnit } from './units.ts';
 
 const [SECRET_MODE, PUBLIC_MODE] = [0o600, 0o644];
@@ -27,6 +29,32 @@ export function isArchiverOutdated(
 ): boolean {
   const unit = files.read(join(directory.folderOf({ name: NAME }), UNIT_NAME));
   return unit !== null && unit !== archiverUnit(url, nameServers);
+}
+
+/**
+ * The line for a command that needs both the archive and the cluster. If `cluster apply` installed the archiver, a
+ * directory is readable only on its machine, which has no context. A bucket is read here, with the operator's copy of the key.
+ *
+ * @param archive as the archiver reports it; `keyFile` is empty without encryption
+ */
+export function archiveCommand(
+  {
+    caPath,
+    environment,
+    nameServers,
+    targetFlags,
+  }: Pick<Invocation, 'caPath' | 'environment' | 'nameServers' | 'targetFlags'>,
+  words: readonly string[],
+  { url, keyFile }: { readonly url: string; readonly keyFile: string },
+): string {
+  const etc = ARCHIVE_CONFIG_DIRECTORY;
+  const textWith = (key: string) =>
+    [...words, ...(key === '' ? [] : ['--key-file', key])].map(shellWord).join(' ');
+  const isInstalled = keyFile === `${etc}/archive.key` && caPath !== null && nameServers.length > 0;
+  const directory = isInstalled ? ProductionDirectory.around(caPath, environment) : null;
+  if (directory !== null && url.startsWith('/'))
+    return `sudo mq-raft ${textWith(keyFile)} --namesrv ${shellWord(nameServers.join())} --ca ${etc}/ca.crt --credentials ${etc}/access.key`;
+  return `${environment.program} ${textWith(directory === null ? keyFile : join(directory.path, 'archive.key'))}${targetFlags}`;
 }
 
 export function writeArchiver(

@@ -11,6 +11,7 @@ import { parseCommandLine } from '../../config/command-line.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { settle } from '../../config/settle.ts';
+import { archiveCommand } from './archiver-machine.ts';
 import { protectionOfBackup, securityFlags } from './security-flags.ts';
 import { archiverUnit, brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
 
@@ -178,6 +179,23 @@ test('add changes nothing if it could not write the folder', async () => {
   equal(await group.run('add', 'n1', ...ADD.slice(2)), 4);
   equal(await group.run(...ADD, '--cluster-dir', '/elsewhere'), 2);
   equal(group.changes.length, 0);
+});
+
+test('a command for the archive has what it needs on the machine that can read the archive', async () => {
+  const environment = (await aFounded()).terminal.environment();
+  const reach = {
+    environment,
+    caPath: '/pay/ca/ca.crt',
+    nameServers: ['h:9876'],
+    targetFlags: ' --context pay',
+  };
+  const lineFor = (url: string) =>
+    archiveCommand(reach, ['archive'], { url, keyFile: '/etc/mq-raft-archive/archive.key' });
+  match(
+    lineFor('/srv/archive'),
+    /^sudo mq-raft .* --namesrv h:9876 --ca \/etc\S+ --credentials \/etc\S+$/,
+  );
+  equal(lineFor('s3://records'), 'mq-raft archive --key-file /pay/archive.key --context pay');
 });
 
 const STRICT = { accessMode: 'enforce', tlsMode: 'required', tlsClientAuth: 'nodes' } as const;

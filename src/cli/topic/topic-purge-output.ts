@@ -11,6 +11,7 @@ import {
   plural,
   tableLines,
 } from '../output/text.ts';
+import { ARCHIVE_CONFIG_DIRECTORY } from '../production/units.ts';
 
 export interface Purge {
   readonly topic: string;
@@ -48,8 +49,11 @@ export function purgeText(purge: Purge, paint: Paint): string {
   const columns = [...groupColumn(purge.plans), ...COLUMNS];
   if (rows.length > 0) lines.push('', ...tableLines(columns, rows, paint));
   const { undoCommands = [] } = purge;
+  const where = undoCommands[0]?.includes(ARCHIVE_CONFIG_DIRECTORY)
+    ? ", run on the archiver's machine"
+    : '';
   if (undoCommands.length > 0)
-    lines.push('', 'to undo it:', ...undoCommands.map((command) => `  ${command}`));
+    lines.push('', `to undo it${where}:`, ...undoCommands.map((command) => `  ${command}`));
   return `${lines.join('\n')}\n`;
 }
 

@@ -29,10 +29,13 @@ spec:
             - {{ quote $archive.url }}
             - --key-file=/etc/mq-raft-archive/archive.key
             - --signing-key=/etc/mq-raft-archive/archive-signing.key
-            - --namesrv={{ include "mq-raft.addresses" (list (print $name "-namesrv") .Values.namesrv.replicas 9876) }}
-            - --credentials=/etc/mq-raft/access.key
+          # Also for commands that an operator runs in this pod, such as the undo of a purge.
+          env:
+            - name: MQ_RAFT_NAMESRV
+              value: {{ include "mq-raft.addresses" (list (print $name "-namesrv") .Values.namesrv.replicas 9876) }}
+            - { name: MQ_RAFT_CREDENTIALS, value: /etc/mq-raft/access.key }
             {{- if or (eq .Values.tls.mode "required") (eq .Values.tls.clientAuth "nodes") }}
-            - --ca=/etc/mq-raft-tls/ca.crt
+            - { name: MQ_RAFT_CA, value: /etc/mq-raft-tls/ca.crt }
             {{- end }}
           {{- if and $archive.s3Secret (hasPrefix "s3://" $archive.url) }}
           envFrom: [{ secretRef: { name: {{ quote $archive.s3Secret }} } }]

@@ -36,6 +36,7 @@ export class Permissions {
       });
     if (principal.name === KEY_USER) return null;
     const user = this.#options.state.access.user(principal.name);
+    if (user === null && this.#options.state.access.isEmpty?.()) return brokerError('noUsersYet');
     if (user === null || !user.isEnabled) {
       return brokerError('userDisabled', { user: principal.name });
     }

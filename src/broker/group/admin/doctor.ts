@@ -79,16 +79,25 @@ export function examine(
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
+  const awaited = view.members
+    .filter(
+      ({ nodeId, storeUuid, isMet }) =>
+        view.membership.learners.includes(nodeId) && storeUuid === null && !isMet,
+    )
+    .map(({ nodeId }) => nodeId);
   const ofHistory = [
     ...historyChecks(view.paused, healths),
     ...(catalogue ? catalogueChecks(catalogue) : []),
   ];
   const ofSites = [
     ...siteHealthChecks(view, stall),
-    ...(standbys ? [standbyLagCheck(standbys)] : []),
+    ...(standbys ? [standbyLagCheck(standbys, awaited, healths)] : []),
   ];
   const preparations = [
-    ...standbyNameServerChecks(view.membership.members, healths),
+    ...standbyNameServerChecks(
+      view.membership.members.filter(({ nodeId }) => !awaited.includes(nodeId)),
+      healths,
+    ),
     ...(archive ? [archiveCheck(archive)] : []),
   ];
   const ofCertificates = certificateCheck(healths);
@@ -115,7 +124,7 @@ export function examine(
       twoCopiesCheck(view),
       ...zoneChecks(null, view.membership.voters, view),
       repairCheck(view, []),
-      answersCheck(members),
+      answersCheck(members, awaited),
       lockCheck(view),
       versionCheck(view, healths),
       ...healths.flatMap((health) => nodeChecks(health, leader.nowMs)),
@@ -189,8 +198,19 @@ function callersCheck(healths: readonly NodeHealth[]): Check {
   });
 }
 
-function answersCheck(members: readonly MemberHealth[]): Check {
+/** @param awaited members that were added, and whose process has not joined yet */
+function answersCheck(members: readonly MemberHealth[], awaited: readonly NodeId[]): Check {
   const silent = members.filter(({ health }) => health === null);
+  if (silent.length > 0 && silent.every(({ nodeId }) => awaited.includes(nodeId))) {
+    return checkOf('membersAnswer', 'warning', {
+      observed: joined(
+        'clauses',
+        silent.map(({ nodeId }) => worded('awaitsJoin', { nodeId })),
+      ),
+      limit: worded('needsAllAnswering'),
+      remedy: worded('checkPeerPort'),
+    });
+  }
   return check('membersAnswer', silent.length === 0, {
     subject: silent[0]?.nodeId ?? null,
     observed:

@@ -275,8 +275,14 @@ function stepLines(
       ? [`give context ${context?.name} the name servers ${addresses.join(', ')}`]
       : []),
     ...drift.joining.map(({ group, node }) => `wait until ${node.nodeId} has joined ${group}`),
-    ...drift.steps.map(commandOf),
-    ...(archiver ? [`start the archiver on ${archiver.host}`] : []),
+    ...drift.steps.map((step) => commandOf(step) + (step.remark ? `  # ${step.remark}` : '')),
+    ...(archiver
+      ? [
+          drift.newArchiver
+            ? `start the archiver on ${archiver.host}`
+            : `reinstall the archiver on ${archiver.host}, to update its name servers`,
+        ]
+      : []),
   ];
 }
 

@@ -13,7 +13,7 @@ import { type Drift, driftOf } from './drift.ts';
 import { type Folders, type Founding, NO_FOUNDING } from './folders.ts';
 import { addStep, type Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
-import { commandOf, printEnd, printInstall, problemsError } from './output.ts';
+import { commandOf, foundedText, printEnd, printInstall, problemsError } from './output.ts';
 import { type Survey, survey } from './survey.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -96,6 +96,7 @@ export class Applying {
     if (this.#founding.groups.length > 0 && drift.absent.length === 0 && folders !== null) {
       const exit = this.#founding.isNew ? await this.#addAdministrator() : CLI_EXIT.ok;
       if (exit !== CLI_EXIT.ok) return exit;
+      this.#job.invocation.note(foundedText(this.#job.file, this.#founding));
       [this.#founding, folders.founding] = [NO_FOUNDING, NO_FOUNDING];
     }
     const exit = await this.#announce(drift);

@@ -259,3 +259,14 @@ test('a listed topic is created or changed, and exported with its settings', () 
     "14: once must be a duration from 1s to 3660d, or off, not '7'",
   ]);
 });
+
+test('the plan for a new broker group includes recording the regions of the name servers', () => {
+  const seen = running(FILE);
+  const nameServers = [read(FILE).nameServers.map(({ address }) => ({ address, region: '' }))];
+  const unrecorded = { ...seen, groups: seen.groups.map((group) => ({ ...group, nameServers })) };
+  deepEqual(stepsOf(FILE, unrecorded), []);
+  match(
+    stepsOf(`${FILE}  broker-b:\n    voters: { b1: h4 }\n`, unrecorded).join(),
+    /set name-servers .*later/,
+  );
+});

@@ -113,7 +113,12 @@ function compareNameServers(
   );
   if (!prunes) changes.kept.push(...[...extras.keys()].map((address) => `name server ${address}`));
   const places = [...file.nameServers, ...(prunes ? [] : extras.values())];
-  const members = groups.map(({ report }) => report.members);
+  const members = [
+    ...groups.map(({ report }) => report.members),
+    ...file.groups
+      .filter(({ name }) => groups.every((each) => each.name !== name))
+      .map(({ nodes }) => nodes),
+  ];
   const isKnownIn = (list: readonly NameServerPlace[], { address, region }: NameServerPlace) =>
     list.some(
       (at) =>

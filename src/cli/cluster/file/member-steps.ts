@@ -13,6 +13,8 @@ export interface Step {
   readonly awaits: string | null;
   /** A `change` step takes the options of a membership change. `removal`, `rule` and `topicLoss` need confirmation. */
   readonly kind: 'change' | 'removal' | 'rule' | 'retirement' | 'setting' | 'topic' | 'topicLoss';
+  /** Explains the step in the plan. */
+  readonly remark?: string;
   /** The node for which the step writes a folder. */
   readonly adds?: FileNode;
 }
@@ -138,6 +140,7 @@ function displacementStep(group: string, members: readonly MemberReport[]): Step
     words: ['member', 'remove', ...members.map(({ nodeId }) => nodeId), ...flags],
     awaits: null,
     kind: 'removal',
+    remark: 'down; frees the address for the new node',
   };
 }
 

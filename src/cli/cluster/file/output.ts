@@ -7,6 +7,8 @@ import type { Invocation } from '../../invocation/invocation.ts';
 import { jsonLine } from '../../output/json.ts';
 import { type Paint, plural, printable } from '../../output/text.ts';
 import { installText, type WrittenMachine } from '../../production/production-directory.ts';
+import { type ClusterFile, hostPartOf } from './cluster-file.ts';
+import type { Founding } from './folders.ts';
 import type { Step } from './member-steps.ts';
 import { isDegraded, type Outage } from './outages.ts';
 
@@ -71,6 +73,13 @@ function outageLines(outages: readonly Outage[]): readonly string[] {
   const todo =
     'Start the broker. If its disk or machine is lost, give it a new node id in the file, and apply with --prune.';
   return [...outages.map(({ what }) => `warning: ${what}`), ...(hasNode ? [todo] : [])];
+}
+
+export function foundedText({ cluster, groups }: ClusterFile, founding: Founding): string {
+  if (!founding.isNew)
+    return `To use ${founding.groups.join(', ')} for an existing topic, run \`mq-raft topic create TOPIC\` again, or \`mq-raft topic move\`.`;
+  const host = hostPartOf(groups[0]?.nodes[0]?.raftAddress ?? '');
+  return `Save the secret of admin: it is shown once, and signs you in at https://${host}:9910\nFor further commands, run: mq-raft context use ${cluster}`;
 }
 
 export function printInstall(
