@@ -8,7 +8,6 @@ export const BENCH_TOPIC = 'bench';
 const CODE_OK = 20_000;
 const MESSAGE_TYPE_NORMAL = 1;
 const MESSAGE_TYPE_DELAY = 3;
-const MESSAGE_TYPE_PRIORITY = 6;
 
 export class RawSender {
   readonly #client: Client;
@@ -37,10 +36,6 @@ export class RawSender {
     if (status.code !== CODE_OK) throw new Error(`Send refused: ${status.code} ${status.message}`);
   }
 
-  async trySendUrgent(priority: number): Promise<boolean> {
-    return (await this.#call(1, null, priority)).code === CODE_OK;
-  }
-
   /** For the first send: the topic is being created, the leader may be settling. */
   async trySend(messageCount: number, deliverAtMs: number | null = null): Promise<boolean> {
     return (await this.#call(messageCount, deliverAtMs)).code === CODE_OK;
@@ -49,7 +44,6 @@ export class RawSender {
   #call(
     messageCount: number,
     deliverAtMs: number | null,
-    priority?: number,
   ): Promise<{ code: number; message: string }> {
     const messages = Array.from({ length: messageCount }, () => ({
       topic: { name: this.#topic },
@@ -59,7 +53,6 @@ export class RawSender {
         ...(deliverAtMs === null
           ? { messageType: MESSAGE_TYPE_NORMAL }
           : { messageType: MESSAGE_TYPE_DELAY, deliveryTimestamp: msToWireTime(deliverAtMs) }),
-        ...(priority !== undefined && { messageType: MESSAGE_TYPE_PRIORITY, priority }),
         bodyEncoding: 1,
         bornTimestamp: { seconds: Math.floor(Date.now() / 1000), nanos: 0 },
         bornHost: '127.0.0.1:1',

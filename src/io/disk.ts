@@ -7,7 +7,7 @@
  *
  * Paths use `/`. io/node/ implements this on the kernel, and test/memory/ simulates it with unsynced writes and faults.
  */
-import { KIB, MIB } from '../base/sizes.ts';
+import { MIB } from '../base/sizes.ts';
 
 /**
  * A file operation failed for a reason outside this process. `code` is the name the system gives
@@ -167,8 +167,6 @@ export const BATCH_SIZE_BYTES_MAX = 4 * MIB;
 export const BATCH_WRITES_MAX = 1024;
 /** Most bytes that are written but not yet synced: the batches that share one sync. */
 export const UNSYNCED_SIZE_BYTES_MAX = 8 * MIB;
-/** The unit of atomic writes in simulation. Real disks guarantee at least this. */
-export const SECTOR_SIZE_BYTES = KIB / 2;
 
 /** Batches are performed and completed in the order of `submit`. */
 export interface LogWriter {
@@ -180,8 +178,4 @@ export interface LogWriter {
   submit(batch: WriteBatch): void;
   /** Completes what was submitted (unless it has failed), then frees everything. Idempotent. */
   close(): Promise<void>;
-}
-
-export function sizeOfWrite(write: DiskWrite): number {
-  return 'bytes' in write ? write.bytes.length : write.zeroSizeBytes;
 }

@@ -5,7 +5,9 @@
  * A failed sync follows Linux: the sectors become clean without having reached the disk (H2), so a
  * later sync succeeds and still does not save them, unless they are written again.
  */
-import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
+
+/** The unit of atomic writes in simulation. Real disks guarantee at least this. */
+export const SECTOR_SIZE_BYTES = 512;
 
 const ZEROS = new Uint8Array(64 * 1024);
 

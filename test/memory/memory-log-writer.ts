@@ -10,7 +10,6 @@ import {
   type DiskWrite,
   type LogWriter,
   type LogWriterEvents,
-  sizeOfWrite,
   UNSYNCED_SIZE_BYTES_MAX,
   type WriteBatch,
   type WriterFile,
@@ -179,4 +178,8 @@ function dataSizeOf(batch: WriteBatch): number {
   let sizeBytes = 0;
   for (const write of batch.writes) if ('bytes' in write) sizeBytes += sizeOfWrite(write);
   return sizeBytes;
+}
+
+function sizeOfWrite(write: DiskWrite): number {
+  return 'bytes' in write ? write.bytes.length : write.zeroSizeBytes;
 }

@@ -1,7 +1,6 @@
 /** Damage to the directory of a node. What is hit was durable, or must not matter. */
 import { assert } from '../../src/base/assert.ts';
 import { type NodeId, PhysicalOffset } from '../../src/base/units.ts';
-import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
 import { decodeEntryHeader, storedSizeBytes } from '../../src/protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import {
@@ -18,6 +17,7 @@ import {
 } from '../../src/store/log/segments/superblock.ts';
 import { newestNote } from '../../src/store/log/segments/sync-watermark.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import { SECTOR_SIZE_BYTES } from '../memory/memory-file.ts';
 import type { Prng } from '../prng.ts';
 import { staleTwinOf } from '../replica/memory-repair-client.ts';
 import type { LiveRotKind, RotKind } from './fault-script.ts';
