@@ -86,7 +86,7 @@ function suspectsIn(text: string): readonly LineProblem[] {
     if (content.startsWith('```'))
       return [{ line: i + 1, what: 'it is a Markdown fence; remove it' }];
     const odd = oddCharacterIn(content.replace(/(^|[ \t])#.*/, ''));
-    return odd === null ? [] : [{ line: i + 1, what: `it has ${odd}; type that place again` }];
+    return odd === null ? [] : [{ line: i + 1, what: `it has ${odd}; retype that part` }];
   });
   return suspects.slice(0, SUSPECTS_MAX);
 }

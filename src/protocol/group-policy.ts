@@ -68,7 +68,7 @@ export function delaysProblem({
   const { delayMsMin, delayMsMax, listLengthMax } = RETRY_LIMITS;
   if (firstMs === 0 && lastMs === 0 && delaysMs.length === 0) return null;
   if (delaysMs.length > listLengthMax)
-    return `The list has ${delaysMs.length} delays, the most is ${listLengthMax}.`;
+    return `The list has ${delaysMs.length} delays; the limit is ${listLengthMax}.`;
   const isInRange = firstMs >= delayMsMin && firstMs <= lastMs && lastMs <= delayMsMax;
   if (isInRange && delaysMs.every((ms) => ms >= firstMs && ms <= lastMs)) return null;
   const order = delaysMs.length === 0 ? 'must not decrease, and ' : '';

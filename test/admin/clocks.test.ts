@@ -93,7 +93,7 @@ for (const [way, aheadMs] of [
     deepEqual([errors(), await receive()], [[0, 0, 0], []]);
     const [check, ...others] = await clockChecks();
     deepEqual([check?.subject, check?.verdict, others], [wrong, 'failed', []]);
-    ok(check?.observed.endsWith('it leads, and does not go by its own clock'));
+    ok(check?.observed.endsWith('it leads, and ignores its own clock'));
     // What it schedules is on time under the next leader.
     await send('soon', 8 * SECOND_MS);
     const dueMs = group.clock.monotonicMs() + 8 * SECOND_MS;

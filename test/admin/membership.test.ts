@@ -281,7 +281,7 @@ test('a removed id is refused for ever, also with a new directory', async () => 
     diskFreeBytes: null,
   });
   ok(reply.kind === 'failure' && reply.code === 'joinRefused');
-  match(reply.message, /was removed from this group/);
+  match(reply.message, /was removed from this broker group/);
   await admins.stopAll();
 });
 
@@ -305,7 +305,7 @@ test('a token works once, for one directory, for a day', async () => {
     const reply = await joinAs(...args);
     return reply.kind === 'failure' ? reply.message : reply.kind;
   };
-  match(await messageAbout('s', 'wrong'), /not that of n4/);
+  match(await messageAbout('s', 'wrong'), /does not belong to n4/);
   match(
     await messageAbout('s', ticket.token, { clusterId: 'other' }),
     /belongs to cluster c, not to other/,

@@ -65,7 +65,7 @@ test('the plan names each node that cannot comply, and nobody is locked out', as
   const follower = admins.group.nodeIds.find((id) => id !== admins.group.serving?.nodeId)!;
   for (const [own, why] of [
     [{ keyId: '' }, 'access-mode enforce needs access-key-file'],
-    [{ keyId: 'bbbbbbbb' }, 'it has another cluster key'],
+    [{ keyId: 'bbbbbbbb' }, 'it has a different cluster key'],
     [{ hasCertificate: false }, 'tls-mode required needs tls-cert'],
     [{ isNodeCertificate: false }, 'tls-client-auth nodes needs a node certificate'],
     [{ settings: LAX.settings }, 'tls-client-auth nodes needs'],
@@ -125,7 +125,10 @@ test('founders with require-security need no command, and take in only who can c
       ...(own !== null && { security: { ...own, required: null } }),
     });
   match(JSON.stringify(await join(LAX)), /joinRefused.*needs access-key-file.*needs tls-cert/);
-  match(JSON.stringify(await join({ ...ABLE, keyId: 'b' })), /joinRefused.*another cluster key/);
+  match(
+    JSON.stringify(await join({ ...ABLE, keyId: 'b' })),
+    /joinRefused.*a different cluster key/,
+  );
   match(JSON.stringify(await join(null)), /joinRefused.*too old/);
   const reply = await join(ABLE);
   ok(reply.kind === 'answer' && reply.response.kind === 'granted');

@@ -86,7 +86,7 @@ test('one unknown key or wrong value leaves all settings as they were', async (t
     ['fileReservedTime=1e3', /above 0/],
     ['maxMessageSize=99999999', /must be at most/],
     ['autoCreateTopicEnable=yes', /true or false/],
-    ['#'.repeat(5_000), /the most is 4096/],
+    ['#'.repeat(5_000), /the limit is 4096/],
   ] as const) {
     const { code, remark } = await update(client, `transactionCheckMax=5\n${wrong}`);
     equal(code, CODE.invalidParameter, wrong);

@@ -354,7 +354,7 @@ suite('without a leader', () => {
     await pass(UNCONFIRMED_MS_MAX);
     match(await ask('alice', read), TRY_AGAIN);
     equal(await ask('alice', STATUS), 'status');
-    match(await ask('stranger', STATUS), /^timeout: .* By those that it has: There is no user/);
+    match(await ask('stranger', STATUS), /^timeout: .* According to its copy: There is no user/);
     replica.setLeader(LEADER);
     equal(await ask('alice', DESCRIBE), 'topic');
   });

@@ -55,7 +55,7 @@ test('a time too far ahead is refused, with the limit and the setting', async ()
   await fixture.send(after(fixture, 40 * DAY_MS));
   await rejects(fixture.send(after(fixture, 41 * DAY_MS)), {
     code: 'illegalDeliveryTime',
-    message: /in 41\.0 days, the most is 40\.0.*delay-days-max/,
+    message: /in 41\.0 days; the limit is 40\.0.*delay-days-max/,
   });
 });
 
@@ -71,7 +71,7 @@ test('more messages than may wait are refused, until one was delivered', async (
   const { send, clock } = fixture;
   await send(after(fixture, SECOND_MS));
   await send(after(fixture, 5 * SECOND_MS));
-  const refused = { code: 'busy', message: /2 messages wait.*delayed-messages-max/ };
+  const refused = { code: 'busy', message: /2 delayed messages are waiting.*delayed-messages-max/ };
   await rejects(send(after(fixture, SECOND_MS)), refused);
   await send({});
   await clock.advanceSettling(SECOND_MS);

@@ -161,7 +161,10 @@ test('a node that was removed lets nobody wait: the last leader answers, or says
 
 test('a node that was removed and knows nobody refuses at once', async () => {
   const { replica, call, clock } = await openNode();
-  const calling = rejects(call(SEND), { code: 'timeout', message: /removed from its group/ });
+  const calling = rejects(call(SEND), {
+    code: 'timeout',
+    message: /removed from its broker group/,
+  });
   await clock.advanceSettling(0);
   replica.beRemoved();
   await clock.advanceSettling(0);

@@ -221,7 +221,8 @@ export class Groups {
       BROKER_CALLS.encodeReply(await gateway.answer(sent, signal)),
     );
     if (reply.kind === 'failure') throw errorOfFailure(reply);
-    if (reply.kind === 'notLeader') throw new BrokerError('timeout', 'The group has no leader.');
+    if (reply.kind === 'notLeader')
+      throw new BrokerError('timeout', 'The broker group has no leader.');
     return checkedAnswer(request, reply.response);
   }
 }

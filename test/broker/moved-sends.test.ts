@@ -152,7 +152,7 @@ test('a silent earlier owner makes the outcome unknown, for one window and for m
   await groups.move(0, b);
   a.isSilent = true;
   const moved = { messageGroup: keyOfQueue(0, 2) };
-  await rejects(finished(groups, b.produce(moved)), /broker-a stored this topic until lately/);
+  await rejects(finished(groups, b.produce(moved)), /broker-a stored this topic until recently/);
   equal(placeOf(await b.produce({ messageGroup: keyOfQueue(1, 2) })), '1:0');
   await clock.advanceSettling(DEDUP_WINDOW_MS);
   equal(placeOf(await b.produce(moved)), '0:0');

@@ -62,7 +62,7 @@ const CASES = [
   ],
   [REQUEST.ackMessage, { ...ack, offset: -1 }, '', /offset -1/],
   [REQUEST.ackMessage, { ...ack, consumerGroup: LONG }, '', /name of 70000 bytes/],
-  [REQUEST.batchAckMessage, {}, JSON.stringify({ acks: [{ b: LONG }] }), /in parts/],
+  [REQUEST.batchAckMessage, {}, JSON.stringify({ acks: [{ b: LONG }] }), /fewer messages/],
   [REQUEST.getConsumeStats, { ...queue, consumerGroup: LONG }, '', /name of 70000 bytes/],
   [REQUEST.updateConsumerOffset, { ...queue, queueId: -1, commitOffset: 1 }, '', /queueId -1/],
   [REQUEST.lockQueues, {}, locks([{ topic: TOPIC, queueId: 2 ** 32 }]), /too large/],

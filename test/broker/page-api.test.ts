@@ -125,17 +125,17 @@ test('a transaction gets the decision of the operator', async (t) => {
 test('what is no question or no change gets a sentence that says why', async (t) => {
   const { raw } = await openPage(t);
   const cases: readonly (readonly [string, RequestInit | undefined, number, RegExp])[] = [
-    ['nothing', undefined, 404, /no question nothing/],
-    ['nothing', posted({}), 404, /no change nothing/],
-    [`search?topic=${TOPIC}&fromMs=soon`, undefined, 400, /"soon" is no whole number/],
+    ['nothing', undefined, 404, /Unknown query nothing/],
+    ['nothing', posted({}), 404, /Unknown change nothing/],
+    [`search?topic=${TOPIC}&fromMs=soon`, undefined, 400, /"soon" is not an integer/],
     ['topic?name=absent', undefined, 404, /absent/],
-    ['replay', posted('{'), 400, /object in JSON/],
-    ['replay', posted('"x"'.padEnd(70_000)), 400, /object in JSON/],
+    ['replay', posted('{'), 400, /JSON object/],
+    ['replay', posted('"x"'.padEnd(70_000)), 400, /JSON object/],
     ['replay', posted({ group: GROUP, offsets: [-1] }), 400, /offsets/],
     ['operate', posted({ change: { kind: 'recover' } }), 400, /change/],
     ['decide', posted({}, { [TOKEN_HEADER]: 'of-an-earlier-start' }), 403, /Reload it/],
-    ['decide', posted({}, { origin: 'http://shop.example' }), 403, /page of this node only/],
-    ['topics', { headers: { 'sec-fetch-site': 'cross-site' } }, 403, /page of this node only/],
+    ['decide', posted({}, { origin: 'http://shop.example' }), 403, /Cross-origin/],
+    ['topics', { headers: { 'sec-fetch-site': 'cross-site' } }, 403, /Cross-origin/],
   ];
   for (const [path, init, status, error] of cases) {
     const told = await raw(path, init);

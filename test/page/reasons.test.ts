@@ -79,7 +79,7 @@ test('a quoted failure is worded by its own reason, also after forwarding', () =
   const sent = BROKER_CALLS.encodeReply(failureReplyOf(brokerError('staleRules', { why })));
   const reply = BROKER_CALLS.decodeReply(sent);
   ok(reply.kind === 'failure');
-  match(reply.message, /^The catalogue .* By those that it has: Other words\.$/);
+  match(reply.message, /^The catalogue .* According to its copy: Other words\.$/);
   match(errorText(errorOfFailure(reply), zh), /^目录没有应答.*：用户“shop”已禁用或不存在。$/);
 });
 
@@ -90,11 +90,11 @@ test('the failures of 0.3.0, which have no reason, read as those with one', () =
     const sample = sampleOf(name as Declared);
     return errorText({ code: sample.code, message }, zh) !== errorText(sample, zh);
   });
-  deepEqual(differing, [], 'add them to src/page/messages/templates.ts');
+  deepEqual(differing, [], 'add them to src/page/messages/former-wordings.ts');
 });
 
 test("a user's text stays whole, even if it has the words of the message", () => {
-  const name = 'a" has 1 characters, the most is 2. Shorten it.';
+  const name = 'a" has 1 characters; the limit is 2. Shorten it.';
   match(errorText(thrownBy(checkTopicName, name), zh), /^主题名称“a.*Shorten it\.”含有/);
 });
 
@@ -156,5 +156,5 @@ test('the phrases of 0.3.0, which have no reason, read as those with one', () =>
     const [name, message = ''] = line.split('\t');
     return failureText({ message }, zh) !== failureText(wordedSample(name as Code), zh);
   });
-  deepEqual(differing, [], 'add them to src/page/messages/templates.ts');
+  deepEqual(differing, [], 'add them to src/page/messages/former-wordings.ts');
 });

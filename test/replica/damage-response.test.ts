@@ -37,7 +37,7 @@ test('a follower ends at once, with exit code 76 and the next start looks there'
   response.endWhenSpared(DAMAGE);
   await group.until('the end', () => ends.length === 1);
   assert.equal(ends[0]?.reason, 'logDamaged');
-  assert.match(ends[0]?.message ?? '', /x\.seg is missing\. This node ends/);
+  assert.match(ends[0]?.message ?? '', /x\.seg is missing\. This node exits/);
   assert.deepEqual(
     distrust.mock.calls.map((call) => call.arguments),
     [[4096]],

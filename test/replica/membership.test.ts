@@ -81,7 +81,7 @@ test('a removed follower is told so: by the log, or by a refusal that says what 
   const told = group.node(gone!).peerEvents.find((event) => event.kind === 'refusedByPeer');
   assert.ok(told?.kind === 'refusedByPeer');
   assert.equal(told.code, 'removedNode');
-  assert.match(told.sentence, /removed from this group.*under a new id/);
+  assert.match(told.sentence, /removed from this broker group.*under a new id/);
   assert.equal((await group.leader()).nodeId, leader.nodeId, 'it disturbs nobody');
   await send(group, 'without it');
 

@@ -44,6 +44,6 @@ export function hasFormerName(
 export function formerNameRefusal({ topic }: { readonly topic: string }): BrokerError {
   return new BrokerError(
     'busy',
-    `The queues of topic "${topic}" have changed, and this one may be from a former route. The consumer goes on when its route is new.`,
+    `The queues of topic "${topic}" have changed, and this one may be from a former route. The consumer resumes after it refreshes its route.`,
   );
 }

@@ -23,7 +23,7 @@ function checkProperties(properties: Readonly<Record<string, string>>): void {
   if (keys.length > LIMITS.propertyCountMax) {
     throw new BrokerError(
       'propertiesTooLarge',
-      `The message has ${keys.length} user properties, the most is ${LIMITS.propertyCountMax}. Move some into the body.`,
+      `The message has ${keys.length} user properties; the limit is ${LIMITS.propertyCountMax}. Move some into the body.`,
     );
   }
   for (const key of keys) {
@@ -34,7 +34,7 @@ function checkProperties(properties: Readonly<Record<string, string>>): void {
     if (hasControlCharacter(key) || hasControlCharacter(value)) {
       throw new BrokerError(
         'illegalPropertyKey',
-        `The user property "${quoted(key)}" holds control characters. Encode its value, for example as base64.`,
+        `The user property "${quoted(key)}" contains control characters. Encode its value, for example as base64.`,
       );
     }
   }
@@ -63,7 +63,7 @@ function checkKey(key: string): void {
   if (hasControlCharacter(key)) {
     throw new BrokerError(
       'illegalKey',
-      `The message key "${quoted(key)}" holds control characters. Remove them.`,
+      `The message key "${quoted(key)}" contains control characters. Remove them.`,
     );
   }
 }
@@ -89,7 +89,7 @@ function checkSizes(message: OutgoingMessage): void {
   if (sizeBytes > LIMITS.propertiesSizeBytesMax) {
     throw new BrokerError(
       'propertiesTooLarge',
-      `User properties, tag and keys have ${sizeBytes} bytes together, the most is ${LIMITS.propertiesSizeBytesMax}. Move some into the body.`,
+      `User properties, tag and keys have ${sizeBytes} bytes together; the limit is ${LIMITS.propertiesSizeBytesMax}. Move some into the body.`,
     );
   }
 }
@@ -100,7 +100,7 @@ function checkTraceContext(traceContext: string | null): void {
   if (sizeBytes > LIMITS.traceContextSizeBytesMax || hasControlCharacter(traceContext)) {
     throw new BrokerError(
       'badRequest',
-      `The trace context has ${sizeBytes} bytes or holds control characters; the most is ${LIMITS.traceContextSizeBytesMax} bytes.`,
+      `The trace context has ${sizeBytes} bytes or contains control characters; the limit is ${LIMITS.traceContextSizeBytesMax} bytes.`,
     );
   }
 }

@@ -87,5 +87,5 @@ export function propertiesProblemOf(properties: ReadonlyMap<string, string>): st
       (REPEATED_PROPERTIES.includes(name) ? 3 : 1) * Buffer.byteLength(`${name} ${value} `);
   }
   const max = MESSAGE_LIMITS.storedPropertiesSizeBytesMax;
-  return sizeBytes <= max ? null : `properties that need ${sizeBytes} bytes, the most is ${max}`;
+  return sizeBytes <= max ? null : `properties that need ${sizeBytes} bytes; the limit is ${max}`;
 }

@@ -113,6 +113,6 @@ function checkSize(
   if (body.length <= bodySizeBytesMax && sizeBytes <= storedPropertiesSizeBytesMax) return;
   throw new BrokerError(
     'bodyTooLarge',
-    `The reply has a body of ${body.length} bytes and ${sizeBytes} bytes of properties; the most is ${bodySizeBytesMax} and ${storedPropertiesSizeBytesMax}.`,
+    `The reply has a body of ${body.length} bytes and ${sizeBytes} bytes of properties; the limit is ${bodySizeBytesMax} and ${storedPropertiesSizeBytesMax}.`,
   );
 }

@@ -18,7 +18,7 @@ const lastJson = (text: string) => JSON.parse(text.trimEnd().split('\n').at(-1) 
 
 function checkAnswer(verdict: 'ok' | 'failed'): AdminResponse {
   const health = aHealth(NodeId('n1'));
-  const silent = { nodeId: NodeId('n3'), health: null, silence: 'nobody listens there' };
+  const silent = { nodeId: NodeId('n3'), health: null, silence: 'connection refused' };
   return {
     kind: 'check',
     report: {
@@ -44,7 +44,7 @@ test('check shows health and ends with 8 when something is red', async () => {
     text,
     /^ {2}n1 +leading +57 +1\.00 MiB +600 bytes \(60 %\) +0\.21 ms +11\.0 ms +\+0 ms +0\.1\.0$/m,
   );
-  match(text, /^ {2}n3: nobody listens there$/m);
+  match(text, /^ {2}n3: connection refused$/m);
   match(text, /FAILED +quorumMargin\n +seen +2 of 3 live\n.*\n? +to do +start n3/);
   group.answerQuestion = () => checkAnswer('ok');
   equal(await group.run('check', '-o', 'json'), 0);

@@ -75,8 +75,9 @@ export function checkSubscription(
 export function checkMembers(what: string, object: object, members: Members, warn: Warn): void {
   if (typeof object !== 'object' || object === null) throw wrong(what, 'an object', object);
   for (const { name, meant } of unknownMembers(object, members)) {
-    if (meant !== null) throw new TypeError(`'${name}' is no member of ${what}: write '${meant}'`);
-    warn(`'${name}' is no member of ${what} and is ignored`);
+    if (meant !== null)
+      throw new TypeError(`'${name}' is not a property of ${what}: write '${meant}'`);
+    warn(`'${name}' is not a property of ${what} and is ignored`);
   }
 }
 

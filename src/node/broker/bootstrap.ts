@@ -142,8 +142,8 @@ async function join(
   if (token === null) {
     throw new FatalError(
       'badConfiguration',
-      `Cannot join with the empty directory ${directory} and no token: a member that lost its directory has ` +
-        'forgotten what it promised. Add a new node with a new id, and start it with its token',
+      `Cannot join with the empty directory ${directory} and no token: a member with a wiped directory has ` +
+        'lost its votes and entries. Add a new node with a new id, and start it with its token',
     );
   }
   await withDisk(() => disk.makeDirectory(directory));
@@ -171,7 +171,7 @@ async function join(
     if (required !== undefined) await withDisk(() => noteRequirement(disk, directory, required));
     const group: BootstrapGroup = { clusterId, groupId, segmentSizeBytes, founders };
     await withDisk(() => writeBootstrapRecord(disk, directory, { ...begun, group }));
-    tools.logger.info({ event: 'group.joined', ...group }, 'The group has taken this node in');
+    tools.logger.info({ event: 'group.joined', ...group }, 'Joined the broker group');
     return settledAs(group, begun.storeUuid);
   } finally {
     await lock.release();
@@ -235,7 +235,7 @@ function grantOf(address: string, reply: AdminReply): JoinGrant | string {
   if (reply.kind !== 'failure') return `${address} answered something else`;
   const { code, message } = reply;
   if (code !== 'joinRefused' && code !== 'badRequest') return `${address}: ${message}`;
-  throw new FatalError('joinRefused', `Cannot join the group at ${address}: ${message}`);
+  throw new FatalError('joinRefused', `Cannot join the broker group at ${address}: ${message}`);
 }
 
 function settledAs(

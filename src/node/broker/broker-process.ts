@@ -80,7 +80,7 @@ export async function runBroker(): Promise<void> {
   const logger = createLogger(asked.logLevel, { process: 'broker', node: asked.nodeId });
   for (const note of notes) logger.warn({ event: 'config.note', note }, 'The configuration');
   useFastCrc32WhenBusy((why) =>
-    logger.info({ event: 'process.slow_crc32', why }, 'Keeps the slower CRC-32 of zlib'),
+    logger.info({ event: 'process.slow_crc32', why }, 'Using the slower CRC-32 of zlib'),
   );
   const starting = new AbortController();
   const { signal } = starting;
@@ -285,7 +285,7 @@ function condemned({ reason, message }: FatalError, markPath: string): FatalErro
     writeFileSync(markPath, message);
     return new FatalError(
       reason,
-      `${message}. This node ends, and rebuilds it when it starts again`,
+      `${message}. This node exits, and rebuilds it when it starts again`,
     );
   } catch (cause) {
     return new FatalError(reason, `${message}. Delete derived/ and start this node again`, {

@@ -79,11 +79,11 @@ async function rejoin(
   if (isServed()) return broker.rejoin();
   const why = nameConflict()?.sentence ?? 'no name server has answered';
   const todo = "Stop its former nodes, then restart these with the cluster's name servers";
-  throw new AdminError('busy', `This group cannot rejoin its cluster: ${why}. ${todo}.`);
+  throw new AdminError('busy', `This broker group cannot rejoin its cluster: ${why}. ${todo}.`);
 }
 
 function logClock(logger: Logger, aheadMs: number): void {
-  if (aheadMs === 0) logger.info({ event: 'clock.trusted' }, 'Goes by its own clock again');
+  if (aheadMs === 0) logger.info({ event: 'clock.trusted' }, 'Using the local clock again');
   else {
     logger.warn(
       { event: 'clock.distrusted', aheadMs },

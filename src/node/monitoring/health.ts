@@ -78,7 +78,7 @@ export function readyChecks(node: Readiness, staleness: string | null): readonly
       detail:
         isBehind && applyLag <= READY_APPLY_LAG_MAX
           ? `the node has not caught up with ${leader}`
-          : `${applyLag} committed entries are not applied, at most ${READY_APPLY_LAG_MAX} are fine`,
+          : `${applyLag} committed entries are not applied, at most ${READY_APPLY_LAG_MAX} are allowed`,
     },
     {
       name: 'snapshot',
@@ -121,7 +121,7 @@ function diskCheck(replica: NodeView, stallMsMax: number): Check {
   return {
     name: 'disk',
     ok: oldestMs <= stallMsMax,
-    detail: `the oldest unfinished write is ${oldestMs} ms old, at most ${stallMsMax} ms are fine${why}`,
+    detail: `the oldest unfinished write is ${oldestMs} ms old, at most ${stallMsMax} ms are allowed${why}`,
   };
 }
 

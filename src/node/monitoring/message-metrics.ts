@@ -52,7 +52,7 @@ export function writeMessages(
   text.counter('mqraft_dead_letters_total', 'Messages that became dead letters.', deadLettered);
   text.counter(
     'mqraft_unwanted_messages_total',
-    'Dead letters because no member of the group asked for their tag any more.',
+    'Dead letters because no member of the consumer group asked for their tag any more.',
     counters.unwanted,
   );
   text.counter(

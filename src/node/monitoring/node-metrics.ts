@@ -145,8 +145,12 @@ export class NodeMetrics {
     );
     const peers = servingPeersOf(status);
     const connected = peers.filter((peer) => peer.connected).length;
-    text.gauge('mqraft_raft_peers', 'Other nodes of the group, without standbys.', peers.length);
-    text.gauge('mqraft_raft_connected_peers', 'Those of them with a connection.', connected);
+    text.gauge(
+      'mqraft_raft_peers',
+      'Other nodes of the broker group, without standbys.',
+      peers.length,
+    );
+    text.gauge('mqraft_raft_connected_peers', 'Peers that are connected.', connected);
     const lags: Sample[] = status.peers.flatMap(({ nodeId, lagBytes }) =>
       lagBytes === null ? [] : [{ labels: { peer: nodeId }, value: lagBytes }],
     );
@@ -154,7 +158,11 @@ export class NodeMetrics {
   }
 
   #writeLog(text: MetricsText, { logStart, firstIndex, keptBytes }: ReplicaStatus): void {
-    text.gauge('mqraft_log_start_index', 'First entry that the group keeps.', logStart.index);
+    text.gauge(
+      'mqraft_log_start_index',
+      'First entry that the broker group keeps.',
+      logStart.index,
+    );
     text.gauge('mqraft_log_first_index', 'First entry on the disk of this node.', firstIndex);
     text.gauge('mqraft_log_kept_bytes', 'Size of the log that is kept on this node.', keptBytes);
   }

@@ -111,7 +111,7 @@ function writeLags(
   const ageMs = ({ lag, oldestMs }: TopicLag) => (lag === 0 ? 0 : Math.max(0, nowMs - oldestMs));
   text.gauge(
     'rocketmq_consumer_lag_messages',
-    'Messages that the group has not consumed.',
+    'Messages that the consumer group has not consumed.',
     samplesOf(({ lag }) => lag),
   );
   text.gauge(

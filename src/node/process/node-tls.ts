@@ -304,7 +304,7 @@ function speakTls(
   const onPlainText = (address: string, why: string): void => {
     if (plain.get(address) === why) return;
     plain.set(address, why);
-    logger.warn({ event: 'tls.plain_text', address, why }, 'Speaks plain text to a node');
+    logger.warn({ event: 'tls.plain_text', address, why }, 'Connected to a node without TLS');
   };
   let cached: SecureContext | null = null;
   for (const source of [certificate, authorities]) {

@@ -1,24 +1,7 @@
 /** The templates of chinese.ts: the declared messages, and what released versions word differently. */
 import { type Code, templateOf, VALUE } from '../../protocol/failures/reasons.ts';
 import { WORDINGS } from '../reasons/wordings.ts';
-
-const REWORDED: readonly (readonly [Code, message: string])[] = [
-  [
-    'tooManyTopics',
-    'Cannot create topic "{name}": the broker group has reached its limit of {countMax} topics. Raise the broker setting topics-max, or delete unused ones.',
-  ],
-  [
-    'tooManyGroups',
-    'Cannot create consumer group "{name}": the broker group has reached its limit of {countMax} consumer groups. Raise the broker setting consumer-groups-max, or delete unused ones: mq-raft group prune --unused-for 30d.',
-  ],
-  ['groupSilent', 'Broker group {brokerGroup} does not answer: {why}'],
-  ['groupAnswers', 'broker group {brokerGroup} answers'],
-  ['raiseTopicsMax', 'raise the broker setting topics-max, or delete unused ones'],
-  [
-    'raiseGroupsMax',
-    'raise the broker setting consumer-groups-max, or delete unused ones: mq-raft group prune --unused-for 30d',
-  ],
-];
+import { REWORDED } from './former-wordings.ts';
 
 /** Sentences that are joined from phrases, where the text alone does not show the end of a value. */
 const JOINED = {

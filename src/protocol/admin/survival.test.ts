@@ -20,7 +20,7 @@ function placed(zones: readonly string[], commitsInTwo?: SiteKind): Membership {
   return { ...founded, members, ...(commitsInTwo && { policy: { commitsInTwo } }) };
 }
 
-const LOSES = 'stops the group and can lose acknowledged messages';
+const LOSES = 'stops the broker group and can lose acknowledged messages';
 const NEEDS_LIFT = 'loses nothing, but stops writes until `mq-raft site lift`';
 const LAYOUTS = [
   ['a1 b1 c1', undefined, 'survives the loss of any one region'],
@@ -30,12 +30,12 @@ const LAYOUTS = [
   [
     'a1 a1 b1',
     'region',
-    `losing region b ${NEEDS_LIFT}; losing region a loses nothing, but stops the group`,
+    `losing region b ${NEEDS_LIFT}; losing region a loses nothing, but stops the broker group`,
   ],
   [
     'a1 a1 b1 b1',
     undefined,
-    'survives the loss of any one node; losing region a or region b loses nothing, but stops the group',
+    'survives the loss of any one node; losing region a or region b loses nothing, but stops the broker group',
   ],
   ['a1', undefined, `losing region a ${LOSES}`],
   ['a1 b1 ', undefined, 'survives the loss of any one node; the location of n3 is incomplete'],

@@ -8,35 +8,35 @@ export const ACCESS = {
   ],
   tooManyRules: [
     'badRequest',
-    'User "{user}" would have {count} rules, the most is {countMax}. Use a prefix, as in pay*.',
+    'User "{user}" would have {count} rules; the limit is {countMax}. Use a prefix, as in pay*.',
   ],
   newSecretNeeded: ['badRequest', 'To keep the old secret, give a new one.'],
   oldSecretLevel: [
     'unsupported',
-    'Keeping the old secret takes feature level {level}. Finish the upgrade first: see mq-raft features.',
+    'Keeping the old secret requires feature level {level}. Finish the upgrade first: see mq-raft features.',
   ],
   oldSecretValidity: ['badRequest', 'An old secret must expire within 366 days.'],
   tooManyOldSecrets: [
     'badRequest',
-    'User "{user}" has {count} old secrets that are still valid, which is the limit. End them with: mq-raft user set {user} --revoke-old',
+    'User "{user}" has {count} old secrets that are still valid, which is the limit. Revoke them with: mq-raft user set {user} --revoke-old',
   ],
   secretLength: [
     'badRequest',
-    'The secret has {length} characters; {lengthMin} to {lengthMax} are possible.',
+    'The secret has {length} characters; {lengthMin} to {lengthMax} are allowed.',
   ],
   noClusterKey: [
     'unsupported',
-    'The nodes have no cluster key with which secrets are sealed. Make one with `openssl rand -hex 32`, give it to each node, and set access-key-file.',
+    'The nodes have no cluster key for encrypting secrets. Create one with `openssl rand -hex 32`, give it to each node, and set access-key-file.',
   ],
   tooManyUsers: ['forbidden', 'There are {count} users, which is the limit. Delete some.'],
-  ruleWithoutAction: ['badRequest', 'The rule names no action. There are {actions}.'],
+  ruleWithoutAction: ['badRequest', 'The rule has no action. Valid actions are {actions}.'],
   ruleSource: [
     'badRequest',
     '"{source}" is neither an address nor a network. Write 10.0.0.7 or 10.0.0.0/8.',
   ],
   tooManySources: [
     'badRequest',
-    'The rule has {count} sources, the most is {countMax}. Use networks.',
+    'The rule has {count} sources; the limit is {countMax}. Use networks.',
   ],
   ruleCluster: ['badRequest', 'This is the cluster "{cluster}". Write * or its name.'],
   rulePattern: [
@@ -53,12 +53,12 @@ export const ACCESS = {
   ],
   userName: [
     'badRequest',
-    '"{user}" cannot be the name of a user: 1 to {lengthMax} letters, digits, "_", "-", "." and "@" are possible.',
+    '"{user}" cannot be the name of a user: 1 to {lengthMax} letters, digits, "_", "-", "." and "@" are allowed.',
   ],
-  noSuchUser: ['badRequest', 'There is no user "{user}". Make one with: mq-raft user add {user}'],
+  noSuchUser: ['badRequest', 'There is no user "{user}". Create it with: mq-raft user add {user}'],
   quotasPerRequest: [
     'badRequest',
-    'The request has {count} quotas, the most is {countMax}. Send it in parts.',
+    'The request has {count} quotas; the limit is {countMax}. Split it into smaller requests.',
   ],
   tooManyQuotas: [
     'badRequest',
@@ -73,7 +73,7 @@ export const ACCESS = {
   searchTextEmpty: ['badRequest', 'Give a text to search for.'],
   messageGone: ['badRequest', 'Message {messageId} is no longer stored.'],
   searchesBusy: ['busy', 'Other searches are running on this node. Try again.'],
-  notWholeNumber: ['badRequest', '"{text}" is no whole number.'],
+  notWholeNumber: ['badRequest', '"{text}" is not an integer.'],
   auditHidden: [
     'forbidden',
     "The audit trail is shown to super users, and on the broker's machine.",
@@ -86,7 +86,7 @@ export const ACCESS = {
   userDisabled: ['unauthenticated', 'User "{user}" is disabled or does not exist.'],
   secretChanged: ['unauthenticated', 'The secret of user "{user}" has changed.'],
   tokenExpired: ['unauthenticated', 'The token expired at {time}.'],
-  superUserNeeded: ['forbidden', 'User "{user}" is no super user, and only those may do this.'],
+  superUserNeeded: ['forbidden', 'User "{user}" is not a super user, which this request requires.'],
   auditUnreadable: ['internal', 'Cannot read the audit trail: {why}'],
   quotaConnections: [
     'quotaExceeded',
@@ -106,7 +106,7 @@ export const ACCESS = {
     'timeout',
     'The catalogue does not answer, so this broker group does not know that its users and rules are current. Try again; if its group is gone for good, see `mq-raft cluster declare-lost`.',
   ],
-  refusedByStaleRules: ['timeout', '{doubt} By those that it has: {refusal}'],
+  refusedByStaleRules: ['timeout', '{doubt} According to its copy: {refusal}'],
   rightsChanged: [
     'timeout',
     'The rights of user "{user}" have changed since the request was authorized. Try again.',
@@ -121,9 +121,9 @@ export const ACCESS = {
   ],
   unsigned: [
     'unauthenticated',
-    'This cluster asks who you are: give your client an access key (the name of a user) and its secret.',
+    'Authentication is required: give your client an access key (a user name) and its secret.',
   ],
-  otherClusterKey: ['unauthenticated', 'The caller has another cluster key than this node.'],
+  otherClusterKey: ['unauthenticated', 'The caller has a different cluster key from this node.'],
   wrongSecret: ['unauthenticated', 'There is no user "{user}" with this secret.'],
   tokenInvalid: ['unauthenticated', 'The token is invalid or has been revoked.'],
   remoteAdministration: [
@@ -150,14 +150,14 @@ export const ACCESS = {
     'forbidden',
     'This node is not known as {host}: open the page by the address that the node advertises, or by its IP address.',
   ],
-  pageOtherSite: ['forbidden', 'This is for the page of this node only.'],
+  pageOtherSite: ['forbidden', 'Cross-origin requests are refused.'],
   pageChangeRemote: [
     'forbidden',
     'Changes are made on the machine of the broker: open the page there, or sign in as a super user.',
   ],
   pageOutdated: ['forbidden', 'The node has restarted since this page was loaded. Reload it.'],
-  noSuchQuestion: ['badRequest', 'There is no question {name}'],
-  noSuchChange: ['badRequest', 'There is no change {name}'],
-  changeNotObject: ['badRequest', 'A change is an object in JSON'],
+  noSuchQuestion: ['badRequest', 'Unknown query {name}'],
+  noSuchChange: ['badRequest', 'Unknown change {name}'],
+  changeNotObject: ['badRequest', 'The request body must be a JSON object'],
   formInvalid: ['badRequest', '{problems}'],
 } as const;

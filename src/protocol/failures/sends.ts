@@ -4,7 +4,7 @@ export const SENDS = {
     'invalidTransaction',
     'The transaction of message {messageId} was {outcome} before: the first decision stands, and this {decision} changes nothing.',
   ],
-  noSuchMessageType: ['badRequest', 'There is no type {type} of messages.'],
+  noSuchMessageType: ['badRequest', 'Unknown message type {type}.'],
   messageTypeRefused: [
     'typeNotAccepted',
     'Topic "{topic}" accepts messages of type {accepted}, this one is of type {type}. Allow it with: mq-raft topic set {topic} --type {needed}',
@@ -20,11 +20,11 @@ export const SENDS = {
   sendEmpty: ['messageCorrupted', 'The send holds no message. Send at least one.'],
   tooManyMessages: [
     'messageCorrupted',
-    'The send holds {count} messages, the most is {countMax}. Send them in parts.',
+    'The send holds {count} messages; the limit is {countMax}. Send smaller batches.',
   ],
   sendTooLarge: [
     'bodyTooLarge',
-    'The bodies of one send have {sizeBytes} bytes, the most is {sizeBytesMax}. Send them in parts.',
+    'The bodies of one send have {sizeBytes} bytes; the limit is {sizeBytesMax}. Send smaller batches.',
   ],
   mixedTopics: [
     'messageCorrupted',
@@ -44,12 +44,12 @@ export const SENDS = {
   ],
   bodyAboveSetting: [
     'bodyTooLarge',
-    'The body has {sizeBytes} bytes, the most is {sizeBytesMax} (setting body-size-bytes-max). Store large contents elsewhere and send a reference.',
+    'The body has {sizeBytes} bytes; the limit is {sizeBytesMax} (setting body-size-bytes-max). Store large contents elsewhere and send a reference.',
   ],
   propertiesUnfit: ['propertiesTooLarge', 'The message has {problem}.'],
   orderedAndDelayed: [
     'typeNotAccepted',
-    'A message has either a message group or a time of delivery. Leave one of them out.',
+    'A message cannot have both a message group and a delivery time. Leave one of them out.',
   ],
   clientText: [
     'badRequest',
@@ -57,9 +57,9 @@ export const SENDS = {
   ],
   bodyAboveLimit: [
     'bodyTooLarge',
-    'The body has {sizeBytes} bytes, the most is {sizeBytesMax}. Store large contents elsewhere and send a reference.',
+    'The body has {sizeBytes} bytes; the limit is {sizeBytesMax}. Store large contents elsewhere and send a reference.',
   ],
-  bodyEmpty: ['bodyEmpty', 'The body is empty. A message has at least one byte.'],
+  bodyEmpty: ['bodyEmpty', 'The body is empty. A message requires at least one byte.'],
   propertyKeyEmpty: ['illegalPropertyKey', 'A user property has an empty key. Name it.'],
   propertyKeyReserved: [
     'illegalPropertyKey',
@@ -69,11 +69,11 @@ export const SENDS = {
   keyBlank: ['illegalKey', 'A message key is blank. Leave it out, or give it a value.'],
   propertiesSize: [
     'propertiesTooLarge',
-    'Properties, tag and keys have {sizeBytes} bytes with their separators, the most is {sizeBytesMax}. Move some into the body.',
+    'Properties, tag and keys have {sizeBytes} bytes with their separators; the limit is {sizeBytesMax}. Move some into the body.',
   ],
   messageGroupName: [
     'badRequest',
-    'The message group "{messageGroup}" has {sizeBytes} bytes; 1 to {sizeBytesMax} without control characters are possible. Shorten it, or use a hash of it.',
+    'The message group "{messageGroup}" has {sizeBytes} bytes; 1 to {sizeBytesMax} without control characters are allowed. Shorten it, or use a hash of it.',
   ],
   messageIdBlank: [
     'illegalMessageId',
@@ -85,23 +85,23 @@ export const SENDS = {
   ],
   messageIdLength: [
     'illegalMessageId',
-    'The message id "{messageId}" has {length} characters or holds control characters; the most is {lengthMax}. Shorten it.',
+    'The message id "{messageId}" has {length} characters or contains control characters; the limit is {lengthMax}. Shorten it.',
   ],
   priorityCombined: [
     'typeNotAccepted',
-    'A message with a priority has no message group, no delivery time and no transaction. Leave them out, or the priority.',
+    'A message with a priority cannot also have a message group, a delivery time or a transaction.',
   ],
   liteTopicCombined: [
     'typeNotAccepted',
-    'A message with a lite topic has no message group, no delivery time, no priority and no transaction. Leave them out, or the lite topic.',
+    'A message with a lite topic cannot also have a message group, a delivery time, a priority or a transaction.',
   ],
   transactionCombined: [
     'typeNotAccepted',
-    'A message in a transaction has no delivery time and no message group. Leave them out.',
+    'A transactional message cannot have a delivery time or a message group.',
   ],
   firstCheckTooLate: [
     'badRequest',
-    'The producer is to be asked about its transaction after {afterMs} ms, the most is {afterMsMax}. Ask for less.',
+    'The first transaction check is set to {afterMs} ms; the limit is {afterMsMax}. Choose a shorter time.',
   ],
   bornHost: [
     'badRequest',
@@ -113,15 +113,15 @@ export const SENDS = {
   ],
   propertySeparator: [
     'illegalPropertyKey',
-    'The user property "{key}" holds U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
+    'The user property "{key}" contains U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
   ],
   tagSeparator: [
     'illegalTag',
-    'The tag "{tag}" holds U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
+    'The tag "{tag}" contains U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
   ],
   keySeparator: [
     'illegalKey',
-    'The message key "{key}" holds U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
+    'The message key "{key}" contains U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
   ],
   transactionIdEmpty: [
     'invalidTransaction',
@@ -129,7 +129,7 @@ export const SENDS = {
   ],
   noSuchTransaction: [
     'invalidTransaction',
-    'No transaction of topic "{topic}" with this id waits for a decision, and none was decided lately. Use the id from the receipt of the send; decisions are known for {knownMinutes} minutes.',
+    'No transaction of topic "{topic}" with this id waits for a decision, and none was decided recently. Use the id from the receipt of the send; decisions are known for {knownMinutes} minutes.',
   ],
   batchAboveStandbyLag: [
     'standbyBehind',
@@ -141,7 +141,7 @@ export const SENDS = {
   ],
   traceContextSeparator: [
     'badRequest',
-    'The trace context holds U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
+    'The trace context contains U+0001 or U+0002, which separate properties. Encode it, for example as base64.',
   ],
   orderHomeUnknown: [
     'timeout',
@@ -163,15 +163,15 @@ export const SENDS = {
   outcomeCount: ['internal', 'The leader gave {count} outcomes to {sendCount} sends.'],
   heldBytesMax: [
     'busy',
-    'Calls in progress hold {sizeBytes} bytes on this node, the most is {sizeBytesMax}. Send slower.',
+    'Pending requests on this node would exceed {sizeBytesMax} bytes ({sizeBytes} in use). Reduce the send rate.',
   ],
   queueBytesWaitingMax: [
     'busy',
-    '{sizeBytes} bytes already wait for this queue, the most is {sizeBytesMax}. Send slower.',
+    'Pending sends to this queue would exceed {sizeBytesMax} bytes ({sizeBytes} in use). Reduce the send rate.',
   ],
   earlierStoreSilent: [
     'timeout',
-    'Broker group {brokerGroup} stored this topic until lately and does not say whether it has the message already. Repeat the send with the same message id. ({why})',
+    'Broker group {brokerGroup} stored this topic until recently and has not confirmed whether it has the message already. Repeat the send with the same message id. ({why})',
   ],
   topicNotWritable: ['forbidden', 'Topic "{topic}" does not accept messages.'],
   queueElsewhere: [

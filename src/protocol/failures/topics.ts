@@ -2,7 +2,7 @@
 export const TOPICS = {
   queueCount: [
     'badRequest',
-    'The queue count is {count}, from 1 to {countMax} are allowed. More throughput comes from more broker groups.',
+    'The queue count is {count}; 1 to {countMax} are allowed. More throughput comes from more broker groups.',
   ],
   fixedQueueCount: [
     'badRequest',
@@ -62,11 +62,11 @@ export const TOPICS = {
   ],
   offsetWithoutQueue: [
     'badRequest',
-    'An offset is a place in one queue, and topic "{topic}" has {queueCount}. Name the queue, or give a time.',
+    'An offset refers to one queue, and topic "{topic}" has {queueCount}. Name the queue, or give a time.',
   ],
   noSuchQueue: [
     'badRequest',
-    'Topic "{topic}" has no queue {queueId}: they are 0 to {queueIdMax}.',
+    'Topic "{topic}" has no queue {queueId}: valid ids are 0 to {queueIdMax}.',
   ],
   noInheritedAccount: ['unsupported', 'Broker group {brokerGroup} has left no account here.'],
   dayNotBegun: ['badRequest', 'That day has not begun. Days are in UTC.'],
@@ -81,7 +81,7 @@ export const TOPICS = {
   lossPageNotKept: ['badRequest', 'That page of losses is no longer kept. Begin with the first.'],
   replayTooLarge: [
     'badRequest',
-    'The replay names {count} dead letters, the most is {countMax}. Ask for them in parts.',
+    'The replay names {count} dead letters; the limit is {countMax}. Replay fewer at a time.',
   ],
   replayWhileLeaving: [
     'forbidden',
@@ -113,13 +113,13 @@ export const TOPICS = {
   ],
   liteTopicName: [
     'illegalLiteTopic',
-    'The lite topic "{liteTopic}" has {length} characters; 1 to {lengthMax} are possible: letters, digits, "_" and "-". Rename it.',
+    'The lite topic "{liteTopic}" has {length} characters; 1 to {lengthMax} are allowed: letters, digits, "_" and "-". Rename it.',
   ],
   noAccountOfGroup: ['groupNotFound', 'Consumer group "{group}" does not exist.'],
   topicNameEmpty: ['illegalTopic', 'Topic name is empty. Give it a name.'],
   topicNameTooLong: [
     'illegalTopic',
-    'Topic name "{name}" has {length} characters, the most is {lengthMax}. Shorten it.',
+    'Topic name "{name}" has {length} characters; the limit is {lengthMax}. Shorten it.',
   ],
   topicNameCharacters: [
     'illegalTopic',
@@ -128,7 +128,7 @@ export const TOPICS = {
   groupNameEmpty: ['illegalGroup', 'Consumer group name is empty. Give it a name.'],
   groupNameTooLong: [
     'illegalGroup',
-    'Consumer group name "{name}" has {length} characters, the most is {lengthMax}. Shorten it.',
+    'Consumer group name "{name}" has {length} characters; the limit is {lengthMax}. Shorten it.',
   ],
   groupNameCharacters: [
     'illegalGroup',

@@ -96,7 +96,7 @@ export class FrameReader {
 
 function checkedSize(sizeBytes: number): number {
   if (sizeBytes >= HEADER_SIZE_SIZE_BYTES && sizeBytes <= LIMITS.sizeBytesMax) return sizeBytes;
-  throw new CorruptionError(`A frame of ${sizeBytes} bytes; the most is ${LIMITS.sizeBytesMax}`);
+  throw new CorruptionError(`A frame of ${sizeBytes} bytes; the limit is ${LIMITS.sizeBytesMax}`);
 }
 
 /** @throws CorruptionError */

@@ -56,10 +56,10 @@ function objectIn(text: string): Readonly<Record<string, unknown>> {
     json = JSON.parse(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new CorruptionError('The header of a frame is no JSON', { cause: error });
+    throw new CorruptionError('The header of a frame is not valid JSON', { cause: error });
   }
   if (isObject(json)) return json;
-  throw new CorruptionError('The header of a frame is no JSON object');
+  throw new CorruptionError('The header of a frame is not a JSON object');
 }
 
 /** An absent value counts as 0, as in Java. */
@@ -71,7 +71,7 @@ function int(json: unknown, name: string): number {
 
 function fieldsIn(json: unknown): ExtFields {
   if (json === undefined || json === null) return NO_FIELDS;
-  if (!isObject(json)) throw new CorruptionError('The fields of a frame are no JSON object');
+  if (!isObject(json)) throw new CorruptionError('The fields of a frame are not a JSON object');
   for (const name in json) {
     const value = json[name];
     // A null field counts as absent, as in Java.

@@ -26,7 +26,7 @@ interface Part extends Place {
 export function parseSqlExpression(source: string): SqlExpression {
   if (source.length > LIMITS.lengthMax) {
     throw new SqlFilterError(
-      `The SQL filter has ${source.length} characters, the most is ${LIMITS.lengthMax}`,
+      `The SQL filter has ${source.length} characters; the limit is ${LIMITS.lengthMax}`,
     );
   }
   return new Parser(source).parse();

@@ -254,7 +254,7 @@ test('the limits are told', () => {
   throws(() => truthOf(nested(depthMax + 1)), /no more than 64 levels of parentheses and NOT/);
   throws(() => truthOf(chained(comparisonsMax + 1)), /at most 256 comparisons/);
   throws(() => truthOf(searching(searchesMax + 1)), /at most 32 times CONTAINS/);
-  throws(() => truthOf(' '.repeat(lengthMax + 1)), /has 16385 characters, the most is 16384/);
+  throws(() => truthOf(' '.repeat(lengthMax + 1)), /has 16385 characters; the limit is 16384/);
 });
 
 test('a fault is shown in its place, with what belongs there', () => {

@@ -98,7 +98,7 @@ export class ByteWriter {
     const sizeBytes = Buffer.byteLength(text);
     if (this.#purpose === 'record' && sizeBytes > RECORD_TEXT_SIZE_BYTES_MAX) {
       throw new UnstorableValue(
-        `a text has ${sizeBytes} bytes, the most is ${RECORD_TEXT_SIZE_BYTES_MAX}`,
+        `a text has ${sizeBytes} bytes; the limit is ${RECORD_TEXT_SIZE_BYTES_MAX}`,
       );
     }
     this.#varint(sizeBytes);

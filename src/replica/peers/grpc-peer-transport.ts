@@ -140,7 +140,7 @@ class GrpcPeers implements GrpcPeerTransport {
   close(): Promise<void> {
     this.#closed = true;
     this.#registry.close();
-    for (const session of this.#sessions.keys()) session.end('this node closes');
+    for (const session of this.#sessions.keys()) session.end('this node is shutting down');
     return Promise.resolve();
   }
 

@@ -292,7 +292,7 @@ export class PeerRoster {
     if (part === 'caller' && this.membership.removed.includes(nodeId)) {
       return refusal(
         'removedNode',
-        `Node ${nodeId} was removed from this group, and a node id is used only once: ` +
+        `Node ${nodeId} was removed from this broker group, and a node id is used only once: ` +
           'start it with an empty directory under a new id, and add that one as a learner',
       );
     }
@@ -312,7 +312,7 @@ export class PeerRoster {
       'strangerNode',
       membershipIndex > 0
         ? `Node ${nodeId} is not known here, and ${strangers.length} such nodes talk to this one already`
-        : `Node ${nodeId} is not a member of this group, whose members are ${members}: add it first`,
+        : `Node ${nodeId} is not a member of this broker group, whose members are ${members}: add it first`,
     );
   }
 

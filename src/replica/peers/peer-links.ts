@@ -96,7 +96,7 @@ export class PeerLinks<Link extends ManagedLink> {
     this.#state = 'closed';
     for (const { link, farewell } of this.#places.values()) {
       farewell?.cancel();
-      link.close('this node closes');
+      link.close('this node is shutting down');
     }
   }
 

@@ -144,6 +144,6 @@ export class PeerRegistry<Link extends BookedLink> {
   close(): void {
     this.#closed = true;
     this.#links.close();
-    for (const session of [...this.#admitted.values()]) session.end('this node closes');
+    for (const session of [...this.#admitted.values()]) session.end('this node is shutting down');
   }
 }

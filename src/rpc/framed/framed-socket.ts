@@ -126,5 +126,5 @@ function repeatTogether(periodMs: number, run: () => void): () => void {
 
 function checkedSize(sizeBytes: number): number {
   if (sizeBytes <= FRAME_SIZE_BYTES_MAX) return sizeBytes;
-  throw new CorruptionError(`A frame of ${sizeBytes} bytes; the most is ${FRAME_SIZE_BYTES_MAX}`);
+  throw new CorruptionError(`A frame of ${sizeBytes} bytes; the limit is ${FRAME_SIZE_BYTES_MAX}`);
 }

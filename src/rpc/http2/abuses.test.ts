@@ -374,7 +374,7 @@ describe('sizes that lie', () => {
   test('a frame that claims 16 MB is refused at its head', () => {
     const rig = new Rig();
     const head = Buffer.from('ffffff000000000001', 'hex');
-    isClosedFor(rig, rig.stranger().say(head.subarray(0, 4), head.subarray(4)), /the most is/);
+    isClosedFor(rig, rig.stranger().say(head.subarray(0, 4), head.subarray(4)), /the limit is/);
   });
 
   test('requestSizeBytesMax: a message is refused at its prefix, and a claim holds nothing', () => {

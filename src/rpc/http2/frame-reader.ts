@@ -172,7 +172,7 @@ export class FrameReader {
 function frameBytesAt(bytes: Buffer, at: number): number {
   const sizeBytes = bytes.readUIntBE(at, HEAD_AT.type);
   if (sizeBytes <= FRAME_PAYLOAD_BYTES_MAX) return FRAME_HEAD_BYTES + sizeBytes;
-  const why = `A frame has ${sizeBytes} bytes; the most is ${FRAME_PAYLOAD_BYTES_MAX}`;
+  const why = `A frame has ${sizeBytes} bytes; the limit is ${FRAME_PAYLOAD_BYTES_MAX}`;
   throw new ConnectionError(ERROR.frameSize, why);
 }
 

@@ -18,7 +18,7 @@ const CLIENTS = `node ${fileURLToPath(new URL('../helpers/production-clients.js'
 const CA = 'payments/ca/ca.crt';
 /** The rolling restart alone waits two minutes for clients to move. */
 const TIMEOUT_MS = 3 * LONG_BODY_TIMEOUT_MS;
-const NO_IDENTITY = /asks who you are/;
+const NO_IDENTITY = /give your client an access key/;
 const TLS_ONLY = /takes TLS only/;
 /** By port, in the order in which production-clients.ts asks. */
 const REFUSALS: Readonly<Record<string, readonly RegExp[]>> = {

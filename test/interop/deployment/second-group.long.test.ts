@@ -41,7 +41,10 @@ pageTests(import.meta.url)(
     match(await run(`${send} first --group broker-b`), / in broker-b /);
     await run(`${send} more --count ${MESSAGE_COUNT - 1}`);
     const anonymous = 'HOME=/nonexistent mq-raft topic list --ca payments/ca/ca.crt';
-    match(await site.run(4, `${anonymous} --endpoints 10.0.0.4:10912`, 4), /asks who you are/);
+    match(
+      await site.run(4, `${anonymous} --endpoints 10.0.0.4:10912`, 4),
+      /give your client an access key/,
+    );
     const { queues } = JSON.parse(await run('mq-raft topic describe orders -o json')).topic;
     const used = (queues as { brokerGroup: string; nextOffset: string }[]).filter(
       ({ nextOffset }) => nextOffset !== '0',

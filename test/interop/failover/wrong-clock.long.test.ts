@@ -30,7 +30,7 @@ test('a node whose clock is an hour ahead leads by the time of the others', {
     await scene.mqRaft('member', 'transfer', wrong);
     await rejects(scene.mqRaft('check'), {
       code: 8,
-      stdout: /does\s+not\s+go\s+by\s+its\s+own\s+clock/,
+      stdout: /ignores\s+its\s+own\s+clock/,
     });
     await scene.mqRaft('send', 'reminders', 'soon', '--deliver', '2s');
     const waitingCount = await waitFor('the second message to be delivered', async () => {

@@ -27,7 +27,7 @@ export const OPERATOR_HEADERS = {
   authorization: `Basic ${btoa(`${operator.user}:${operator.secret}`)}`,
 };
 
-export const REFUSED = /There is no user|asks who you are/;
+export const REFUSED = /There is no user|give your client an access key/;
 export const APP: Credentials = { user: 'app', secret: 'secret of the app' };
 export const WRONG: readonly (readonly [string, Credentials | null])[] = [
   ['a wrong secret', { ...APP, secret: 'not its secret' }],

@@ -113,7 +113,7 @@ suite('membership under load, continued', { timeout: 290_000 }, () => {
         const empty = ['--join', cluster.node(leader).raft, '--token', 'guessed'];
         await cluster.startNodeWith(dead!, empty).catch(() => undefined);
         equal(await cluster.exitOf(dead!), EXIT_CODE.joinRefused);
-        match(cluster.logOf(dead!), /forgotten what it promised/);
+        match(cluster.logOf(dead!), /lost its votes and entries/);
         await sentMore(load, 50);
         // The healthy one, in the outage.
         const failed = await operator.refused(remove(healthy!), { allow: ALLOW_ALL });

@@ -124,7 +124,10 @@ suite('official clients of a cluster that enforces', { timeout: 500_000 }, () =>
     const { cluster } = scene;
     for (const [, credentials] of WRONG)
       match(await outputOf(toolAs(each, scene, credentials), 'listUser -c test', cluster), REFUSED);
-    match(await outputOf(toolAs(each, scene, APP), 'listUser -c test', cluster), /no super user/);
+    match(
+      await outputOf(toolAs(each, scene, APP), 'listUser -c test', cluster),
+      /not a super user/,
+    );
     const signed = toolAs(each, scene, admin);
     const ask = (words: string) => outputOf(signed, words, cluster);
     match(await ask('createUser -c test -u web -p 12345678 -t Normal'), /success/);

@@ -153,7 +153,7 @@ suite('hostile calls', { timeout: 120_000 }, () => {
   test('limits are named with the value that broke them', async () => {
     await withCalls(async (ask) => {
       const expected: readonly (readonly [BrokerRequest, string, RegExp])[] = [
-        [{ kind: 'topicPut', topic: 't', queueCount: 0 }, 'badRequest', /is 0, from 1 to 1024/],
+        [{ kind: 'topicPut', topic: 't', queueCount: 0 }, 'badRequest', /is 0; 1 to 1024/],
         [
           { kind: 'topicPut', topic: 't', queueCount: 4294967295 },
           'badRequest',
@@ -162,27 +162,27 @@ suite('hostile calls', { timeout: 120_000 }, () => {
         [
           { kind: 'groupPut', group: 'g', maxAttempts: 0 },
           'badRequest',
-          /attempts is 0, from 1 to 1000/,
+          /attempts is 0; 1 to 1000/,
         ],
         [
           { kind: 'topicDescribe', topic: 'x'.repeat(128) },
           'illegalTopic',
-          /128 characters, the most is 127/,
+          /128 characters; the limit is 127/,
         ],
         [
           { kind: 'groupDescribe', group: 'x'.repeat(121) },
           'illegalGroup',
-          /121 characters, the most is 120/,
+          /121 characters; the limit is 120/,
         ],
         [
           { kind: 'ack', group: 'g', topic: 't', handles: [] },
           'badRequest',
-          /names 0 messages, from 1 to 1024/,
+          /names 0 messages; 1 to 1024/,
         ],
         [
           { kind: 'clientSeen', clientId: 'x'.repeat(257) },
           'badRequest',
-          /257 characters, from 1 to 256/,
+          /257 characters; 1 to 256/,
         ],
       ];
       for (const [request, code, words] of expected) {

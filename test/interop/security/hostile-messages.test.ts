@@ -27,7 +27,12 @@ const manyProperties = (count: number): object =>
 const MESSAGES: readonly (readonly [...Refusal, message: object])[] = [
   ['an empty body', 41302, /body is empty/, rawMessage(TOPIC, {}, { body: Buffer.alloc(0) })],
   ['a blank topic', 40002, /Topic name is empty/, rawMessage('')],
-  ['a topic of 128 characters', 40002, /128 characters, the most is 127/, rawMessage(letters(128))],
+  [
+    'a topic of 128 characters',
+    40002,
+    /128 characters; the limit is 127/,
+    rawMessage(letters(128)),
+  ],
   ['a topic with a blank', 40002, /"a b" has characters other than/, rawMessage('a b')],
   ['a system topic', 40002, /"SCHEDULE_TOPIC_XXXX" is reserved/, rawMessage('SCHEDULE_TOPIC_XXXX')],
   ['a topic with a system prefix', 40002, /"rmq_sys_x" is reserved/, rawMessage('rmq_sys_x')],
@@ -36,13 +41,13 @@ const MESSAGES: readonly (readonly [...Refusal, message: object])[] = [
   [
     '129 properties',
     43101,
-    /129 user properties, the most is 128/,
+    /129 user properties; the limit is 128/,
     withProperties(manyProperties(129)),
   ],
   [
     'properties above 16 KiB',
     43101,
-    /16386 bytes together, the most is 16384/,
+    /16386 bytes together; the limit is 16384/,
     withProperties({ k: letters(16_385) }),
   ],
   ['a reserved property', 40007, /"UNIQ_KEY" is reserved/, withProperties({ UNIQ_KEY: 'x' })],
@@ -50,18 +55,18 @@ const MESSAGES: readonly (readonly [...Refusal, message: object])[] = [
   [
     'a property with control characters',
     40007,
-    /"k" holds control characters/,
+    /"k" contains control characters/,
     withProperties({ k: 'a\u0002b' }),
   ],
   ['a blank tag', 40004, /tag is blank/, withSystem({ tag: ' ' })],
   ['a tag with a bar', 40004, /"a\|b" holds "\|"/, withSystem({ tag: 'a|b' })],
   ['a blank key', 40005, /key is blank/, withSystem({ keys: ['a', ' '] })],
-  ['a key with control characters', 40005, /"a\?" holds control/, withSystem({ keys: ['a\n'] })],
+  ['a key with control characters', 40005, /"a\?" contains control/, withSystem({ keys: ['a\n'] })],
   ['a blank message id', 40009, /message id is blank/, withSystem({ messageId: ' ' })],
   [
     'a message id of 129 characters',
     40009,
-    /129 characters.*the most is 128/,
+    /129 characters.*the limit is 128/,
     withSystem({ messageId: letters(129) }),
   ],
   [
@@ -73,19 +78,19 @@ const MESSAGES: readonly (readonly [...Refusal, message: object])[] = [
   [
     'type FIFO without a message group',
     40006,
-    /has a message group/,
+    /requires a message group/,
     withSystem({ messageType: 2 }),
   ],
   [
     'a delivery time in 70 years',
     40012,
-    /25\d\d\d\.\d days, the most is 40/,
+    /25\d\d\d\.\d days; the limit is 40/,
     withSystem({ messageType: 3, deliveryTimestamp: { seconds: 4_000_000_000 } }),
   ],
   [
     'a transaction with a message group',
     40014,
-    /no delivery time and no message group/,
+    /cannot have a delivery time or a message group/,
     withSystem({ messageType: 4, messageGroup: 'g' }),
   ],
   ['a group of blanks', 40006, /1 to 63 without control/, withSystem({ messageGroup: ' ' })],
@@ -116,7 +121,7 @@ const POLLS: readonly (readonly [...Refusal, request: object])[] = [
   [
     'a group of 121 characters',
     40003,
-    /121 characters, the most is 120/,
+    /121 characters; the limit is 120/,
     poll(TOPIC, letters(121)),
   ],
   ['a group with a blank', 40003, /"a b" has characters other than/, poll(TOPIC, 'a b')],
@@ -203,7 +208,7 @@ suite('requests that ask for what may not be', { timeout: 280_000 }, () => {
       const most = rawMessage(TOPIC, {}, { body: Buffer.alloc(maxBodySize, 1) });
       equal((await trySend(client, most)).status?.code, OK);
       const more = rawMessage(TOPIC, {}, { body: Buffer.alloc(maxBodySize + 1, 1) });
-      const sentence = new RegExp(`body has ${maxBodySize + 1} bytes, the most is ${maxBodySize}`);
+      const sentence = new RegExp(`body has ${maxBodySize + 1} bytes; the limit is ${maxBodySize}`);
       told(await trySend(client, more), 41301, sentence);
     });
   });
@@ -216,10 +221,10 @@ suite('requests that ask for what may not be', { timeout: 280_000 }, () => {
       told(await send([]), 40016, /holds no message/);
       told(await send([rawMessage(TOPIC), rawMessage('other')]), 40016, /"strict" and "other"/);
       const many = Array.from({ length: 1_025 }, () => rawMessage(TOPIC));
-      told(await send(many), 40016, /1025 messages, the most is 1024/);
+      told(await send(many), 40016, /1025 messages; the limit is 1024/);
       const half = { body: Buffer.alloc(3_500_000, 1) };
       const large = [rawMessage(TOPIC, {}, half), rawMessage(TOPIC, {}, half)];
-      told(await send(large), 41301, /7000000 bytes, the most is 6291456/);
+      told(await send(large), 41301, /7000000 bytes; the limit is 6291456/);
     });
   });
 
@@ -230,7 +235,7 @@ suite('requests that ask for what may not be', { timeout: 280_000 }, () => {
         const ask = (name: string) =>
           client.call<Answer>(method, { topic: { name }, group: { name: 'g' } });
         told(await ask('unknown'), 40402, /No topic route info.*unknown/);
-        told(await ask(letters(128)), 40002, /128 characters, the most is 127/);
+        told(await ask(letters(128)), 40002, /128 characters; the limit is 127/);
         told(await ask(''), 40002, /empty/);
       }
     });
@@ -253,8 +258,12 @@ suite('requests that ask for what may not be', { timeout: 280_000 }, () => {
       told(await client.call('ackMessage', { ...names, entries: [] }), 40000, /no receipt handle/);
       const handle = { ...names, receiptHandle: 'nonsense', messageId: 'm' };
       const change = { ...handle, invisibleDuration: { seconds: 1 } };
-      told(await client.call('changeInvisibleDuration', change), 40013, /not one of this group/);
-      told(await client.call('forwardMessageToDeadLetterQueue', handle), 40013, /not one of/);
+      told(
+        await client.call('changeInvisibleDuration', change),
+        40013,
+        /does not belong to this consumer group/,
+      );
+      told(await client.call('forwardMessageToDeadLetterQueue', handle), 40013, /does not belong/);
     });
   });
 

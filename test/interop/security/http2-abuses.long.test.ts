@@ -70,7 +70,7 @@ const CLOSING_ABUSES: Readonly<Record<string, () => readonly [Buffer | Buffer[],
     ),
     /expand to more/,
   ],
-  'a frame that claims 16 MB': () => [Buffer.from('ffffff000000000003', 'hex'), /the most is/],
+  'a frame that claims 16 MB': () => [Buffer.from('ffffff000000000003', 'hex'), /the limit is/],
 };
 
 class Abuser {

@@ -130,7 +130,7 @@ suite('a cluster with mutual TLS', { timeout: 500_000 }, () => {
       };
       equal(await send(pemOf('alice'), 'orders'), null);
       match((await send(pemOf('alice'), 'salaries')) ?? '', /alice.* may not/);
-      match((await send(null, 'orders')) ?? '', /asks who you are/);
+      match((await send(null, 'orders')) ?? '', /give your client an access key/);
     }
     equal(await metricsStatus(pemOf('alice')), 200);
     equal(await metricsStatus(null), 401);

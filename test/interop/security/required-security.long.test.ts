@@ -18,7 +18,7 @@ import { type NodePlan, TestCluster, waitFor } from '../helpers/test-cluster.ts'
 
 const run = promisify(execFile);
 const cli = fileURLToPath(new URL('../../../src/bin/mq-raft.js', import.meta.url));
-const WHO_ARE_YOU = /asks who you are/;
+const WHO_ARE_YOU = /give your client an access key/;
 const NO_KEY = /serves nobody.*needs access-key-file/s;
 
 async function sceneOf(t: TestContext, nodeCount: 1 | 3) {
@@ -146,7 +146,10 @@ test('raised in a running group, kept by every node, lowered', { timeout: 400_00
   deepEqual(await send(n3, false, null), [null, null]);
 
   const all = '--access-mode enforce --tls-mode required --tls-client-auth nodes';
-  match(await mqRaft(`cluster require ${all} --yes`), /the group requires access-mode enforce/);
+  match(
+    await mqRaft(`cluster require ${all} --yes`),
+    /the broker group requires access-mode enforce/,
+  );
   await cluster.converged();
   for (const node of cluster.nodes) {
     await isRefusedEverywhere(node, true, WHO_ARE_YOU);

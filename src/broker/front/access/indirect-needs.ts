@@ -59,7 +59,7 @@ async function topicOfMessage(
   if (records.length > 0) return [onTopic(decodeMessageRecord(records).topic, 'sub')];
   throw new BrokerError(
     'badRequest',
-    `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another group of brokers.`,
+    `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another broker group.`,
   );
 }
 

@@ -89,7 +89,7 @@ import { endTransaction } from './transactions.ts';
 
 /** Requests of tools that do not apply to these brokers. Each refusal says what to use instead. */
 const CLEANUP =
-  'The group deletes old messages and their indexes by itself, as its retention settings say.';
+  'The broker group deletes old messages and their indexes by itself, as its retention settings say.';
 const REPLICATION = 'Replicas follow Raft. Their state is shown by: mq-raft status.';
 
 /** Message templates by RocketMQ's request code. */

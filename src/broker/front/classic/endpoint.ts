@@ -206,7 +206,7 @@ class Clients {
   /** Answers any request with the reason for the refusal. */
   #refuse(stream: Duplex): void {
     const { clock, logger } = this.#environment;
-    const remark = `${this.#countMax} clients are connected to this node, the most that it takes. Use the other nodes too, or fewer clients.`;
+    const remark = `${this.#countMax} clients are connected to this node, which is the limit. Use the other nodes too, or fewer clients.`;
     const connection = new FrameConnection(stream, {
       answer: async () => frameAnswer({ code: CODE.systemBusy, remark }),
       openMax: 1,

@@ -154,7 +154,7 @@ function numberIn(
   if (/^[+-]?\d+$/.test(text) && value <= max) return Math.max(0, value);
   throw new Refusal(
     CODE.messageIllegal,
-    `The property "${name}" is no number from 0 to ${max}: "${quoted(text)}".`,
+    `The property "${name}" is not a number from 0 to ${max}: "${quoted(text)}".`,
   );
 }
 

@@ -11,7 +11,7 @@ export function parsed(body: Uint8Array): Json {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
   }
-  throw new CorruptionError('The body of the request is no JSON object');
+  throw new CorruptionError('The body of the request is not a JSON object');
 }
 
 export function objects(json: unknown, countMax: number): readonly Json[] {
@@ -36,7 +36,7 @@ export function text(json: Json, name: string): string {
 export function numberIn(json: Json, name: string): number {
   const value = json[name] ?? 0;
   if (Number.isSafeInteger(value)) return value as number;
-  throw new CorruptionError(`"${name}" is no whole number`);
+  throw new CorruptionError(`"${name}" is not an integer`);
 }
 
 function isObject(json: unknown): json is Json {

@@ -196,7 +196,10 @@ async function storeAnew(
 ): Promise<readonly SendReceipt[]> {
   const { clock, gateway } = environment;
   if (clock.monotonicMs() >= context.deadlineAtMonotonicMs) {
-    throw new BrokerError('timeout', 'The group did not answer in time. Send the message again.');
+    throw new BrokerError(
+      'timeout',
+      'The broker group did not answer in time. Send the message again.',
+    );
   }
   // Nobody would repeat a one-way send.
   if (knowsRepeats(environment) && recipient !== NO_LISTENER && isOvertaken())

@@ -52,7 +52,7 @@ export async function sendCopyBack(
 ): Promise<Answer> {
   const [copy] = messages;
   if (copy === undefined || messages.length > 1) {
-    throw new Refusal(CODE.messageIllegal, 'A batch cannot be sent to a topic for retries.');
+    throw new Refusal(CODE.messageIllegal, 'A batch cannot be sent to a retry topic.');
   }
   const properties = parseProperties(header.properties);
   const origin = properties?.get(MESSAGE_PROPERTY.retryTopic);

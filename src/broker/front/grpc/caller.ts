@@ -50,7 +50,7 @@ function readCaller(call: IncomingCall): Caller {
   if (clientId.length > clientIdLengthMax) {
     throw new StatusError(
       CODE.badRequest,
-      `The client id has ${clientId.length} characters; at most ${clientIdLengthMax} are possible`,
+      `The client id has ${clientId.length} characters; at most ${clientIdLengthMax} are allowed`,
     );
   }
   return {

@@ -66,7 +66,7 @@ function refuseUnlessServed(system: SystemProperties): void {
 function liteTopicOf({ liteTopic, messageType }: SystemProperties): { liteTopic?: string } {
   if (liteTopic !== null) return { liteTopic };
   if (messageType !== MESSAGE_TYPE.lite) return {};
-  throw new StatusError(CODE.illegalLiteTopic, 'A message of type LITE has a lite topic');
+  throw new StatusError(CODE.illegalLiteTopic, 'A LITE message requires a lite topic');
 }
 
 /** The Node client sends priority 0 with type NORMAL, which is a NORMAL message. */
@@ -75,11 +75,11 @@ function priorityOf({ messageType, priority }: SystemProperties): { readonly pri
     if (messageType !== MESSAGE_TYPE.priority) return {};
     throw new StatusError(
       CODE.messagePropertyConflictWithType,
-      'A message of type PRIORITY has a priority',
+      'A PRIORITY message requires a priority',
     );
   }
   if (priority < 0) {
-    throw new StatusError(CODE.badRequest, `The priority is ${priority}; it is 0 or higher`);
+    throw new StatusError(CODE.badRequest, `The priority is ${priority}; it must be 0 or higher`);
   }
   return priority === 0 && messageType === MESSAGE_TYPE.normal ? {} : { priority };
 }
@@ -94,21 +94,21 @@ function transactionOf(
   if (firstCheckAfterMs !== null) return { isTransactional: true, firstCheckAfterMs };
   throw new StatusError(
     CODE.badRequest,
-    'The time until the producer is asked about its transaction is out of range',
+    'The delay of the first transaction check is out of range',
   );
 }
 
 function refuseUnlessGroupIsLegal({ messageGroup, messageType }: SystemProperties): void {
   if (messageGroup === null) {
     if (messageType !== MESSAGE_TYPE.fifo) return;
-    throw new StatusError(CODE.illegalMessageGroup, 'A message of type FIFO has a message group');
+    throw new StatusError(CODE.illegalMessageGroup, 'A FIFO message requires a message group');
   }
   const sizeBytes = Buffer.byteLength(messageGroup);
   const sizeBytesMax = MESSAGE_LIMITS.messageGroupSizeBytesMax;
   if (messageGroup.trim() === '' || sizeBytes > sizeBytesMax || hasControlCharacter(messageGroup)) {
     throw new StatusError(
       CODE.illegalMessageGroup,
-      `The message group has ${sizeBytes} bytes; 1 to ${sizeBytesMax} without control characters are possible`,
+      `The message group has ${sizeBytes} bytes; 1 to ${sizeBytesMax} without control characters are allowed`,
     );
   }
 }
@@ -120,7 +120,7 @@ const WIRE_SECONDS_MAX = 253_402_300_799;
 function deliverAtMsOf({ deliveryTimestamp, messageType }: SystemProperties): number | null {
   if (deliveryTimestamp === null) {
     if (messageType !== MESSAGE_TYPE.delay) return null;
-    const message = 'A message of type DELAY has a delivery timestamp';
+    const message = 'A DELAY message requires a delivery timestamp';
     throw new StatusError(CODE.illegalDeliveryTime, message);
   }
   const { seconds } = deliveryTimestamp;

@@ -110,7 +110,10 @@ function serviceOf(environment: Environment, handlers: Handlers): Service {
       // The transport's own invariants throw plain errors, so this is about the broker's state.
       if (error instanceof InvariantError) throw error;
       counters.unexpectedErrors++;
-      logger.error({ event: 'grpc.unexpected', err: error }, 'A call failed on a bug');
+      logger.error(
+        { event: 'grpc.unexpected', err: error },
+        'A call failed with an internal error',
+      );
     },
   };
 }

@@ -71,7 +71,7 @@ export class ArchiveReconciler implements LeaderTask {
     if (names.some(({ length }) => length > ARCHIVE_NAME_LENGTH_MAX))
       throw new BrokerError(
         'badRequest',
-        `A name has at most ${ARCHIVE_NAME_LENGTH_MAX} characters.`,
+        `A name can have at most ${ARCHIVE_NAME_LENGTH_MAX} characters.`,
       );
     const term = proposer.requireTerm();
     const { clusterId } = replica.status();

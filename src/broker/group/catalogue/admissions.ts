@@ -49,7 +49,7 @@ export class Admissions {
       const numbers = members.map((member) => member.number);
       const number = former > 0 && !numbers.includes(former) ? former : Math.max(...numbers) + 1;
       if (number > CATALOGUE.brokerGroupNumberMax) {
-        const message = `A cluster can have had at most ${CATALOGUE.brokerGroupNumberMax} broker groups.`;
+        const message = `Including retired ones, a cluster can have at most ${CATALOGUE.brokerGroupNumberMax} broker groups.`;
         throw new BrokerError('forbidden', message);
       }
       const has = new Set(topics);

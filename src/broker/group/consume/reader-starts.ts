@@ -78,7 +78,7 @@ export function checkClientId(clientId: string): void {
   if (clientId !== '' && clientId.length <= NAME_LIMITS.clientIdLengthMax) return;
   throw new BrokerError(
     'badRequest',
-    `A client id has ${clientId.length} characters, from 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
+    `A client id has ${clientId.length} characters; 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
   );
 }
 

@@ -66,7 +66,7 @@ async function store(
   if (source.length > IMPORT_LIMITS.sourceLengthMax) {
     throw new BrokerError(
       'badRequest',
-      `The name of the source has ${source.length} characters, the most is ${IMPORT_LIMITS.sourceLengthMax}.`,
+      `The name of the source has ${source.length} characters; the limit is ${IMPORT_LIMITS.sourceLengthMax}.`,
     );
   }
   if (!isPropertyText(source))
@@ -192,7 +192,7 @@ function checkStorable(message: StoredMessage, sizeBytesMax: number): void {
   const { body, queueOffset, topic } = message;
   const problem =
     body.length > sizeBytesMax
-      ? `a body of ${body.length} bytes, the most is ${sizeBytesMax}`
+      ? `a body of ${body.length} bytes; the limit is ${sizeBytesMax}`
       : recordProblemOf(message);
   if (problem === null) return;
   throw new BrokerError(

@@ -159,7 +159,7 @@ export class LiteTopics implements LeaderTask {
     if (isWildcard && action === 'add') {
       throw new BrokerError(
         'badRequest',
-        `Group "${group}" gets all lite topics, so its consumers subscribe to none.`,
+        `Consumer group "${group}" gets all lite topics, so its consumers subscribe to none.`,
       );
     }
     const home = await metadata.liteHome(topic);
@@ -272,7 +272,7 @@ export class LiteTopics implements LeaderTask {
       throw new BrokerError(
         'tooManyLiteTopics',
         hasNumbers
-          ? `Topic "${topic}" has ${counts.liteTopicCount} lite topics, the most is ${LIMITS.topicsMax}. One is forgotten when it has neither messages nor subscribers; use those that are there, or another topic.`
+          ? `Topic "${topic}" has ${counts.liteTopicCount} lite topics; the limit is ${LIMITS.topicsMax}. One is removed when it has neither messages nor subscribers; use existing ones, or another topic.`
           : `Topic "${topic}" has had ${counts.lastOrderKey} lite topics, and can have no new ones. Use another topic.`,
       );
     }
@@ -283,8 +283,8 @@ export class LiteTopics implements LeaderTask {
     throw new BrokerError(
       'tooManyLiteSubscriptions',
       isOwn
-        ? `The consumer would subscribe to ${ownCount} lite topics, the most is ${LIMITS.subscriptionsPerClientMax}. Unsubscribe from some, or use more consumers.`
-        : `Topic "${topic}" has ${counts.subscriptionCount} subscriptions to lite topics, the most is ${LIMITS.subscriptionsMax}. Unsubscribe from some.`,
+        ? `The consumer would subscribe to ${ownCount} lite topics; the limit is ${LIMITS.subscriptionsPerClientMax}. Unsubscribe from some, or use more consumers.`
+        : `Topic "${topic}" has ${counts.subscriptionCount} subscriptions to lite topics; the limit is ${LIMITS.subscriptionsMax}. Unsubscribe from some.`,
     );
   }
 }

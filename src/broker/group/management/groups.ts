@@ -167,7 +167,7 @@ export class Groups {
     if (!isRead && groupOfRetryTopic(topic) === null) return;
     throw new BrokerError(
       'badRequest',
-      `Group "${reader}" consumes topic "${topic}": ${reader === group ? 'its' : 'the'} dead letters would come back to it. Choose another topic for them.`,
+      `Consumer group "${reader}" consumes topic "${topic}": ${reader === group ? 'its' : 'the'} dead letters would come back to it. Choose another topic for them.`,
     );
   }
 
@@ -236,6 +236,6 @@ function checkMaxAttempts(maxAttempts: number): void {
   }
   throw new BrokerError(
     'badRequest',
-    `The maximum number of attempts is ${maxAttempts}, from 1 to ${maxAttemptsMax} are allowed.`,
+    `The maximum number of attempts is ${maxAttempts}; 1 to ${maxAttemptsMax} are allowed.`,
   );
 }

@@ -108,7 +108,7 @@ export class UnusedGroups {
     if (unusedForMs >= UNUSED_MS_MIN) return;
     throw new BrokerError(
       'badRequest',
-      `The time without use is ${unusedForMs} ms; at least ${UNUSED_MS_MIN} ms are required.`,
+      `The unused period is ${unusedForMs} ms; at least ${UNUSED_MS_MIN} ms are required.`,
     );
   }
 

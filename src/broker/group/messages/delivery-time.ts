@@ -33,6 +33,6 @@ export function deliveryTimeOf(
   const [days, daysMax] = [deliverAtMs - nowMs, aheadMsMax].map((ms) => (ms / DAY_MS).toFixed(1));
   throw new BrokerError(
     'illegalDeliveryTime',
-    `The message is to be delivered in ${days} days, the most is ${daysMax}. Send it later, or let the broker hold it longer (setting delay-days-max).`,
+    `The message is to be delivered in ${days} days; the limit is ${daysMax}. Send it later, or let the broker hold it longer (setting delay-days-max).`,
   );
 }

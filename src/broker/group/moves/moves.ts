@@ -162,7 +162,7 @@ export class Moves {
   async #planMove({ topic, to, queueIds, makesFixed }: Wish) {
     checkTopicName(topic);
     if (to.length === 0 || to.length > MOVES.movesMax || new Set(to).size < to.length) {
-      throw new BrokerError('badRequest', 'A move names each of its broker groups once.');
+      throw new BrokerError('badRequest', 'A move must not name a broker group twice.');
     }
     for (const group of to) this.#member(group);
     const [facts] = await factsOf(this.#context, [topic], false);
@@ -200,7 +200,7 @@ export class Moves {
     if (odd !== undefined) {
       throw new BrokerError(
         'badRequest',
-        `Topic "${topic}" has no queue ${odd}: they are 0 to ${queueCount - 1}.`,
+        `Topic "${topic}" has no queue ${odd}: valid ids are 0 to ${queueCount - 1}.`,
       );
     }
     const moves = planMove(facts, aim);

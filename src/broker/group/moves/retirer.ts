@@ -229,7 +229,7 @@ export class Retirer {
         what: `the consumers of ${group}, whose client does not send the broker name, to stop pulling from ${leaving}`,
         remedy: knownNamelessPullers.includes(group)
           ? remedyFor(group)
-          : 'stop them until the group has retired, or upgrade their client',
+          : 'stop them until the broker group has retired, or upgrade their client',
       });
     }
     for (const [group, { owedTo }] of heard) {

@@ -86,7 +86,7 @@ async function adopt(context: Context, request: QueueAdoptRequest): Promise<void
   const { proposer, replica, state, time } = context;
   const { topic, handOvers, from, history } = request;
   if (history !== undefined && !isHistory(history)) {
-    throw new BrokerError('badRequest', 'That is no history of a broker group.');
+    throw new BrokerError('badRequest', 'The history id of the broker group is invalid.');
   }
   const { groupId } = replica.status();
   const requireEach = (holds: (queue: QueueLayout, handOver: HandOver) => boolean): void => {
@@ -146,7 +146,7 @@ function checkedLayout(
   }
   throw new BrokerError(
     'badRequest',
-    'A hand-over names another broker group, and each queue once.',
+    'A hand-over must name another broker group, and each queue once.',
   );
 }
 

@@ -172,6 +172,6 @@ function checkCount(count: number): void {
   if (count > 0 && count <= CONSUME_LIMITS.handlesPerAckMax) return;
   throw new BrokerError(
     'badRequest',
-    `The acknowledgement names ${count} messages, from 1 to ${CONSUME_LIMITS.handlesPerAckMax} are allowed. Send it in parts.`,
+    `The acknowledgement names ${count} messages; 1 to ${CONSUME_LIMITS.handlesPerAckMax} are allowed. Split it into smaller requests.`,
   );
 }

@@ -45,7 +45,7 @@ export class ChangeInvisible {
     checkInvisibleMs(request.invisibleMs);
     const handle = handleFor(state, request, request.handle);
     if (handle === null || state.topic(handle.topic) === null) {
-      throw invalidHandle('is not one of this group and topic');
+      throw invalidHandle('does not belong to this consumer group and topic');
     }
     const { group, topic, queueId, queueOffset } = handle;
     const successor = { ...handle, deliveryId: successorOf(handle.deliveryId) };
@@ -120,6 +120,6 @@ function checkInvisibleMs(invisibleMs: number): void {
     return;
   throw new BrokerError(
     'illegalInvisibleTime',
-    `The invisible time is ${invisibleMs} ms, from 0 to ${invisibleMsMax} ms are allowed. Prolong again before it ends if more is needed.`,
+    `The invisible time is ${invisibleMs} ms, from 0 to ${invisibleMsMax} ms are allowed. For longer work, extend it again before it ends.`,
   );
 }

@@ -85,7 +85,7 @@ function checkedClientId(clientId: string): string {
   if (clientId !== '' && clientId.length <= NAME_LIMITS.clientIdLengthMax) return clientId;
   throw new BrokerError(
     'badRequest',
-    `A client id has ${clientId.length} characters, from 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
+    `A client id has ${clientId.length} characters; 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
   );
 }
 
@@ -99,7 +99,7 @@ async function deadLetter(
   deadLetterMover: DeadLetterMover,
 ): Promise<void> {
   const handle = handleFor(replica.state, request, request.handle);
-  if (handle === null) throw invalidHandle('is not one of this group and topic');
+  if (handle === null) throw invalidHandle('does not belong to this consumer group and topic');
   const isTooLarge = request.isTooLarge && replica.state.featureLevel >= LEVEL_OF.sizeDeaths;
   const reason = isTooLarge ? 'tooLarge' : 'givenUp';
   const move = async (): Promise<HandleOutcome> => {

@@ -194,7 +194,7 @@ export class ReceiveMessage {
     if (this.#pollCount >= LIMITS.pollsMax) {
       throw new BrokerError(
         'busy',
-        `${this.#pollCount} polls are waiting, the most is ${LIMITS.pollsMax}. Poll with fewer consumers or larger batches.`,
+        `${this.#pollCount} polls are waiting; the limit is ${LIMITS.pollsMax}. Poll with fewer consumers or larger batches.`,
       );
     }
     if (signal.aborted) return Promise.resolve([]);
@@ -291,14 +291,14 @@ function checkReceive(request: ReceiveRequest): void {
   if ('tags' in filter && filter.tags.length > LIMITS.tagsPerFilterMax) {
     throw new BrokerError(
       'illegalFilter',
-      `The filter names ${filter.tags.length} tags, the most is ${LIMITS.tagsPerFilterMax}. Use fewer, or "*" for all.`,
+      `The filter names ${filter.tags.length} tags; the limit is ${LIMITS.tagsPerFilterMax}. Use fewer, or "*" for all.`,
     );
   }
   for (const text of [clientId, attemptId]) {
     if (text.length <= NAME_LIMITS.clientIdLengthMax) continue;
     throw new BrokerError(
       'badRequest',
-      `The client or attempt id "${quoted(text)}" has ${text.length} characters, the most is ${NAME_LIMITS.clientIdLengthMax}.`,
+      `The client or attempt id "${quoted(text)}" has ${text.length} characters; the limit is ${NAME_LIMITS.clientIdLengthMax}.`,
     );
   }
 }

@@ -80,6 +80,6 @@ function requireRoom(count: number, { waitingCountMax }: DelayLimits): void {
   if (waitingCountMax === null || count < waitingCountMax) return;
   throw new BrokerError(
     'busy',
-    `${count} messages wait for their time already, the most is ${waitingCountMax} (setting delayed-messages-max). Send it when one was delivered.`,
+    `${count} delayed messages are waiting; the limit is ${waitingCountMax} (setting delayed-messages-max). Retry after some are delivered.`,
   );
 }

@@ -27,7 +27,7 @@ const idTerm = new IndexTerms();
 export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   const { drafts, quotaUsers, checkedIds, refusals, sends } = request;
   if (sends.length !== 1 && drafts.length > LIMITS.sizeBytesMax) {
-    const why = `The drafts have ${drafts.length} bytes, the most is ${LIMITS.sizeBytesMax}.`;
+    const why = `The drafts have ${drafts.length} bytes; the limit is ${LIMITS.sizeBytesMax}.`;
     throw new BrokerError('badRequest', why);
   }
   const view = viewOf(drafts);

@@ -130,7 +130,7 @@ export class FormerOwners {
       if (!(error instanceof BrokerError)) throw error;
       throw new BrokerError(
         'busy',
-        `Broker group ${brokerGroup} does not answer, and may know that the offset of "${group}" is from a deleted topic "${topic}", or from before a restore. The consumer goes on when it answers; if it is gone for good, see \`mq-raft cluster declare-lost\`.`,
+        `Broker group ${brokerGroup} does not answer, and may know that the offset of "${group}" is from a deleted topic "${topic}", or from before a restore. The consumer resumes when it answers; if it is gone for good, see \`mq-raft cluster declare-lost\`.`,
       );
     }
   }

@@ -211,7 +211,7 @@ export class PullMessages {
     if (this.#waitingCount >= CONSUME_LIMITS.pollsMax) {
       throw new BrokerError(
         'busy',
-        `${this.#waitingCount} pulls are waiting, the most is ${CONSUME_LIMITS.pollsMax}. Use fewer consumers or queues.`,
+        `${this.#waitingCount} pulls are waiting; the limit is ${CONSUME_LIMITS.pollsMax}. Use fewer consumers or queues.`,
       );
     }
     const waiting = this.#waiting.get(topic) ?? new Map();

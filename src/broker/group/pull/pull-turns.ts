@@ -84,7 +84,10 @@ export class PullTurns {
     const isKnown = hasOffset(state, queue);
     // The member's start would overwrite the reset.
     if (!isKnown && locks.isLocked(resetKey(group, topic)))
-      throw new BrokerError('busy', `Group "${group}" is being reset in "${topic}". Try again.`);
+      throw new BrokerError(
+        'busy',
+        `Consumer group "${group}" is being reset in "${topic}". Try again.`,
+      );
     // After pop consumers have used a topic, the consumer group has an offset in all its queues.
     const queueIds = isKnown && pulled.size === 0 ? queuesWith(state, queue) : [queueId];
     const atMs = time.nowMs();

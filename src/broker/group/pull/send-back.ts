@@ -143,7 +143,7 @@ export class SendBack {
     }
     throw new BrokerError(
       'badRequest',
-      `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another group of brokers.`,
+      `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another broker group.`,
     );
   }
 

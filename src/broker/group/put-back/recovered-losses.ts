@@ -22,7 +22,10 @@ export async function mendLosses(context: GroupContext, request: LossesMendReque
   const isKnown = origin === groupId || brokerGroups().groups.includes(origin);
   const isRetired = NODE_ID.test(origin) && Boolean(state.listedGroup(origin)?.heir);
   if (!(isKnown || isRetired) || request.losses.length > ACCOUNT_LIMITS.pageCountMax)
-    throw new BrokerError('badRequest', 'These are no losses of a broker group of this cluster.');
+    throw new BrokerError(
+      'badRequest',
+      'These losses do not belong to a broker group of this cluster.',
+    );
   const keeper = (isRetired && state.successorsOf(origin).at(-1)) || origin;
   if (keeper !== groupId) {
     await brokerGroups().ask(keeper, request, PUT_BACK_LIMITS.passMs);

@@ -247,13 +247,13 @@ function lostOf(request: LostResendRequest, term: Term, level: number): readonly
   const hasNote = lostBy === undefined || level >= LEVEL_OF.passedResends;
   const isOfFailover = isOwn(request) && request.lostGroup === undefined;
   if (isOfFailover && incarnationOf(lostTerm) >= incarnationOf(term)) {
-    throw notLost(`the group has not failed over since term ${lostTerm}`);
+    throw notLost(`the broker group has not failed over since term ${lostTerm}`);
   }
   return lostRecordsOf(messages).map((each) => {
     const { coveredFrom: from, form, message } = each;
     const contents = sentContentsOf(message);
     if (isLiteHome(message.topic) && (contents.liteTopic === undefined || form !== 'plain')) {
-      throw notLost('one is among lite topics, but is no lite message');
+      throw notLost('one is among lite topics, but is not a lite message');
     }
     const note = commandRecord({
       kind: 'resendAdvance',

@@ -24,7 +24,10 @@ export function rejoinHandlers(
     historyPut: decided(async ({ brokerGroup, clusterId }) => {
       const isOther = NODE_ID.test(brokerGroup) && brokerGroup !== replica.status().groupId;
       if (!isOther || !isHistory(clusterId) || !isSuccessor(clusterId)) {
-        throw new BrokerError('badRequest', 'That is no other broker group that was restored.');
+        throw new BrokerError(
+          'badRequest',
+          'The request must name another, restored broker group.',
+        );
       }
       const command = { kind: 'historyPut', brokerGroup, clusterId } as const;
       const term = proposer.requireTerm();

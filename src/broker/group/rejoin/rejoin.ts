@@ -179,7 +179,7 @@ export class Rejoin {
       this.#leftCount === 0
         ? ''
         : ` Unfinished messages that a conversion had left behind, and that are stored again: ${this.#leftCount}.`;
-    return `Fixed queues that had moved: ${this.#mendedCount}.${passed}${left} Lost is whatever ${this.#here} stored after the end of this log${known}`;
+    return `Fixed queues that had moved: ${this.#mendedCount}.${passed}${left} Lost: everything that ${this.#here} stored after the end of this log${known}`;
   }
 }
 

@@ -83,7 +83,7 @@ function checked(
   { key, value, topic }: SettingPutRequest,
 ): { readonly key: SettingKey; readonly value: string } {
   if (!isSettingKey(key)) {
-    throw new BrokerError('badRequest', `"${quoted(key)}" is no setting of the cluster.`);
+    throw new BrokerError('badRequest', `"${quoted(key)}" is not a cluster setting.`);
   }
   if (topic !== undefined && declarationOf(key).isPerTopic !== true) {
     throw new BrokerError('badRequest', `${key} has one value for all topics.`);

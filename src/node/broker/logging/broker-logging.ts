@@ -54,7 +54,7 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
       logger.info({ event: 'raft.membership_changed', ...fields }, 'The membership has changed');
       return;
     case 'snapshotIgnored':
-      logger.warn({ event: 'snapshot.ignored', ...fields }, 'Waits for the snapshot to be offered');
+      logger.warn({ event: 'snapshot.ignored', ...fields }, 'Waiting for a snapshot offer');
       return;
     case 'snapshotTaken':
     case 'snapshotNotTaken':
@@ -95,10 +95,10 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
       );
       return;
     case 'diskStalled':
-      logger.error({ event: 'store.disk_stalled', ...fields }, 'The disk does not finish a write');
+      logger.error({ event: 'store.disk_stalled', ...fields }, 'A disk write is stalled');
       return;
     case 'diskRecovered':
-      logger.warn({ event: 'store.disk_recovered' }, 'The disk finishes writes again');
+      logger.warn({ event: 'store.disk_recovered' }, 'Disk writes have resumed');
       return;
     default:
       unreachable(kind);
@@ -223,7 +223,7 @@ export function logDerivedEvent(logger: Logger, event: DerivedEvent): void {
 export function logRoomEvent(logger: Logger, event: RoomEvent): void {
   if (event.kind === 'roomUnknown') {
     const fields = { event: 'store.room_unknown', error: event.error.message };
-    logger.error(fields, 'Cannot see how much room the disk has');
+    logger.error(fields, 'Cannot read the free disk space');
     return;
   }
   const { from, room } = event;
@@ -291,28 +291,31 @@ export function logRepairEvent(logger: Logger, event: RepairEvent): void {
     case 'repairContradicted':
       logger.warn(
         { event: 'repair.entries_void', ...fields },
-        'The group has committed other entries than this node had',
+        'The broker group has committed entries that conflict with this log',
       );
       return;
     case 'repairCutInFront':
       logger.warn(
         { event: 'repair.log_begins_later', ...fields },
-        'The group has deleted the missing entries: this log now starts later, like those of the other members',
+        'The broker group has deleted the missing entries: this log now starts later, like those of the other members',
       );
       return;
     case 'repairGivenUp':
-      logger.warn({ event: 'repair.tail_cut', ...fields }, 'Nobody has them: cut off as torn');
+      logger.warn(
+        { event: 'repair.tail_cut', ...fields },
+        'No member has the entries: truncated as a torn write',
+      );
       return;
     case 'repairWaits':
       logger.warn(
         { event: 'repair.waiting', ...fields },
         event.kind === 'repairWaits' && event.needsSnapshot
-          ? 'The group has deleted the missing entries: this node needs a snapshot'
+          ? 'The broker group has deleted the missing entries: this node needs a snapshot'
           : 'No member can supply the missing entries yet: retrying',
       );
       return;
     case 'repairDone':
-      logger.info({ event: 'repair.done', ...fields }, 'The log is whole again');
+      logger.info({ event: 'repair.done', ...fields }, 'The log is repaired');
       return;
     default:
       unreachable(kind);
@@ -360,14 +363,17 @@ export function logIntegrityEvent(logger: Logger, event: IntegrityEvent): void {
     case 'damageKept':
       logger.error(
         { event: 'scrub.damage_kept', ...fields },
-        'The log on disk is damaged, but this node keeps running because the group needs it',
+        'The log on disk is damaged, but this node keeps running because the broker group needs it',
       );
       return;
     case 'handingOver':
-      logger.warn({ event: 'scrub.handing_over', ...fields }, 'Hands over before it ends');
+      logger.warn(
+        { event: 'scrub.handing_over', ...fields },
+        'Transferring leadership before exiting',
+      );
       return;
     case 'checkpointAgreed':
-      logger.info({ event: 'checkpoint.agreed', ...fields }, 'As the group says that it should be');
+      logger.info({ event: 'checkpoint.agreed', ...fields }, 'The checkpoint matches');
       return;
     case 'stateDiverged':
       logger.error(
@@ -393,10 +399,13 @@ function logBackupEvent(logger: Logger, event: BackupServiceEvent): void {
       logger.info({ event: 'backup.begun', ...fields }, 'A backup is taken from this node');
       return;
     case 'backupGiven':
-      logger.info({ event: 'backup.given', ...fields }, 'A backup has got all it wanted');
+      logger.info({ event: 'backup.given', ...fields }, 'A backup has finished reading');
       return;
     case 'backupPinEnded':
-      logger.warn({ event: 'backup.pin_ended', ...fields }, 'The log is held for a backup no more');
+      logger.warn(
+        { event: 'backup.pin_ended', ...fields },
+        'The log is no longer pinned for a backup',
+      );
       return;
     case 'backupSourceRotten':
       logger.error(

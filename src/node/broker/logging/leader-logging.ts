@@ -20,7 +20,7 @@ export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): 
     case 'unwanted':
       logger.warn(
         { event: 'consumer.tag_unwanted', group, topic, tag: event.tag },
-        'Unacknowledged messages that the group no longer asks for become dead letters',
+        'Unacknowledged messages that the consumer group no longer subscribes to become dead letters',
       );
       return;
     default:

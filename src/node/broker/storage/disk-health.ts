@@ -69,7 +69,7 @@ export class DiskCare {
       watch: watchdog.memory,
       cachesAllWrites: options.cachesAllWrites,
       reserver: new BlockReserver((why) =>
-        logger.info({ event: 'log.fills_segments', why }, 'Fills every new segment with zeros'),
+        logger.info({ event: 'log.fills_segments', why }, 'Filling every new segment with zeros'),
       ),
     });
   }

@@ -160,7 +160,7 @@ async function condemn(
   if (divergence.kind === 'state') {
     const derived = new DerivedDirectory(disk, directory);
     await derived.condemn(await derived.current(), what);
-    const message = `${what}. This node ends, and rebuilds its state from its log when it starts again`;
+    const message = `${what}. This node exits, and rebuilds its state from its log when it starts again`;
     return new FatalError('logDamaged', message);
   }
   await noteDivergence(disk, directory, what);

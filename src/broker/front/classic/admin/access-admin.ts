@@ -156,7 +156,7 @@ function rulesOf(policy: Json): readonly AccessRuleDescription[] {
 /** RocketMQ consults a `Default` policy only if no other matches. Here one would overrule a wider denial, so it is refused. */
 function checkPolicyType(type: string): void {
   if (type === '' || type.toLowerCase() === 'custom') return;
-  throw invalid(`The policy type is "${quoted(type)}"; there is only Custom.`);
+  throw invalid(`The policy type is "${quoted(type)}"; only Custom is supported.`);
 }
 
 /** Refuses unknown JSON members: an ignored one may have been meant to restrict the rule. */
@@ -196,14 +196,14 @@ function actionsNamed(name: string): readonly Action[] {
   const action = ACTIONS.find((each) => each === word);
   if (action !== undefined) return [action];
   throw invalid(
-    `"${quoted(name)}" is no action. There are All, ${ACTIONS.map(capital).join(', ')}.`,
+    `"${quoted(name)}" is not an action. Valid actions are All, ${ACTIONS.map(capital).join(', ')}.`,
   );
 }
 
 function textsIn(json: Json, name: string): readonly string[] {
   const value = json[name] ?? [];
   if (Array.isArray(value) && value.every((each) => typeof each === 'string')) return value;
-  throw invalid(`"${name}" is no list of texts.`);
+  throw invalid(`"${name}" is not a list of strings.`);
 }
 
 function invalid(message: string): Refusal {

@@ -87,7 +87,7 @@ function harmOf({ deletions }: SettingPlan): string | null {
 
 function rowsIn(body: Uint8Array): readonly SettingRow[] {
   if (body.length > LIMITS.configSizeBytesMax) {
-    const why = `The properties have ${body.length} bytes, the most is ${LIMITS.configSizeBytesMax}.`;
+    const why = `The properties have ${body.length} bytes; the limit is ${LIMITS.configSizeBytesMax}.`;
     throw new Refusal(CODE.invalidParameter, why);
   }
   // The last value of a key counts, as in Java.

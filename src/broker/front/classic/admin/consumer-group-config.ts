@@ -65,7 +65,7 @@ export const putGroup: Handler = async ({ body }, peer, environment) => {
   if (wanted['retryQueueNums'] !== undefined && numberIn(wanted, 'retryQueueNums') <= 0) {
     throw new Refusal(
       CODE.invalidParameter,
-      'A group cannot drop the messages that it fails. With 0 retries (-r 0) they become dead letters at once.',
+      'A consumer group cannot drop the messages that it fails. With 0 retries (-r 0) they become dead letters at once.',
     );
   }
   // Tools send a policy without delays if the user gave none; the group then keeps its own.

@@ -66,7 +66,7 @@ export const putTopic: Handler = async ({ fields }, peer, environment) => {
   if (readQueueCount !== writeQueueCount) {
     throw new Refusal(
       CODE.invalidParameter,
-      `${readQueueCount} queues to read and ${writeQueueCount} to write: a topic has as many of both. Give the same number twice.`,
+      `${readQueueCount} queues to read and ${writeQueueCount} to write: the two counts must be equal.`,
     );
   }
   // Tools send back the count of the route, which includes the queues for priorities.

@@ -36,7 +36,7 @@ export function decodeHeartbeat(body: Uint8Array): Heartbeat {
   if (clientId === '' || clientId.length > NAME_LIMITS.clientIdLengthMax) {
     throw new Refusal(
       RESPONSE_CODE.invalidParameter,
-      `A client id has ${clientId.length} characters, from 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
+      `A client id has ${clientId.length} characters; 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
     );
   }
   const groups = objects(json['consumerDataSet'], LIMITS.groupsPerClientMax);

@@ -85,7 +85,7 @@ export const setRequestMode: Handler = async ({ body }, peer, environment) => {
   if (mode !== 'POP' && mode !== 'PULL') {
     throw new Refusal(
       CODE.invalidParameter,
-      `The mode is "${quoted(mode)}", PULL or POP are served.`,
+      `The mode is "${quoted(mode)}"; only PULL and POP are supported.`,
     );
   }
   if (isRetryTopic(topic)) {

@@ -44,7 +44,7 @@ export const checkClientConfig: Handler = async ({ body }) => {
   else if (type !== '' && type !== 'TAG') {
     throw new Refusal(
       CODE.subscriptionParseFailed,
-      `The type of the filter is "${quoted(type)}", TAG and SQL92 are served.`,
+      `The type of the filter is "${quoted(type)}"; only TAG and SQL92 are supported.`,
     );
   }
   return OK;

@@ -59,7 +59,7 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
   if (batchSize > CONSUME_LIMITS.batchSizeMax) {
     throw new Refusal(
       CODE.invalidParameter,
-      `The request is for ${batchSize} messages, the most is ${CONSUME_LIMITS.batchSizeMax}.`,
+      `The request is for ${batchSize} messages; the limit is ${CONSUME_LIMITS.batchSizeMax}.`,
     );
   }
   const waitMs = Math.max(0, Math.min(header.waitMs, LIMITS.pullWaitMsMax));
@@ -157,7 +157,7 @@ export const acknowledgeBatch: Handler = async ({ body }, peer, environment) => 
   if (length > LIMITS.ackBitmapsLengthMax) {
     throw new Refusal(
       CODE.invalidParameter,
-      `The bitmaps have ${length} characters, the most is ${LIMITS.ackBitmapsLengthMax}. Acknowledge in parts.`,
+      `The bitmaps have ${length} characters; the limit is ${LIMITS.ackBitmapsLengthMax}. Acknowledge fewer messages at a time.`,
     );
   }
   const popped = rows.flatMap((row) => {

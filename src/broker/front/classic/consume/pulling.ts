@@ -168,7 +168,7 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
   if (known === undefined || known === null) {
     throw new Refusal(
       CODE.subscriptionNotExist,
-      `Group "${group}" has not subscribed to topic "${topic}" yet. Retry after its next heartbeat.`,
+      `Consumer group "${group}" has not subscribed to topic "${topic}" yet. Retry after its next heartbeat.`,
     );
   }
   if (known.version >= header.subscriptionVersion) return known.filter;

@@ -278,7 +278,7 @@ export class ClientRegistry {
     }
     throw new StatusError(
       CODE.tooManyRequests,
-      `This broker has ${CLIENT_COUNT_MAX} connected clients and takes no more`,
+      `This broker has ${CLIENT_COUNT_MAX} connected clients, which is the limit`,
     );
   }
 

@@ -76,5 +76,8 @@ function placeOf(option: OffsetOption | null): LitePlace | null {
 
 function checked(value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new StatusError(CODE.illegalOffset, `The place to begin at is ${value}; it is 0 or higher`);
+  throw new StatusError(
+    CODE.illegalOffset,
+    `The start position is ${value}; it must be 0 or higher`,
+  );
 }

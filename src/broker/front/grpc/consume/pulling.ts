@@ -57,7 +57,10 @@ interface OffsetResponse extends UnaryResponse {
 const STATUS_OF: Readonly<Record<PullOutcome, Status>> = {
   found: OK,
   passed: { code: CODE.messageNotFound, message: 'The filter leaves out the messages up to here' },
-  nothingNew: { code: CODE.messageNotFound, message: 'The queue has no message from there on' },
+  nothingNew: {
+    code: CODE.messageNotFound,
+    message: 'The queue has no message at or after this offset',
+  },
   moved: {
     code: CODE.illegalOffset,
     message: 'The queue has no such offset; the answer names the nearest one',
@@ -161,7 +164,7 @@ export async function getOffset(
   }
   throw new StatusError(
     CODE.offsetNotFound,
-    `Group "${queue.group}" has no offset in queue ${queue.queueId} of topic "${queue.topic}". Choose where it begins.`,
+    `Consumer group "${queue.group}" has no offset in queue ${queue.queueId} of topic "${queue.topic}". Choose where it begins.`,
   );
 }
 
@@ -175,7 +178,7 @@ export async function queryOffset(
   const queueId = queueIdOf(messageQueue);
   if (queryOffsetPolicy === QUERY_OFFSET_POLICY.timestamp) {
     const atMs = timestamp === null ? null : wireTimeToMs(timestamp);
-    if (atMs === null) throw new StatusError(CODE.badRequest, 'The time to look for is missing');
+    if (atMs === null) throw new StatusError(CODE.badRequest, 'The timestamp is missing');
     const request = { kind: 'offsetAtTime', topic, queueId, atMs } as const;
     return { status: OK, offset: (await ask(gateway, request, context)).queueOffset };
   }
@@ -202,10 +205,10 @@ function queueOf(
 function queueIdOf(queue: MessageQueue | null): number {
   const id = queue?.id ?? 0;
   if (id >= 0) return id;
-  throw new StatusError(CODE.badRequest, `There is no queue ${id}: name one of the route`);
+  throw new StatusError(CODE.badRequest, `There is no queue ${id}: use a queue from the route`);
 }
 
 function offsetOf(offset: number): QueueOffset {
   if (Number.isSafeInteger(offset) && offset >= 0) return QueueOffset(offset);
-  throw new StatusError(CODE.illegalOffset, `The offset is ${offset}; the first one is 0`);
+  throw new StatusError(CODE.illegalOffset, `The offset is ${offset}; it must be 0 or higher`);
 }

@@ -149,7 +149,7 @@ async function receiveAsGuest(
 }
 
 function nothingFound(): Status {
-  return { code: CODE.messageNotFound, message: 'No message is there to be received' };
+  return { code: CODE.messageNotFound, message: 'No message is available' };
 }
 
 function budgetOf(environment: Environment, call: ReceiveCall, caller: Caller): PollBudget {

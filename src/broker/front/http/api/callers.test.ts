@@ -42,19 +42,19 @@ const CASES: readonly Case[] = [
   {
     what: 'another site',
     right: 'look',
-    refusal: /page of this node only/,
+    refusal: /Cross-origin/,
     headers: { ...OWN, origin: 'http://shop.example' },
   },
   {
     what: 'another port of this machine',
     right: 'change',
-    refusal: /page of this node only/,
+    refusal: /Cross-origin/,
     headers: { ...OWN, origin: 'http://127.0.0.1:3000' },
   },
   {
     what: 'another site without an origin',
     right: 'look',
-    refusal: /page of this node only/,
+    refusal: /Cross-origin/,
     headers: { ...OWN, 'sec-fetch-site': 'cross-site' },
   },
   {
@@ -91,7 +91,7 @@ const CASES: readonly Case[] = [
     right: 'change',
     isGuarded: true,
     headers: { ...OWN, origin: 'http://shop.example' },
-    refusal: /page of this node only/,
+    refusal: /Cross-origin/,
   },
   {
     what: 'a change through a proxy here',

@@ -78,16 +78,16 @@ export class JoinHandler {
     const { nodeId, raftAddress, storeUuid, diskFreeBytes } = request;
     if (request.clusterId !== '' && request.clusterId !== clusterId) {
       throw refusal(
-        `This group belongs to cluster ${clusterId}, not to ${request.clusterId}: the address or the cluster id is wrong.`,
+        `This broker group belongs to cluster ${clusterId}, not to ${request.clusterId}: the address or the cluster id is wrong.`,
       );
     }
     if (request.groupId !== '' && request.groupId !== groupId) {
       throw refusal(
-        `This is group ${groupId}, not ${request.groupId}: the address or the group id is wrong.`,
+        `This is broker group ${groupId}, not ${request.groupId}: the address or the group id is wrong.`,
       );
     }
     if (storeUuid === '' || storeUuid.length > STORE_UUID_LENGTH_MAX) {
-      throw refusal(`A store id has 1 to ${STORE_UUID_LENGTH_MAX} characters.`);
+      throw refusal(`A store id must have 1 to ${STORE_UUID_LENGTH_MAX} characters.`);
     }
     const member = learnerOf(request, membership);
     if (member.raftAddress !== raftAddress) {
@@ -98,7 +98,7 @@ export class JoinHandler {
     }
     const location = locationOf(request);
     if (!Object.values(location).every((name) => SITE_NAME.test(name))) {
-      throw refusal('A region or zone has 1 to 64 of A-Z a-z 0-9 _ -.');
+      throw refusal('A region or zone name must have 1 to 64 of A-Z a-z 0-9 _ -.');
     }
     if (contradicts(member, location)) {
       throw refusal(
@@ -126,7 +126,9 @@ export class JoinHandler {
     if (shortfall !== null)
       throw refusal(`${requires}, and ${shortfall}. Start ${nodeId} with them.`);
     if (own.required.accessMode !== 'off' && security.keyId !== own.keyId)
-      throw refusal(`${requires}, and ${nodeId} has another cluster key in its access-key-file.`);
+      throw refusal(
+        `${requires}, and ${nodeId} has a different cluster key in its access-key-file.`,
+      );
   }
 
   #placeOf(request: JoinRequest): Location {
@@ -160,7 +162,10 @@ export class JoinHandler {
       if (lasting?.kind === 'invalidStep') throw refusal(`${lasting.reason}.`);
       await observer.pause();
     }
-    throw new AdminError('busy', 'The group is changing its members. Ask again in a moment.');
+    throw new AdminError(
+      'busy',
+      'The broker group is changing its members. Try again in a moment.',
+    );
   }
 
   #grant(): JoinGrant {
@@ -179,19 +184,21 @@ function learnerOf({ nodeId, storeUuid }: JoinRequest, membership: Membership): 
   const { members, removed, learners } = membership;
   if (removed.includes(nodeId)) {
     throw refusal(
-      `${nodeId} was removed from this group, and a node id is used only once. Add a new id.`,
+      `${nodeId} was removed from this broker group, and a node id is used only once. Add a new id.`,
     );
   }
   const member = members.find((one) => one.nodeId === nodeId);
   if (member === undefined) {
-    throw refusal(`${nodeId} is not a member of this group: add it first, with its address.`);
+    throw refusal(
+      `${nodeId} is not a member of this broker group: add it first, with its address.`,
+    );
   }
   if (member.storeUuid !== null && member.storeUuid !== storeUuid) {
     throw refusal(otherStore(member, storeUuid));
   }
   if (!learners.includes(nodeId) && member.storeUuid !== storeUuid) {
     throw refusal(
-      `${nodeId} is a voter of this group: an empty directory has forgotten what it promised. Replace the ` +
+      `${nodeId} is a voter of this broker group: an empty directory has lost its votes and entries. Replace the ` +
         'node by a new one with a new id.',
     );
   }
@@ -200,8 +207,8 @@ function learnerOf({ nodeId, storeUuid }: JoinRequest, membership: Membership): 
 
 function otherStore({ nodeId, storeUuid: agreed }: Member, storeUuid: string): string {
   return (
-    `${nodeId} has joined with store ${agreed}, and this directory is ${storeUuid}: one that was lost has ` +
-    'forgotten what it promised. Remove the node, and add a new one with a new id.'
+    `${nodeId} has joined with store ${agreed}, and this directory is ${storeUuid}: a replaced directory has ` +
+    'lost its votes and entries. Remove the node, and add a new one with a new id.'
   );
 }
 
@@ -209,7 +216,7 @@ function tokenMessage(outcome: Exclude<AdminOutcome, 'done'>, { nodeId }: JoinRe
   const again = `A new token is printed by \`mq-raft add ${nodeId}\`.`;
   switch (outcome) {
     case 'noToken':
-      return `The token is not that of ${nodeId}, or a newer one has replaced it. ${again}`;
+      return `The token does not belong to ${nodeId}, or a newer one has replaced it. ${again}`;
     case 'tokenExpired':
       return `The token of ${nodeId} has expired. ${again}`;
     case 'tokenUsed':
