@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { extent } from '../extent.ts';
 import { CANARIES, canaryNamed, hunt, profileOf } from './canaries.ts';
-import { CANARY_PAGE, idsInPage, SOURCES, withTable } from './canary-table.ts';
+import { SOURCES } from './canary-table.ts';
 import { allEdges } from './fault-script.ts';
 import { NO_BUGS, type PlantedBugs } from './planted-bugs.ts';
 import { profileNamed } from './profiles.ts';
@@ -52,19 +51,4 @@ test('C31: a node that comes and goes unseats the leader when it does not ask be
 
 test('the canaries of a simulator have different names', () => {
   for (const { ids } of SOURCES) assert.equal(new Set(ids).size, ids.length);
-});
-
-test('the page has a row for each canary and no other', () => {
-  const page = readFileSync(CANARY_PAGE, 'utf8');
-  const wanted = SOURCES.flatMap(({ ids }) => ids);
-  assert.deepEqual([...idsInPage(page)].sort(), wanted.sort());
-});
-
-test('a new table takes the place of the old one', () => {
-  const page = 'a\n<!-- canaries: begin -->\nold\n<!-- canaries: end -->\nz\n';
-  const table = '| id | bug |\n| --- | --- |\n| C1 | one |\n|  |  |\n| two-b | two |';
-  const once = withTable(page, table);
-  assert.deepEqual(idsInPage(once), ['C1', 'two-b']);
-  assert.equal(withTable(once, table), once);
-  assert.ok(once.startsWith('a\n') && once.endsWith('\nz\n') && !once.includes('old'));
 });

@@ -1,18 +1,7 @@
-/**
- * The table of planted bugs in docs/testing/planted-bugs.md: hunted anew, not written by hand.
- *
- *     npm run build && node dist/test/sim/canary-table.js            prints the table
- *     npm run build && node dist/test/sim/canary-table.js --write    puts it into the page
- *     npm run build && node dist/test/sim/canary-table.js C4 C12     prints the rows of these bugs
- */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** `node dist/test/sim/canary-table.js [ID...]` finds the planted bugs, and prints how each was found. */
 import { pathToFileURL } from 'node:url';
 import { ALL_STACK_CANARIES, huntStackCanary, stackCanaryNamed } from '../stack/canaries.ts';
 import { CANARIES, type Canary, hunt } from './canaries.ts';
-
-export const CANARY_PAGE = 'docs/testing/planted-bugs.md';
-const BEGIN = '<!-- canaries: begin -->';
-const END = '<!-- canaries: end -->';
 
 /** One hunt. Other simulators have tables of their own kind; their rows look the same. */
 export interface CanaryRow {
@@ -53,7 +42,6 @@ export const STACK_SOURCE: CanarySource = {
   },
 };
 
-/** Everybody whose rows the page shows. */
 export const SOURCES: readonly CanarySource[] = [CORE_SOURCE, STACK_SOURCE];
 
 export function rowsOf(canary: Canary): readonly CanaryRow[] {
@@ -98,40 +86,13 @@ function cells(texts: readonly string[]): string {
   return `| ${texts.join(' | ')} |`;
 }
 
-/** The page with another table between its marks. */
-export function withTable(page: string, table: string): string {
-  const [begin, end] = placeOf(page);
-  return `${page.slice(0, begin)}\n\n${table}\n\n${page.slice(end)}`;
-}
-
-/** Which canaries the page shows. */
-export function idsInPage(page: string): readonly string[] {
-  const [begin, end] = placeOf(page);
-  return page
-    .slice(begin, end)
-    .split('\n')
-    .map((line) => /^\| ([\w-]+) \|/.exec(line)?.[1] ?? '')
-    .filter((id) => id !== '' && id !== 'id' && id !== '---');
-}
-
-function placeOf(page: string): readonly [begin: number, end: number] {
-  const begin = page.indexOf(BEGIN);
-  const end = page.indexOf(END);
-  if (begin < 0 || end < begin) throw new Error(`${CANARY_PAGE} has no place for the table`);
-  return [begin + BEGIN.length, end];
-}
-
 async function main(sources: readonly CanarySource[]): Promise<void> {
-  const named = process.argv.slice(2).filter((word) => word !== '--write');
+  const named = process.argv.slice(2);
   const unknown = named.find((id) => !sources.some(({ ids }) => ids.includes(id)));
   if (unknown !== undefined) throw new Error(`There is no canary ${unknown}`);
-  if (named.length > 0 && process.argv.includes('--write'))
-    throw new Error('--write needs all canaries');
   const isWanted = (id: string): boolean => named.length === 0 || named.includes(id);
   const table = await tableOf(sources.map((each) => ({ ...each, ids: each.ids.filter(isWanted) })));
   console.log(table);
-  if (!process.argv.includes('--write')) return;
-  writeFileSync(CANARY_PAGE, withTable(readFileSync(CANARY_PAGE, 'utf8'), table));
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) await main(SOURCES);

@@ -2,7 +2,7 @@
  * Planted bugs of storage, driver and handshake, and what must find them. A canary with several
  * witnesses is hunted once per witness: by the narrow check that names the cause, and, with that one
  * muted, by one that sees the damage. Without the second hunt a check that never fires would go
- * unnoticed. Ids: the list of re-injected bugs in docs/testing/planted-bugs.md.
+ * unnoticed.
  */
 import { standardStoreRules } from '../../src/store/log/store-rules.ts';
 import type { CheckId } from './check-id.ts';

@@ -19,7 +19,7 @@ const SHORTENED: readonly (readonly [RegExp, string])[] = [
   [/run sim(:stack|:law)? -- (?=--minutes)/, '$&--from 1 '],
   [/--seconds \d+/, '--seconds 5'],
   [/--nemesis all/, '--nemesis kill'],
-  [/(?<=canary-table.js) --write/, ' C4'],
+  [/(?<=canary-table.js)$/, ' C4'],
   [/jepsen:grid -- /, '$&--cells 1 '],
   [/jepsen:canaries$/, '$& -- stale-read --planted'],
 ];
