@@ -1,7 +1,8 @@
 /**
- * Writes numbered calls or replies to a stream. Those that arrive during a write share the next frame, so a quiet
- * stream has no delay and a busy one has few frames.
+ * Writes numbered calls or replies to a stream. Those that one event causes, or that arrive during a write, share a frame.
+ * So a quiet stream has no delay and a busy one has few frames.
  */
+import { nextTick } from 'node:process';
 import { MIB } from '../base/sizes.ts';
 import { encodeCallFrame, type NumberedBytes } from '../protocol/call-frames.ts';
 
@@ -29,7 +30,9 @@ export class CallPipe {
   push(part: NumberedBytes): void {
     this.#waiting.push(part);
     this.#waitingSizeBytes += part.bytes.length;
-    if (!this.#isWriting) this.#writeNext();
+    if (this.#isWriting) return;
+    this.#isWriting = true;
+    nextTick(() => this.#writeNext());
   }
 
   #writeNext(): void {

@@ -7,7 +7,9 @@
  * `bytes` fields alias the input: copy one to keep it beyond the call (hazard H32).
  */
 import protobuf from 'protobufjs';
+import { textIn } from '../base/recent-texts.ts';
 import { descriptors } from './generated/descriptors.ts';
+import { DirectWriter } from './wire/direct-writer.ts';
 
 // Without Long, protobufjs reads 64-bit integers as numbers: exact up to 2^53, beyond which our
 // own fields never go; foreign ones are validated where they are used.
@@ -55,16 +57,27 @@ class BoundedReader extends protobuf.BufferReader {
     if (++this.varintCount > this.#varintsMax) throw new RangeError('too many fields');
     return super.uint32();
   }
+
+  override string(): string {
+    const sizeBytes = this.uint32();
+    const from = this.pos;
+    this.pos = Math.min(from + sizeBytes, this.len);
+    return textIn(this.buf as Buffer, from, this.pos);
+  }
+}
+
+function lazyType(fullName: string): () => protobuf.Type {
+  const declared = root.lookupType(fullName);
+  let ready: protobuf.Type | null = null;
+  return () => {
+    ready ??= resolved(declared);
+    return ready;
+  };
 }
 
 /** @param fullName e.g. `mqraft.Command` */
 export function messageCodec<T extends object>(fullName: string): MessageCodec<T> {
-  const declared = root.lookupType(fullName);
-  let ready: protobuf.Type | null = null;
-  const type = (): protobuf.Type => {
-    ready ??= resolved(declared);
-    return ready;
-  };
+  const type = lazyType(fullName);
   return {
     encode: (message) =>
       type()
@@ -98,7 +111,11 @@ export interface SchemaMethod extends MethodDefinition {
     bytes: Buffer,
     varintsMax: number,
   ) => { readonly message: object; readonly varintCount: number };
+  /** For RocketMQ's service only. A result of at most `sharedBytesMax` is valid until the next call of any method. */
+  readonly responseSerializeShared: (message: object, sharedBytesMax: number) => Uint8Array;
 }
+
+const direct = new DirectWriter();
 
 /**
  * Definition of a gRPC service for `new Server().addService` and `makeGenericClientConstructor`.
@@ -112,6 +129,7 @@ export function serviceDefinition(fullName: string): Readonly<Record<string, Sch
   for (const method of service.methodsArray) {
     const request = messageCodec<object>(typeNameOf(service, method.requestType));
     const response = messageCodec<object>(typeNameOf(service, method.responseType));
+    const responseType = lazyType(typeNameOf(service, method.responseType));
     const key = method.name.charAt(0).toLowerCase() + method.name.slice(1);
     methods[key] = {
       path: `/${fullName}/${method.name}`,
@@ -124,6 +142,12 @@ export function serviceDefinition(fullName: string): Readonly<Record<string, Sch
         return { message: request.decode(reader), varintCount: reader.varintCount };
       },
       responseSerialize: (message) => asBuffer(response.encode(message)),
+      responseSerializeShared: (message, sharedBytesMax) => {
+        // The generated encoder calls only the methods that its fields need.
+        responseType().encode(message, direct.begin() as unknown as protobuf.Writer);
+        const { output } = direct;
+        return output.sizeBytes <= sharedBytesMax ? output.borrow() : output.take();
+      },
       responseDeserialize: (bytes) => response.decode(bytes),
     };
   }

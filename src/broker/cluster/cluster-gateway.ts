@@ -1,6 +1,6 @@
 /**
  * A node's gateway in a cluster with several broker groups. Requests go through the router, which passes on those that
- * belong to another group. If there is one broker group, they go straight to its gateway. Sends go through the batcher.
+ * belong to another group. If there is one broker group, they go straight to its gateway. Sends and acknowledgements are batched first.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -15,6 +15,8 @@ import {
 } from '../../protocol/requests/broker-requests.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import {
+  type AckRequest,
+  awaited,
   type BrokerCall,
   BrokerError,
   type BrokerErrorCode,
@@ -28,14 +30,17 @@ import {
   type SendDraftsRequest,
   type SendRequest,
   type SendResult,
+  settle,
   type TopicRoute,
+  type Waiter,
 } from '../common/broker-api.ts';
 import { draftsOf, isOneSend } from '../common/drafts.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
-import { hasNamedHandle, orAtFounder, withIssuers } from './earlier-handles.ts';
+import { hasNamedHandle, issuerKeyOf, orAtFounder, withIssuers } from './earlier-handles.ts';
 import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
+import { JointAcks } from './joint-acks.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { orderHomeUnknown } from './placement.ts';
 import { goesByQueue, type QueueRouterOptions, routeByQueue } from './queue-router.ts';
@@ -52,9 +57,9 @@ export interface ClusterGatewayOptions {
   > &
     Partial<Pick<OtherGroups, 'hasHadAny'>>;
   readonly clock: Clock;
-  /** Same as the gateway's option: the sends that arrive before `run` is called are passed on together. */
+  /** The sends and acknowledgements that arrive before it calls `run` are passed on together. Default: a microtask. */
   readonly soon?: (run: () => void) => void;
-  /** Counts a refused send. */
+  /** Counts a refused send or acknowledgement. */
   readonly onRefusal?: (code: BrokerErrorCode) => void;
 }
 
@@ -64,6 +69,7 @@ type LoneSend = SendRequest | SendDraftsRequest;
 export class ClusterGateway implements Gateway {
   readonly #options: ClusterGatewayOptions;
   readonly #sends: SendBatcher;
+  readonly #acks: JointAcks;
   #pollCount = 0;
 
   constructor(options: ClusterGatewayOptions) {
@@ -80,7 +86,18 @@ export class ClusterGateway implements Gateway {
       locate: (...asked) => this.#locate(...asked),
       ask: this.#askToStore,
     });
+    this.#acks = new JointAcks({
+      soon,
+      onRefusal,
+      issuerOf: (handle) => issuerKeyOf(handle, others.names),
+      call: (request, context) => this.#call(request, context),
+    });
   }
+
+  readonly submit = (request: LoneSend | AckRequest, waiter: Waiter): void => {
+    if (request.kind === 'ack') this.#acks.add(request, waiter);
+    else this.#send(request, waiter);
+  };
 
   readonly send = (send: EncodedSend): void => this.#sends.add(send);
 
@@ -129,7 +146,8 @@ export class ClusterGateway implements Gateway {
   }
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
-    return isLoneSend(request) ? this.#send(request, context) : this.#call(request, context);
+    if (request.kind !== 'ack' && !isLoneSend(request)) return this.#call(request, context);
+    return awaited(context, (waiter) => this.submit(request, waiter));
   }
 
   #call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
@@ -138,26 +156,24 @@ export class ClusterGateway implements Gateway {
       : this.#choose(request, context);
   }
 
-  #send(request: LoneSend, context: CallContext): Promise<BrokerResponse> {
-    return new Promise((resolve, reject) => {
-      const encoded = request.kind === 'send' ? draftsOf(request) : request;
-      if (encoded === null || (encoded === request && !isOneSend(encoded))) {
-        resolve(this.#sendInvalid(request, context));
-        return;
+  #send(request: LoneSend, context: Waiter): void {
+    const encoded = request.kind === 'send' ? draftsOf(request) : request;
+    if (encoded === null || (encoded === request && !isOneSend(encoded))) {
+      settle(context, this.#sendInvalid(request, context));
+      return;
+    }
+    const onResult = (result: SendResult): void => {
+      if (result instanceof Error) context.reject(result);
+      else if (request.kind === 'send') context.resolve({ kind: 'sent', receipts: result });
+      else {
+        const outcomes = [{ receipts: result, message: '', number: 0 }];
+        context.resolve({ kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes });
       }
-      const onResult = (result: SendResult): void => {
-        if (result instanceof Error) reject(result);
-        else if (request.kind === 'send') resolve({ kind: 'sent', receipts: result });
-        else {
-          const outcomes = [{ receipts: result, message: '', number: 0 }];
-          resolve({ kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes });
-        }
-      };
-      const { topics, drafts, sends, quotaUsers } = encoded;
-      const [topic, drafted] = [topics[0]!, sends[0]!]; // it has one of each
-      const quotaUser = quotaUsers[0]?.user;
-      this.#sends.add({ topic, drafts, drafted, quotaUser, plainId: null, context, onResult });
-    });
+    };
+    const { topics, drafts, sends, quotaUsers } = encoded;
+    const [topic, drafted] = [topics[0]!, sends[0]!]; // it has one of each
+    const quotaUser = quotaUsers[0]?.user;
+    this.#sends.add({ topic, drafts, drafted, quotaUser, plainId: null, context, onResult });
   }
 
   /** An invalid send must not share a call. The leader reports what is wrong with it. */
@@ -297,7 +313,7 @@ export class ClusterGateway implements Gateway {
     const context = { deadlineAtMonotonicMs, signal, authorizedUsers: call.authorizedUsers };
     try {
       const response = await (isLoneSend(request)
-        ? this.#send(request, context)
+        ? this.call(request, context)
         : this.#route(askOwn, request, context));
       return { kind: 'answer', response };
     } catch (error) {

@@ -14,6 +14,12 @@ export function hasNamedHandle(request: BrokerRequest): boolean {
   return handleField !== undefined && isNamed(String(Reflect.get(request, handleField)));
 }
 
+/** Receipt handles with equal results go to the same broker group. */
+export function issuerKeyOf(handle: string, others: readonly string[]): string {
+  if (isNamed(handle)) return handle.slice(handle.indexOf('.'));
+  return others.length === 0 ? '' : (issuerOfReceipt(handle, others) ?? '');
+}
+
 /**
  * Adds the issuer's name to receipt handles from the time when the issuer was the only broker group. Another group would
  * find no such delivery, and report the message as acknowledged.

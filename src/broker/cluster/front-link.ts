@@ -21,6 +21,7 @@ export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
   return {
     call: (request, context) => gateway.call(request, context),
     ...(gateway.send && { send: gateway.send }),
+    submit: gateway.submit,
     makeTopic: (...asked) => gateway.makeTopic(...asked),
     // Only routes need the live nodes and the leader, so they are pushed before this answer.
     elsewhere: (topic) => gateway.elsewhere(topic).finally(() => push([])),

@@ -1,4 +1,4 @@
-/** A node's entry point for its broker group. It joins the acknowledgements of one turn, and takes each call to the leader. */
+/** A node's entry point for its broker group. It takes each call to the leader. */
 
 import type { NodeId } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
@@ -18,7 +18,6 @@ import {
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { asBrokerError } from './gateway-errors.ts';
-import { JointAcks } from './joint-acks.ts';
 import { LeaderCalls, type LeaderCallsOptions } from './leader-calls.ts';
 import { liveNodesOf } from './live-nodes.ts';
 
@@ -27,11 +26,6 @@ export interface GatewayOptions extends LeaderCallsOptions {
   readonly ownAddresses: NodeAddresses;
   /** The leader from which this node is cut off. Routes name only that node. */
   readonly unreachedLeader?: () => LiveNode | null;
-  /**
-   * Calls `run` once all simultaneous calls have arrived, so that they are passed on together. Default: at the end of this
-   * turn, when everything from one socket read has arrived.
-   */
-  readonly soon?: (run: () => void) => void;
 }
 
 export interface Gateway extends BrokerGateway {
@@ -73,16 +67,13 @@ class GroupGateway implements Gateway {
   readonly local: Gateway['local'];
   readonly #options: GatewayOptions;
   readonly #calls: LeaderCalls;
-  readonly #acks: JointAcks;
   #isStopping = false;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
-    const { replica, ownAddresses, soon = queueMicrotask } = options;
+    const { replica, ownAddresses } = options;
     const { nodeId: ownId } = replica.status();
     this.#calls = new LeaderCalls(options);
-    const call: Gateway['call'] = (request, context) => this.#calls.run(request, context, NEW_CALL);
-    this.#acks = new JointAcks({ soon, call });
     this.local = {
       nodeId: ownId,
       topic: (name) => options.broker.describeTopic(name),
@@ -132,7 +123,6 @@ class GroupGateway implements Gateway {
   }
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
-    if (request.kind === 'ack') return this.#acks.call(request, context).catch(this.#onFailure);
     // The batcher counts refused sends, because only the batcher knows which refusals are final.
     const onFailure = SEND_LEVELS.has(request.kind) ? throwAsBrokerError : this.#onFailure;
     return this.#calls.run(request, context, NEW_CALL).catch(onFailure);

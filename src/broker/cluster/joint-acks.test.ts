@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type AckRequest, BrokerError } from '../common/broker-api.ts';
+import { type AckRequest, awaited, BrokerError } from '../common/broker-api.ts';
 import { JointAcks } from './joint-acks.ts';
 
 async function leader({ group, topic, handles }: AckRequest) {
@@ -12,7 +12,7 @@ async function leader({ group, topic, handles }: AckRequest) {
   return { kind: 'acked', outcomes } as const;
 }
 
-test('acknowledgements share a call by group and topic, and each has its own outcome', async () => {
+test('acknowledgements share a call by group, topic and issuer, and each has its own outcome', async () => {
   const name = fc.constantFrom('', 'a', 'aa');
   const anAck = fc.record({
     kind: fc.constant('ack' as const),
@@ -26,17 +26,19 @@ test('acknowledgements share a call by group and topic, and each has its own out
       let callCount = 0;
       const joint = new JointAcks({
         soon: queueMicrotask,
+        issuerOf: (handle) => handle.slice(1),
+        onRefusal: () => {},
         call: (request) => {
           callCount++;
           return leader(request);
         },
       });
       const answers = acks.map((ack, i) =>
-        joint.call(ack, { deadlineAtMonotonicMs: 100 - i, signal }),
+        awaited({ deadlineAtMonotonicMs: 100 - i, signal }, (waiter) => joint.add(ack, waiter)),
       );
       deepEqual(await Promise.allSettled(answers), await Promise.allSettled(acks.map(leader)));
       const keys = acks.map(({ group, topic, handles }, i) =>
-        handles.length === 1 ? `${group}/${topic}` : i,
+        handles.length === 1 ? `${group}/${topic}/${handles[0]?.slice(1)}` : i,
       );
       equal(callCount, new Set(keys).size);
     }),

@@ -1,6 +1,6 @@
 /**
- * Combines the acknowledgements of one turn of the event loop into one call for each consumer group and topic, which shares
- * one deadline, one trip to the leader and one wait for the log. Each keeps its own outcome.
+ * Combines the acknowledgements of one turn of the event loop into one call for each consumer group, topic and issuer, which
+ * shares one deadline, one trip to the leader and one wait for the log. Each keeps its own outcome.
  */
 
 import { InFlightMap } from '../../base/in-flight-map.ts';
@@ -8,87 +8,114 @@ import { distinctAuthorizedUsers } from '../common/authorized-users.ts';
 import {
   type AckRequest,
   BrokerError,
+  type BrokerErrorCode,
   type BrokerResponse,
   type CallContext,
+  settle,
+  type Waiter,
 } from '../common/broker-api.ts';
 import { NEVER } from '../common/call-scope.ts';
 import { JOINT_CALLS as LIMITS } from '../common/limits/produce.ts';
 
-interface Waiting {
-  readonly request: AckRequest;
-  readonly context: CallContext;
-  readonly resolve: (response: BrokerResponse) => void;
-  readonly reject: (error: unknown) => void;
-}
-
 interface Batch {
-  readonly calls: Waiting[];
-  readonly deadlineAtMonotonicMs: number;
+  readonly group: string;
+  readonly topic: string;
+  readonly issuer: string;
+  /** One for each waiter. */
+  readonly handles: string[];
+  readonly waiters: Waiter[];
+  readonly firstDeadlineMs: number;
   sizeBytes: number;
 }
 
 export interface JointAcksOptions {
   readonly soon: (run: () => void) => void;
+  /** Tells broker groups apart, because one that is down must not fail the acknowledgements of the others. */
+  readonly issuerOf: (handle: string) => string;
+  /** It counts a refused call once. */
   readonly call: (request: AckRequest, context: CallContext) => Promise<BrokerResponse>;
+  /** Counts each further acknowledgement in a refused call. */
+  readonly onRefusal: (code: BrokerErrorCode) => void;
 }
+
+const ACKED = { kind: 'acked', outcomes: ['ok'] } as const;
 
 export class JointAcks {
   readonly #options: JointAcksOptions;
   readonly #open = new InFlightMap<string, Batch>();
+  /** The open batch that was used last. The next acknowledgement usually belongs there too. */
+  #last: Batch | undefined;
 
   constructor(options: JointAcksOptions) {
     this.#options = options;
   }
 
-  call(request: AckRequest, context: CallContext): Promise<BrokerResponse> {
+  add(request: AckRequest, waiter: Waiter): void {
     const { group, topic, handles } = request;
-    if (handles.length !== 1) return this.#options.call(request, context);
-    return new Promise((resolve, reject) => {
-      const sizeBytes = handles[0]?.length ?? 0;
-      // The names are not validated yet, so only a length tells where the first one ends.
-      const key = `${group.length} ${group}${topic}`;
-      const batch = this.#batchFor(key, sizeBytes, context.deadlineAtMonotonicMs);
-      batch.calls.push({ request, context, resolve, reject });
-      batch.sizeBytes += sizeBytes;
-    });
+    const handle = handles[0];
+    if (handle === undefined || handles.length > 1) {
+      settle(waiter, this.#options.call(request, waiter));
+      return;
+    }
+    const issuer = this.#options.issuerOf(handle);
+    let batch = this.#last;
+    if (batch?.group !== group || batch.topic !== topic || batch.issuer !== issuer)
+      batch = this.#open.get(keyOf(request, issuer));
+    if (batch === undefined || !fits(batch, handle, waiter))
+      batch = this.#begin(request, issuer, waiter);
+    batch.handles.push(handle);
+    batch.waiters.push(waiter);
+    batch.sizeBytes += handle.length;
+    this.#last = batch;
   }
 
-  #batchFor(key: string, sizeBytes: number, deadlineAtMonotonicMs: number): Batch {
-    const open = this.#open.get(key);
-    const fits =
-      open !== undefined &&
-      open.calls.length < LIMITS.countMax &&
-      open.sizeBytes + sizeBytes <= LIMITS.sizeBytesMax &&
-      Math.abs(deadlineAtMonotonicMs - open.deadlineAtMonotonicMs) <= LIMITS.deadlineMsMax;
-    if (fits) return open;
-    const batch: Batch = { calls: [], sizeBytes: 0, deadlineAtMonotonicMs };
+  #begin(request: AckRequest, issuer: string, first: Waiter): Batch {
+    const { group, topic } = request;
+    const firstDeadlineMs = first.deadlineAtMonotonicMs;
+    const batch = { group, topic, issuer, handles: [], waiters: [], firstDeadlineMs, sizeBytes: 0 };
+    const key = keyOf(request, issuer);
     this.#open.set(key, batch);
     this.#options.soon(() => {
       if (this.#open.get(key) === batch) this.#open.delete(key);
-      void this.#run(batch.calls); // never rejects
+      this.#last = undefined;
+      void this.#run(batch); // never rejects
     });
     return batch;
   }
 
-  async #run(calls: readonly Waiting[]): Promise<void> {
-    const first = calls[0]!; // a batch is made for a call
-    const deadlineAtMonotonicMs = Math.min(
-      ...calls.map(({ context }) => context.deadlineAtMonotonicMs),
-    );
-    const authorizedUsers = distinctAuthorizedUsers(calls.map(({ context }) => context));
-    const joint = { deadlineAtMonotonicMs, signal: NEVER, authorizedUsers };
-    const context = calls.length === 1 ? first.context : joint;
+  async #run({ group, topic, handles, waiters }: Batch): Promise<void> {
+    let deadlineAtMonotonicMs = Number.POSITIVE_INFINITY;
+    for (const each of waiters)
+      deadlineAtMonotonicMs = Math.min(deadlineAtMonotonicMs, each.deadlineAtMonotonicMs);
+    const authorizedUsers = distinctAuthorizedUsers(waiters);
+    const context = { deadlineAtMonotonicMs, signal: NEVER, authorizedUsers };
+    let response: BrokerResponse;
     try {
-      const handles = calls.flatMap(({ request }) => request.handles);
-      const response = await this.#options.call({ ...first.request, handles }, context);
-      if (response.kind !== 'acked' || response.outcomes.length !== calls.length) {
+      response = await this.#options.call({ kind: 'ack', group, topic, handles }, context);
+      if (response.kind !== 'acked' || response.outcomes.length !== waiters.length)
         throw new BrokerError('internal', `The leader answered ${response.kind} to ack.`);
-      }
-      response.outcomes.forEach((outcome, at) => {
-        calls[at]!.resolve({ kind: 'acked', outcomes: [outcome] }); // one for each
-      });
     } catch (error) {
-      for (const call of calls) call.reject(error);
+      for (const [at, waiter] of waiters.entries()) {
+        if (at > 0 && error instanceof BrokerError) this.#options.onRefusal(error.code);
+        waiter.reject(error);
+      }
+      return;
     }
+    response.outcomes.forEach((outcome, at) => {
+      waiters[at]!.resolve(outcome === 'ok' ? ACKED : { kind: 'acked', outcomes: [outcome] }); // one for each
+    });
   }
+}
+
+/** The names are not validated yet, so only their lengths tell where they end. */
+function keyOf({ group, topic }: AckRequest, issuer: string): string {
+  return `${group.length} ${topic.length} ${group}${topic}${issuer}`;
+}
+
+function fits(batch: Batch, handle: string, { deadlineAtMonotonicMs }: Waiter): boolean {
+  return (
+    batch.handles.length < LIMITS.countMax &&
+    batch.sizeBytes + handle.length <= LIMITS.sizeBytesMax &&
+    Math.abs(deadlineAtMonotonicMs - batch.firstDeadlineMs) <= LIMITS.deadlineMsMax
+  );
 }

@@ -4,6 +4,7 @@
  */
 
 import {
+  type AckRequest,
   type AnswerTo,
   type AuthorizedUser,
   type BrokerRequest,
@@ -12,6 +13,7 @@ import {
   isAnswerTo,
   type LiveNode,
   type SendReceipt,
+  type SendRequest,
   type TopicRoute,
 } from '../../protocol/broker-api.ts';
 import type { SettingValues } from '../../protocol/cluster-settings.ts';
@@ -46,6 +48,15 @@ export interface CallContext {
   readonly authorizedUsers?: readonly AuthorizedUser[] | undefined;
 }
 
+/** The requests that clients make for each message. */
+export type WriteRequest = SendRequest | AckRequest;
+
+/** A call that waits without a promise. One of its methods is called, once; neither throws. */
+export interface Waiter extends CallContext {
+  resolve(response: BrokerResponse): void;
+  reject(error: unknown): void;
+}
+
 /** A receipt for each message, or why the send failed. Any error other than BrokerError is a bug. */
 export type SendResult = readonly SendReceipt[] | Error;
 
@@ -73,6 +84,8 @@ export interface BrokerGateway {
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse>;
   /** Like `call` with a `send`, and ordered with such calls, but without a promise. Omitted: another process has the batcher. */
   send?: (send: EncodedSend) => void;
+  /** Like `call`, and ordered with it, but without a promise. A wrapper that must see every call omits it. */
+  submit?: ((request: WriteRequest, waiter: Waiter) => void) | undefined;
   local: LocalView;
   /** Creates a topic that a client has asked for, in one broker group of the cluster. */
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void>;
@@ -90,4 +103,27 @@ export function ask<R extends BrokerRequest>(
     if (isAnswerTo(request, response)) return response;
     throw brokerError('wrongAnswer', { answer: response.kind, request: request.kind });
   });
+}
+
+export function submit(gateway: BrokerGateway, request: WriteRequest, waiter: Waiter): void {
+  if (gateway.submit === undefined) settle(waiter, gateway.call(request, waiter));
+  else gateway.submit(request, waiter);
+}
+
+export function settle(waiter: Waiter, answer: Promise<BrokerResponse>): void {
+  answer.then(
+    (response) => waiter.resolve(response),
+    (error: unknown) => waiter.reject(error),
+  );
+}
+
+/** For a caller that wants a promise. */
+export function awaited(
+  context: CallContext,
+  start: (waiter: Waiter) => void,
+): Promise<BrokerResponse> {
+  const { authorizedUsers, deadlineAtMonotonicMs, signal } = context;
+  return new Promise((resolve, reject) =>
+    start({ authorizedUsers, deadlineAtMonotonicMs, signal, resolve, reject }),
+  );
 }

@@ -1,6 +1,8 @@
 /** Converts between sends and drafts (protocol/message-draft.ts). */
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
+import { KIB } from '../../base/sizes.ts';
+import { unclearedBytes } from '../../base/slab.ts';
 import { QueueOffset } from '../../base/units.ts';
 import {
   joinKeys,
@@ -54,13 +56,9 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
   }
   const { topic, isTraced: isClassic = false } = messages[0]!; // checked
   const sender = clientId === undefined ? null : senderOf(clientId);
-  const records = messages.map((message) => {
-    const stored = storedMessageOf(message, sender, NO_PLACE, NO_HOST);
-    const form = recordFormOf(stored);
-    const record = Buffer.allocUnsafe(form.sizeBytes);
-    writeMessageRecord(record, viewOf(record), 0, stored, form);
-    return record;
-  });
+  const records = messages.map((message) =>
+    recordOf(storedMessageOf(message, sender, NO_PLACE, NO_HOST)),
+  );
   const firstChecks = messages.some(({ isTransactional }) => isTransactional)
     ? messages.map(({ firstCheckAfterMs }) => ({ afterMs: firstCheckAfterMs }))
     : [];
@@ -72,6 +70,28 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
     quotaUsers: user === undefined ? [] : [{ from: 0, user }],
     sends: [{ count, clientId, queueId, isClassic, isOrdered: isOrdered(send), firstChecks }],
   };
+}
+
+/** Successive small records lie side by side in a block, so a call that carries several of them needs no copy. */
+const BLOCK_SIZE_BYTES = 64 * KIB;
+let block = blockOf(0);
+
+function blockOf(sizeBytes: number) {
+  const bytes = unclearedBytes(sizeBytes);
+  return { buffer: bytes.buffer, bytes, view: viewOf(bytes), usedBytes: 0 };
+}
+
+function recordOf(message: StoredMessage): Uint8Array {
+  const form = recordFormOf(message);
+  const { sizeBytes } = form;
+  const isLarge = 2 * sizeBytes > BLOCK_SIZE_BYTES;
+  if (!isLarge && block.usedBytes + sizeBytes > block.bytes.length)
+    block = blockOf(BLOCK_SIZE_BYTES);
+  const target = isLarge ? blockOf(sizeBytes) : block;
+  const at = target.usedBytes;
+  target.usedBytes += sizeBytes;
+  writeMessageRecord(target.bytes, target.view, at, message, form);
+  return new Uint8Array(target.buffer, at, sizeBytes);
 }
 
 /** @throws BrokerError when the bytes are not records */

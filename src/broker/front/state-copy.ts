@@ -10,6 +10,8 @@ export class StateCopy implements LocalView {
   readonly #users = new Map<string, views.User>();
   /** Limits by `quotaId`. */
   readonly #limits = new Map<string, number>();
+  /** The measures that have ever had a quota. Every send asks for others, and need not build their ids. */
+  readonly #measures = new Set<QuotaKey['measure']>();
   #settings = withDefaults({});
   readonly #userListeners: (() => void)[] = [];
   #last: views.StateUpdate | null = null;
@@ -20,7 +22,11 @@ export class StateCopy implements LocalView {
   };
   readonly topic = (name: string) => this.#topics.get(name) ?? null;
   readonly group = (name: string) => this.#consumerGroups.get(name) ?? null;
-  readonly quotas = { count: 0, limitOf: (key: QuotaKey) => this.#limits.get(quotaId(key)) };
+  readonly quotas = {
+    count: 0,
+    limitOf: (key: QuotaKey) =>
+      this.#measures.has(key.measure) ? this.#limits.get(quotaId(key)) : undefined,
+  };
   readonly settings = () => this.#settings;
   readonly liveNodes = () => this.#last?.liveNodes ?? [];
   readonly isLeaving = () => this.#last?.isLeaving === true;
@@ -33,6 +39,7 @@ export class StateCopy implements LocalView {
     change(this.#consumerGroups, update.consumerGroups, update.isWhole);
     change(this.#users, update.users, update.isWhole);
     change(this.#limits, limits, update.isWhole);
+    for (const { measure } of update.quotas) this.#measures.add(measure);
     this.quotas.count = this.#limits.size;
     if (update.settings.length > 0) this.#settings = withDefaults(valuesOfRows(update.settings));
     this.#last = update;

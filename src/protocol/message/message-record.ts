@@ -277,6 +277,10 @@ export interface MessageLayout {
 }
 
 const topicText = new RepeatedText();
+const bornHostText = new RepeatedText(hostIn);
+const storeHostText = new RepeatedText(hostIn);
+const decodedLayout = emptyLayout();
+const decodedText = new ByteBuilder();
 
 /**
  * Verifies magic, lengths and body checksum.
@@ -284,12 +288,9 @@ const topicText = new RepeatedText();
  */
 export function decodeMessageRecord(bytes: Uint8Array, at = 0): StoredMessage {
   const view = viewOf(bytes);
-  const layout = messageLayoutAt(view, at);
-  verifyBody(bytes, view, layout);
-  const body = bytes.subarray(layout.bodyAt, layout.bodyAt + layout.bodySizeBytes);
-  const properties = parseProperties(
-    utf8(bytes, layout.propertiesAt, layout.propertiesAt + layout.propertiesSizeBytes),
-  );
+  const layout = messageLayoutAt(view, at, decodedLayout);
+  const body = verifyBody(bytes, view, layout);
+  const properties = parseProperties(utf8(view, layout.propertiesAt, layout.propertiesSizeBytes));
   if (properties === null) throw new CorruptionError('Message record: properties without a name');
   return {
     topic: topicText.read(view, layout.topicAt, layout.topicAt + layout.topicSizeBytes),
@@ -299,9 +300,9 @@ export function decodeMessageRecord(bytes: Uint8Array, at = 0): StoredMessage {
     flag: view.getInt32(at + FLAG_AT),
     sysFlag: view.getInt32(at + SYS_FLAG_AT),
     bornTimestampMs: u64(view, at + BORN_TIMESTAMP_AT),
-    bornHost: readHost(bytes, view, at + BORN_HOST_AT, layout.storeTimestampAt - PORT_SIZE_BYTES),
+    bornHost: bornHostText.read(view, at + BORN_HOST_AT, layout.storeTimestampAt),
     storeTimestampMs: u64(view, layout.storeTimestampAt),
-    storeHost: readHost(bytes, view, layout.storeHostAt, layout.reconsumeTimesAt - PORT_SIZE_BYTES),
+    storeHost: storeHostText.read(view, layout.storeHostAt, layout.reconsumeTimesAt),
     reconsumeTimes: view.getInt32(layout.reconsumeTimesAt),
     body,
     properties,
@@ -381,10 +382,11 @@ export function emptyLayout(): Record<keyof MessageLayout, number> {
   };
 }
 
-/** @throws CorruptionError when the body is not the one that was stored. */
-export function verifyBody(bytes: Uint8Array, view: DataView, layout: MessageLayout): void {
+/** @returns the body. @throws CorruptionError when it is not the one that was stored. */
+export function verifyBody(bytes: Uint8Array, view: DataView, layout: MessageLayout): Uint8Array {
   const body = bytes.subarray(layout.bodyAt, layout.bodyAt + layout.bodySizeBytes);
   refuseUnless(view.getUint32(layout.at + BODY_CRC_AT) === bodyCrcOf(body), 'body checksum');
+  return body;
 }
 
 /** 31 bits: Java keeps the checksum in a signed int and RocketMQ drops the sign. */
@@ -423,8 +425,9 @@ export function writeHost(view: DataView, at: number, { ip, port }: HostAddress)
   return at + ip.length + PORT_SIZE_BYTES;
 }
 
-function readHost(bytes: Uint8Array, view: DataView, ipAt: number, portAt: number): string {
-  return formatHostAddress({ ip: bytes.subarray(ipAt, portAt), port: view.getUint32(portAt) });
+function hostIn({ bytes, view, length }: ByteBuilder): string {
+  const portAt = length - PORT_SIZE_BYTES;
+  return formatHostAddress({ ip: bytes.subarray(0, portAt), port: view.getUint32(portAt) });
 }
 
 function u64(view: DataView, at: number): number {
@@ -433,8 +436,9 @@ function u64(view: DataView, at: number): number {
   return value;
 }
 
-function utf8(bytes: Uint8Array, from: number, to: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString();
+/** The copy costs less than a Buffer over the same bytes. */
+function utf8(view: DataView, from: number, sizeBytes: number): string {
+  return decodedText.clear().copy(view, from, sizeBytes).bytes.toString(undefined, 0, sizeBytes);
 }
 
 function refuseUnless(condition: boolean, what: string): asserts condition {

@@ -9,13 +9,14 @@
  */
 
 import { BadField, CorruptionError } from '../../base/errors.ts';
+import { textIn } from '../../base/recent-texts.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
 
 const VARINT_SIZE_BYTES_MAX = 8; // enough for a safe integer
 const FOREIGN_VARINT_SIZE_BYTES_MAX = 10; // enough for 64 bits
 const FIRST_SIZE_BYTES = 4 * KIB;
 /** Shorter texts are copied character by character, which is faster than asking the runtime. */
-const SHORT_TEXT_LENGTH_MAX = 64;
+const SHORT_TEXT_LENGTH_MAX = 128;
 const UTF8_BYTES_PER_UNIT_MAX = 3;
 const TWO_TO_28 = 2 ** 28;
 const TWO_TO_31 = 2 ** 31;
@@ -71,6 +72,11 @@ export class ByteWriter {
     const bytes = this.#bytes.subarray(0, this.#at);
     this.#bytes = Buffer.allocUnsafeSlow(FIRST_SIZE_BYTES);
     return bytes;
+  }
+
+  /** The same bytes without a copy. They are valid until the next `begin`. */
+  borrow(): Uint8Array {
+    return new Uint8Array(this.#bytes.buffer, 0, this.#at);
   }
 
   /** @param max the largest value that the reader accepts */
@@ -175,7 +181,7 @@ export class ByteWriter {
 
   #reserve(sizeBytes: number): void {
     if (this.#bytes.length - this.#at >= sizeBytes) return;
-    const larger = Buffer.allocUnsafeSlow(2 * (this.#at + sizeBytes));
+    const larger = Buffer.allocUnsafeSlow(2 * this.#at + sizeBytes + FIRST_SIZE_BYTES);
     this.#bytes.copy(larger, 0, 0, this.#at);
     this.#bytes = larger;
   }
@@ -238,7 +244,7 @@ export class ByteReader {
 
   text(): string {
     const from = this.passOverSized();
-    return this.#bytes.toString('utf8', from, this.at);
+    return textIn(this.#bytes, from, this.at);
   }
 
   /** Returns a copy, because the record belongs to its entry. */

@@ -141,7 +141,7 @@ export class GrpcWire {
         request: codec.requestDeserialize(codec.requestSerialize(request)),
         getDeadline: () => node.clock.monotonicMs() + untilMs - program.nowMs,
         write: (element: object) =>
-          call.cancelled || elements.push(codec.responseSerialize(element)),
+          call.cancelled || elements.push(Buffer.from(codec.responseSerializeShared(element, 0))),
         end: () => {
           call.onCancel = null;
           hasEnded = true;

@@ -11,6 +11,7 @@ import { withOverrides } from './with-overrides.ts';
 /** A call that has run out of time is said to have had no effect (H29). */
 export function callsTimeoutsFailures(gateway: EndpointGateway): EndpointGateway {
   return withOverrides(gateway, {
+    submit: undefined,
     call: async (request, context) => {
       try {
         return await gateway.call(request, context);

@@ -36,8 +36,13 @@ export class InFlightCalls {
   }
 
   track(work: Promise<void>): void {
+    this.begin();
+    void work.then(this.end);
+  }
+
+  /** Must be followed by one `end`. */
+  begin(): void {
     this.#count++;
-    void work.then(this.#onDone);
   }
 
   /** Resolves when no call is in progress. */
@@ -45,8 +50,8 @@ export class InFlightCalls {
     while (this.#count > 0) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  readonly #onDone = (): void => {
-    if (--this.#count > 0) return;
+  readonly end = (): void => {
+    if (--this.#count > 0 || this.#idleWaiters.length === 0) return;
     for (const resolve of this.#idleWaiters.splice(0)) resolve();
   };
 }

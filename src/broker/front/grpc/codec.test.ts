@@ -2,7 +2,7 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { descriptors } from '../../../protocol/generated/descriptors.ts';
-import { messageCodec } from '../../../protocol/schema.ts';
+import { messageCodec, serviceDefinition } from '../../../protocol/schema.ts';
 
 /** A message of google-protobuf, as the official client's generated code makes them. */
 interface ForeignMessage {
@@ -167,4 +167,24 @@ test('an optional field that was not sent is absent, not empty', () => {
     deepEqual([field, Object.hasOwn(decoded, field)], [field, false]);
   }
   deepEqual(codec.decode(codec.encode({ priority: 0 }))['priority'], 0);
+});
+
+test('the port encodes and decodes every call as protobufjs does', () => {
+  const { methods } = own['MessagingService'] as {
+    methods: Record<string, { requestType: string; responseType: string }>;
+  };
+  for (const method of Object.values(serviceDefinition(`${PACKAGE}.MessagingService`))) {
+    const { requestType, responseType } = methods[method.path.split('/')[2]!]!;
+    for (let variant = 0; variant < 12; variant++) {
+      const sampler = new Sampler((members) => members[variant % members.length]!);
+      const status = { code: -variant, message: 'ü'.repeat(variant ** 4) };
+      for (const response of [sampler.message(responseType), { status }]) {
+        const shared = method.responseSerializeShared(response, 100);
+        deepEqual(Buffer.from(shared), method.responseSerialize(response));
+      }
+      const request = method.requestSerialize(sampler.message(requestType));
+      const { message } = method.requestDeserializeBounded(request, request.length);
+      deepEqual(message, method.requestDeserialize(request));
+    }
+  }
 });

@@ -23,11 +23,8 @@ import { ClientRegistry } from './clients/client-registry.ts';
 import { grpcConsumers } from './clients/consumer-sessions.ts';
 import { HeldDeliveries } from './clients/held-deliveries.ts';
 import { Closing, InFlightCalls } from './closing.ts';
-import {
-  ackMessage,
-  changeInvisibleDuration,
-  forwardToDeadLetterQueue,
-} from './consume/acknowledging.ts';
+import { ackMessage } from './consume/ack-message.ts';
+import { changeInvisibleDuration, forwardToDeadLetterQueue } from './consume/acknowledging.ts';
 import { syncLiteSubscription } from './consume/lite.ts';
 import { getOffset, pullMessage, queryOffset, updateOffset } from './consume/pulling.ts';
 import { receiveMessage } from './consume/receiving.ts';
@@ -42,7 +39,8 @@ import { consumesTopic, queryAssignment, queryRoute, usesTopic } from './routes/
 import { recallMessage, sendMessage } from './sending.ts';
 import { telemetry } from './telemetry.ts';
 import { endTransaction, TransactionProducers } from './transactions.ts';
-import { trackingClient, unary, writing } from './unary.ts';
+import { trackingClient, unary } from './unary.ts';
+import { writing } from './writing.ts';
 
 /** Without sessions, the broker cannot reach the clients of this endpoint. */
 export interface MessagingEndpointOptions extends Partial<Sessions> {
@@ -157,8 +155,8 @@ export function implementation(environment: Environment) {
   const unaryCalls = {
     queryRoute: unary(e, 'QueryRoute', queryRoute, usesTopic),
     queryAssignment: unary(e, 'QueryAssignment', queryAssignment, consumesTopic),
-    sendMessage: writing(e, 'SendMessage', sendMessage),
-    ackMessage: writing(e, 'AckMessage', ackMessage),
+    sendMessage: writing(e, sendMessage),
+    ackMessage: writing(e, ackMessage),
     changeInvisibleDuration: unary(
       e,
       'ChangeInvisibleDuration',

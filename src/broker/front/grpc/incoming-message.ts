@@ -15,6 +15,7 @@ import type { Caller } from './caller.ts';
 import { storageName } from './resource-names.ts';
 import { CODE, StatusError } from './status-codes.ts';
 
+const NO_FIELDS = {};
 const KNOWN_TYPES: ReadonlySet<number> = new Set(Object.values(MESSAGE_TYPE));
 
 /** @throws StatusError */
@@ -33,7 +34,7 @@ export function toOutgoingMessage(
   refuseUnlessServed(system);
   const deliverAtMs = deliverAtMsOf(system);
   refuseUnlessDigestMatches(system.bodyDigest, message.body);
-  return {
+  const outgoing = {
     topic: storageName(message.topic, caller.namespace),
     messageId: system.messageId,
     body: message.body,
@@ -44,12 +45,12 @@ export function toOutgoingMessage(
     bornTimestampMs: bornTimestampMs(system, nowMs),
     bornHost: bornHostOf(system.bornHost, caller.peer),
     traceContext: system.traceContext,
-    ...(system.messageGroup !== null && { messageGroup: system.messageGroup }),
-    ...(deliverAtMs !== null && { deliverAtMs }),
-    ...transactionOf(system),
-    ...priorityOf(system),
-    ...liteTopicOf(system),
   };
+  // No spreads: this runs for every message, and V8 builds such a literal on a slow path.
+  const { messageGroup } = system;
+  if (messageGroup !== null) Object.assign(outgoing, { messageGroup });
+  if (deliverAtMs !== null) Object.assign(outgoing, { deliverAtMs });
+  return Object.assign(outgoing, transactionOf(system), priorityOf(system), liteTopicOf(system));
 }
 
 /**
@@ -65,14 +66,14 @@ function refuseUnlessServed(system: SystemProperties): void {
 
 function liteTopicOf({ liteTopic, messageType }: SystemProperties): { liteTopic?: string } {
   if (liteTopic !== null) return { liteTopic };
-  if (messageType !== MESSAGE_TYPE.lite) return {};
+  if (messageType !== MESSAGE_TYPE.lite) return NO_FIELDS;
   throw new StatusError(CODE.illegalLiteTopic, 'A LITE message requires a lite topic');
 }
 
 /** The Node client sends priority 0 with type NORMAL, which is a NORMAL message. */
 function priorityOf({ messageType, priority }: SystemProperties): { readonly priority?: number } {
   if (priority === null) {
-    if (messageType !== MESSAGE_TYPE.priority) return {};
+    if (messageType !== MESSAGE_TYPE.priority) return NO_FIELDS;
     throw new StatusError(
       CODE.messagePropertyConflictWithType,
       'A PRIORITY message requires a priority',
@@ -81,13 +82,13 @@ function priorityOf({ messageType, priority }: SystemProperties): { readonly pri
   if (priority < 0) {
     throw new StatusError(CODE.badRequest, `The priority is ${priority}; it must be 0 or higher`);
   }
-  return priority === 0 && messageType === MESSAGE_TYPE.normal ? {} : { priority };
+  return priority === 0 && messageType === MESSAGE_TYPE.normal ? NO_FIELDS : { priority };
 }
 
 function transactionOf(
   system: SystemProperties,
 ): Pick<OutgoingMessage, 'isTransactional' | 'firstCheckAfterMs'> {
-  if (system.messageType !== MESSAGE_TYPE.transaction) return {};
+  if (system.messageType !== MESSAGE_TYPE.transaction) return NO_FIELDS;
   const duration = system.orphanedTransactionRecoveryDuration;
   if (duration === null) return { isTransactional: true };
   const firstCheckAfterMs = wireTimeToMs(duration);

@@ -16,23 +16,27 @@ export class LargeRequests {
 
   /** @throws CodecError */
   decode(method: SchemaMethod, bytes: Buffer): object {
-    if (bytes.length <= LIMITS.freeBytes) return method.requestDeserialize(bytes);
     const { message, varintCount } = method.requestDeserializeBounded(bytes, LIMITS.varintsMax);
-    this.#sizesBytes.set(message, bytes.length + varintCount * BYTES_PER_VARINT);
+    if (bytes.length > LIMITS.freeBytes)
+      this.#sizesBytes.set(message, bytes.length + varintCount * BYTES_PER_VARINT);
     return message;
   }
 
-  /** Counts the request until the work has ended, even if its call is cancelled sooner. @throws BrokerError busy */
-  during<Result>(rpc: string, request: object, work: () => Promise<Result>): Promise<Result> {
+  /** Counts the request until `release`, even if its call is cancelled sooner. @returns its size. @throws BrokerError busy */
+  take(rpc: string, request: object): number {
     const sizeBytes = this.#sizesBytes.get(request);
-    if (sizeBytes === undefined) return work();
-    const kind = rpc === 'SendMessage' ? 'sends' : 'others';
-    if (sizeBytes > this.#roomBytes[kind])
+    if (sizeBytes === undefined) return 0;
+    if (sizeBytes > this.#roomBytes[kindOf(rpc)])
       throw new BrokerError('busy', 'This broker is serving too many large requests');
-    const working = work();
-    this.#roomBytes[kind] -= sizeBytes;
-    return working.finally(() => {
-      this.#roomBytes[kind] += sizeBytes;
-    });
+    this.#roomBytes[kindOf(rpc)] -= sizeBytes;
+    return sizeBytes;
   }
+
+  release(rpc: string, sizeBytes: number): void {
+    if (sizeBytes > 0) this.#roomBytes[kindOf(rpc)] += sizeBytes;
+  }
+}
+
+function kindOf(rpc: string): 'sends' | 'others' {
+  return rpc === 'SendMessage' ? 'sends' : 'others';
 }

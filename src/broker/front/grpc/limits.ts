@@ -87,3 +87,6 @@ export const LARGE_REQUESTS = {
   sendsBytesMax: 256 * MIB,
   othersBytesMax: 128 * MIB,
 } as const;
+
+/** A connection's signature is checked again after this time, so that the last use of an old secret stays on record. */
+export const GRANT_MS_MAX = 1_000;

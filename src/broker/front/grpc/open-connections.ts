@@ -20,6 +20,6 @@ export class OpenConnections {
 
   /** Aborts when the connection closes. */
   signalOf(peer: string): AbortSignal {
-    return this.#byPeer.get(normalizedPeer(peer)) ?? AbortSignal.abort();
+    return this.#byPeer.get(peer) ?? this.#byPeer.get(normalizedPeer(peer)) ?? AbortSignal.abort();
   }
 }

@@ -5,7 +5,7 @@ import { assert, InvariantError } from '../../../base/assert.ts';
 import type { ConnectionAcceptor, OpenAcceptor } from '../../../io/grpc-server.ts';
 import { serviceDefinition } from '../../../protocol/schema.ts';
 import type { CloseReason } from '../../../rpc/close-reasons.ts';
-import type { Method, Service } from '../../../rpc/http2/service.ts';
+import { COPIED_BYTES_MAX, type Method, type Service } from '../../../rpc/http2/service.ts';
 import { type ClosureListener, Http2Sockets } from '../../../rpc/http2-sockets.ts';
 import { inflateMessage } from '../../../rpc/inflate.ts';
 import { normalizedPeer } from './addresses.ts';
@@ -95,7 +95,7 @@ function serviceOf(environment: Environment, handlers: Handlers): Service {
     methods.set(method.path, {
       kind: method.requestStream ? 'duplex' : method.responseStream ? 'serverStream' : 'unary',
       decode: (bytes) => largeRequests.decode(method, bytes),
-      encode: method.responseSerialize,
+      encode: (response) => method.responseSerializeShared(response, COPIED_BYTES_MAX),
       serve: serve as Method['serve'],
     });
   }

@@ -1,17 +1,24 @@
 /** SendMessage: one answer per message, in order; OK means committed and durable on a majority. */
 import { assert } from '../../../base/assert.ts';
+import { MESSAGE_TYPE } from '../../../protocol/grpc-v2/enums.ts';
 import type {
   RecallMessageRequest,
   SendMessageRequest,
   Status,
 } from '../../../protocol/grpc-v2/types.ts';
-import { ask, type CallContext, type SendReceipt } from '../../common/broker-api.ts';
+import {
+  ask,
+  type CallContext,
+  type SendReceipt,
+  type SendRequest,
+} from '../../common/broker-api.ts';
 import type { Caller } from './caller.ts';
 import type { Environment } from './environment.ts';
 import { toOutgoingMessage } from './incoming-message.ts';
 import { storageName } from './resource-names.ts';
 import { OK } from './status-codes.ts';
-import type { UnaryResponse, Write } from './unary.ts';
+import type { UnaryResponse } from './unary.ts';
+import type { WriteMethod } from './writing.ts';
 
 export interface SendMessageResponse extends UnaryResponse {
   readonly entries: readonly SendResultEntry[];
@@ -30,28 +37,27 @@ interface SendResultEntry {
   readonly recallHandle: string;
 }
 
-export async function sendMessage(
-  { clients, clock, clientDrain }: Omit<Environment, 'gateway'>,
-  request: SendMessageRequest,
-  caller: Caller,
-  write: Write,
-): Promise<SendMessageResponse> {
-  clientDrain.turnAway(caller.clientId);
-  const nowMs = clock.wallMs();
-  const messages = request.messages.map((message) => toOutgoingMessage(message, caller, nowMs));
-  const clientId = clients.senderOf(caller);
-  const response = await write({ kind: 'send', clientId, messages, isGrpc: true });
-  assert(response.receipts.length === messages.length, 'each message has a receipt');
-  for (const { isTransactional, topic } of messages) {
-    if (isTransactional === true) clients.sentInTransaction(caller.clientId, topic);
-  }
-  return {
-    status: OK,
-    entries: response.receipts.map((receipt, at) =>
-      toEntry(receipt, messages[at]?.isTransactional === true),
-    ),
-  };
-}
+export const sendMessage: WriteMethod<SendMessageRequest, SendRequest> = {
+  kind: 'SendMessage',
+
+  ask({ clients, clock, clientDrain }, request, caller) {
+    clientDrain.turnAway(caller.clientId);
+    const nowMs = clock.wallMs();
+    const messages = request.messages.map((message) => toOutgoingMessage(message, caller, nowMs));
+    return { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc: true };
+  },
+
+  answer({ clients }, { messages }, caller, { receipts }): SendMessageResponse {
+    assert(receipts.length === messages.length, 'each message has a receipt');
+    const entries = messages.map(({ systemProperties, topic }, at) => {
+      const isTransactional = systemProperties?.messageType === MESSAGE_TYPE.transaction;
+      if (isTransactional)
+        clients.sentInTransaction(caller.clientId, storageName(topic, caller.namespace));
+      return toEntry(receipts[at]!, isTransactional);
+    });
+    return { status: OK, entries };
+  },
+};
 
 export interface RecallMessageResponse extends UnaryResponse {
   readonly messageId: string;

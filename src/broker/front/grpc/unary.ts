@@ -2,21 +2,14 @@
 
 import { andThen } from '../../../base/and-then.ts';
 import { InvariantError } from '../../../base/assert.ts';
+import type { Clock } from '../../../io/clock.ts';
 import type { Status } from '../../../protocol/grpc-v2/types.ts';
-import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { Needs } from '../../../protocol/security/access.ts';
 import type { IncomingCall, RequestCall } from '../../../rpc/http2/service.ts';
-import {
-  type AckRequest,
-  type AnswerTo,
-  ask,
-  type BrokerGateway,
-  type CallContext,
-  type SendRequest,
-} from '../../common/broker-api.ts';
+import type { BrokerGateway, CallContext } from '../../common/broker-api.ts';
 import type { Principal } from '../access/access-gate.ts';
 import { authorizedGateway } from '../access/authorized-gateway.ts';
-import { remainingMs, workMs } from './budgets.ts';
+import { workMs } from './budgets.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { principalOf } from './credentials.ts';
 import type { Environment } from './environment.ts';
@@ -71,7 +64,7 @@ function metered(
     : gateway;
 }
 
-type UnaryCall<Request> = RequestCall<Request, UnaryResponse>;
+export type UnaryCall<Request> = RequestCall<Request, UnaryResponse>;
 export type UnaryHandler<Request> = (call: UnaryCall<Request>) => void;
 
 export function unary<Request extends object>(
@@ -80,73 +73,13 @@ export function unary<Request extends object>(
   work: UnaryWork<Request>,
   needs: RpcNeeds<Request> = 'anyUser',
 ): UnaryHandler<Request> {
-  return handlerOf(environment, rpc, (call, context) =>
-    andThen(admitted(environment, rpc, call, needs), (own) =>
-      work(own, call.request, callerOf(call), context),
-    ),
-  );
-}
-
-/** Asks the broker in the caller's name. Rejects with BrokerError, also unauthenticated and forbidden. */
-export type Write = <R extends SendRequest | AckRequest>(request: R) => Promise<AnswerTo<R>>;
-
-/** The environment has no gateway: the node's own would skip authorization. */
-export type WriteWork<Request> = (
-  environment: Omit<Environment, 'gateway'>,
-  request: Request,
-  caller: Caller,
-  write: Write,
-) => Promise<UnaryResponse>;
-
-/**
- * Wraps the calls that are made for each message. It does what `unary` and `trackingClient` do, but builds no environment
- * and no gateways for the caller.
- */
-export function writing<Request extends object>(
-  environment: Environment,
-  rpc: string,
-  work: WriteWork<Request>,
-): UnaryHandler<Request> {
-  const { access, clientDrain } = environment;
-  const named = { kind: rpc };
-  return handlerOf(environment, rpc, (call, context) => {
-    const claimed = access.isOn ? principalOf(access, call) : null;
-    return andThen(claimed && access.authorize(claimed, 'anyUser', named, 'read'), (principal) => {
-      const caller = callerOf(call);
-      const write: Write = (request) => writeAs(environment, principal, call, request, context);
-      context.onEnd = clientDrain.begin(caller.clientId);
-      return work(environment, call.request, caller, write);
-    });
-  });
-}
-
-function writeAs<R extends SendRequest | AckRequest>(
-  { access, connections, gateway, quotas }: Environment,
-  claimed: Principal | null,
-  call: IncomingCall,
-  request: R,
-  context: UnaryContext,
-): Promise<AnswerTo<R>> {
-  const needs = claimed === null ? 'anybody' : BROKER_CALLS.formOf(request).needsOf(request);
-  return andThen(claimed && access.authorize(claimed, needs, request, 'any'), (principal) => {
-    const authorizedUser = principal && access.authorizedUserOf(principal, needs);
-    if (authorizedUser !== null) context.authorizedUsers = [authorizedUser];
-    if (quotas?.isOn !== true) return ask(gateway, request, context);
-    const payer = { principal, connection: connections.signalOf(call.getPeer()) };
-    return ask({ call: (...asked) => quotas.call(payer, gateway, ...asked) }, request, context);
-  });
-}
-
-function handlerOf<Request extends object>(
-  environment: Environment,
-  rpc: string,
-  work: (call: UnaryCall<Request>, context: UnaryContext) => Promise<UnaryResponse>,
-): UnaryHandler<Request> {
   return (call) => {
-    const budgetMs = workMs(remainingMs(call.getDeadline(), environment.clock));
-    const context = new UnaryContext(call, environment.clock.monotonicMs() + budgetMs);
-    const served = serve(environment, rpc, call, () => work(call, context)).then((response) => {
-      context.onEnd?.();
+    const context = new UnaryContext(call, environment.clock);
+    const run = () =>
+      andThen(admitted(environment, rpc, call, needs), (own) =>
+        work(own, call.request, callerOf(call), context),
+      );
+    const served = serve(environment, rpc, call, run).then((response) => {
       call.write(response);
       call.end();
     });
@@ -155,16 +88,17 @@ function handlerOf<Request extends object>(
 }
 
 /** Makes the signal on first use: it costs more than a send, and sends that share a call never use it. */
-class UnaryContext implements CallContext {
+export class UnaryContext implements CallContext {
   readonly deadlineAtMonotonicMs: number;
-  authorizedUsers: CallContext['authorizedUsers'] = undefined;
-  onEnd: (() => void) | null = null;
+  readonly arrivedAtMs: number;
   readonly #call: UnaryCall<unknown>;
   #signal: AbortSignal | null = null;
 
-  constructor(call: UnaryCall<unknown>, deadlineAtMonotonicMs: number) {
+  constructor(call: UnaryCall<unknown>, clock: Clock) {
     this.#call = call;
-    this.deadlineAtMonotonicMs = deadlineAtMonotonicMs;
+    this.arrivedAtMs = clock.monotonicMs();
+    const leftMs = Math.max(0, call.getDeadline() - this.arrivedAtMs);
+    this.deadlineAtMonotonicMs = this.arrivedAtMs + workMs(leftMs);
   }
 
   get signal(): AbortSignal {
@@ -196,19 +130,33 @@ export async function serve<Response extends UnaryResponse>(
   call: IncomingCall & { readonly request: object },
   work: () => Promise<Response>,
 ): Promise<UnaryResponse> {
+  let largeBytes = 0;
   try {
-    const response = await environment.largeRequests.during(rpc, call.request, work);
+    largeBytes = environment.largeRequests.take(rpc, call.request);
+    const response = await work();
     if (response.status.code !== CODE.ok) {
       environment.counters.countRejection(response.status.code);
     }
     return response;
   } catch (error) {
-    const status = statusOf(error) ?? unexpected(environment, rpc, error);
-    environment.counters.countRejection(status.code);
-    const failed = { peer: call.getPeer(), request: call.request };
-    await environment.access.pacer.delayFor(error, failed, environment.clock);
-    return { status };
+    return refusalOf(environment, rpc, call, error);
+  } finally {
+    environment.largeRequests.release(rpc, largeBytes);
   }
+}
+
+/** Counts the failure, and delays the answer to a wrong secret. */
+export async function refusalOf(
+  environment: Environment,
+  rpc: string,
+  call: IncomingCall & { readonly request: object },
+  error: unknown,
+): Promise<UnaryResponse> {
+  const status = statusOf(error) ?? unexpected(environment, rpc, error);
+  environment.counters.countRejection(status.code);
+  const failed = { peer: call.getPeer(), request: call.request };
+  await environment.access.pacer.delayFor(error, failed, environment.clock);
+  return { status };
 }
 
 /**

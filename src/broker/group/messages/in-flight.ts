@@ -48,6 +48,7 @@ export function hasSuccessor(
 ): boolean {
   const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
   if (deliveries.length === 0 && nextOffset < state.queueRange(topic, queueId).next) return true;
+  if (order.isEmpty) return false;
   const orderKey = state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? NO_ORDER;
   if (orderKey === NO_ORDER) return false;
   return order.waiting(orderKey) !== null || order.inFlight(orderKey).length > 0;
@@ -106,9 +107,10 @@ export function handleFor(
   if (local === null) return null;
   const queueOffset = QueueOffset(local);
   const handle = local === decoded.queueOffset ? decoded : { ...decoded, queueOffset };
-  const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
   const named = attemptOf(deliveryId);
-  if (inFlight === null || named === null) return handle;
+  if (named === null) return handle;
+  const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
+  if (inFlight === null) return handle;
   const { attempt } = inFlight;
   const mark = markOf(inFlight.deliveryId);
   const isCurrent =

@@ -115,15 +115,20 @@ export async function readRecordsUnlessGone(
   units: readonly Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>[],
 ): Promise<readonly (Uint8Array | null)[]> {
   const runs: { readonly physicalOffset: PhysicalOffset; sizeBytes: number }[] = [];
-  const places = units.map(({ physicalOffset, sizeBytes }) => {
+  const places = units.map((unit) => ({ unit, runNumber: 0, from: 0, to: 0 }));
+  // A poll takes the messages of its queues in turn, which is not their order in the log.
+  for (const place of places.toSorted((a, b) => a.unit.physicalOffset - b.unit.physicalOffset)) {
+    const { physicalOffset, sizeBytes } = place.unit;
     let run = runs.at(-1);
     if (run === undefined || run.physicalOffset + run.sizeBytes !== physicalOffset) {
       run = { physicalOffset, sizeBytes: 0 };
       runs.push(run);
     }
+    place.runNumber = runs.length - 1;
+    place.from = run.sizeBytes;
     run.sizeBytes += sizeBytes;
-    return { runNumber: runs.length - 1, from: run.sizeBytes - sizeBytes, to: run.sizeBytes };
-  });
+    place.to = run.sizeBytes;
+  }
   const read = await Promise.all(runs.map((run) => readRecordUnlessGone(log, run)));
   return places.map(({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null);
 }

@@ -23,7 +23,7 @@ import { messageKey } from '../leader/message-locks.ts';
 import { allInFlight, type DeliveryName, deliveryOf, handleOf } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';
 import { polledMessageOf } from '../messages/shown-message.ts';
-import { invisibleMsOf, readerOf } from './poll.ts';
+import { invisibleMsOf, nameOf, readerOf } from './poll.ts';
 
 /** The deliveries of one poll. */
 interface Attempt {
@@ -201,15 +201,4 @@ function isAnswer({ attemptId, deliveryId }: InFlight): boolean {
 function laneOf({ group, topic }: ReceiveRequest): string {
   // Names have no blanks.
   return `${group} ${topic}`;
-}
-
-/** A name that is equal for all polls that the client regards as one attempt. */
-export function nameOf({
-  clientId,
-  attemptId,
-}: {
-  readonly clientId: string;
-  readonly attemptId: string;
-}): string {
-  return JSON.stringify([clientId, attemptId]);
 }

@@ -38,9 +38,19 @@ export function invisibleMsOf({ autoRenew, invisibleMs }: ReceiveRequest): numbe
   return autoRenew ? AUTO_RENEW.invisibleMs : invisibleMs;
 }
 
+/** A name that is equal for all polls that the client regards as one attempt. */
+export function nameOf({
+  clientId,
+  attemptId,
+}: Pick<ReceiveRequest, 'clientId' | 'attemptId'>): string {
+  return `${clientId.length} ${clientId}${attemptId}`;
+}
+
 export class Poll implements Taker {
   readonly request: ReceiveRequest;
   readonly matcher: Matcher;
+  /** See `nameOf`. */
+  readonly name: string;
   readonly consumesInOrder = false;
   readonly #options: PollOptions;
   readonly #timer: Timer | null;
@@ -57,6 +67,7 @@ export class Poll implements Taker {
   constructor(options: PollOptions) {
     this.request = options.request;
     this.matcher = options.matcher;
+    this.name = nameOf(options.request);
     this.#options = options;
     this.#countMax = options.request.batchSize;
     this.#isWaitOver = options.waitMs <= 0;

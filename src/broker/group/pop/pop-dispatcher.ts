@@ -34,7 +34,7 @@ import { polledMessageOf } from '../messages/shown-message.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import type { Closed, OrderGate } from '../spans/order-gate.ts';
 import { mayDeliver, passesGate, type QueueSurvey, surveyQueues } from './delivery-plan.ts';
-import { type LostAnswers, nameOf } from './lost-answers.ts';
+import type { LostAnswers } from './lost-answers.ts';
 import { type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
 import { invisibleMsOf, type Poll, readerOf } from './poll.ts';
 import { wasRewound } from './rewound-plans.ts';
@@ -89,13 +89,13 @@ export class PopDispatcher {
 
   add(poll: Poll): void {
     this.#polls.add(poll);
-    if (poll.request.attemptId !== '') this.#latestByName.set(nameOf(poll.request), poll);
+    if (poll.request.attemptId !== '') this.#latestByName.set(poll.name, poll);
     this.wake();
   }
 
   remove(poll: Poll): void {
     this.#polls.delete(poll);
-    if (this.#latestOf(poll) === poll) this.#latestByName.delete(nameOf(poll.request));
+    if (this.#latestOf(poll) === poll) this.#latestByName.delete(poll.name);
     this.#endIfIdle();
   }
 
@@ -119,7 +119,7 @@ export class PopDispatcher {
   }
 
   #latestOf(poll: Poll): Poll {
-    return this.#latestByName.get(nameOf(poll.request)) ?? poll;
+    return this.#latestByName.get(poll.name) ?? poll;
   }
 
   async #run(): Promise<void> {

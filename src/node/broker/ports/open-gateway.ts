@@ -46,7 +46,6 @@ export function openGateway(
     ownAddresses: options.advertised,
     unreachedLeader: () => unreachedLeader.find(),
     memberRaftAddress,
-    soon,
   });
   const { clusterId, groupId } = replica.status();
   const connectTo = (address: string) => network.connectNameServer(address, null);

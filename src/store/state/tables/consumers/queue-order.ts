@@ -20,6 +20,8 @@ export interface QueueOrderView {
   readonly ready: Iterable<WaitingMessages> & { readonly length: number };
   /** All messages that wait. */
   readonly waitingCount: number;
+  /** No ordered message is in flight or waits. */
+  readonly isEmpty: boolean;
 }
 
 const NONE: readonly QueueOffset[] = [];
@@ -34,6 +36,10 @@ export class QueueOrder implements QueueOrderView {
 
   get waitingCount(): number {
     return this.#waitingCount;
+  }
+
+  get isEmpty(): boolean {
+    return this.#inFlight.size === 0 && this.#waiting.size === 0;
   }
 
   /** The lowest offset that waits. */

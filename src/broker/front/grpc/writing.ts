@@ -1,0 +1,175 @@
+/**
+ * Serves the calls that clients make for each message: sends and acknowledgements. One record takes a call from its request
+ * to its answer. It makes a promise only to have the rules confirmed, or to delay a refusal.
+ */
+import { BROKER_CALLS, checkedAnswer } from '../../../protocol/requests/broker-requests.ts';
+import {
+  type AnswerTo,
+  type BrokerResponse,
+  submit,
+  type Waiter,
+  type WriteRequest,
+} from '../../common/broker-api.ts';
+import type { Named, Principal } from '../access/access-gate.ts';
+import { type Caller, callerOf } from './caller.ts';
+import { principalOf } from './credentials.ts';
+import type { Environment } from './environment.ts';
+import { type Grant, Grants, permits } from './grants.ts';
+import { CODE } from './status-codes.ts';
+import {
+  refusalOf,
+  type UnaryCall,
+  UnaryContext,
+  type UnaryHandler,
+  type UnaryResponse,
+} from './unary.ts';
+
+/** It has no gateway: the node's own would skip authorization. */
+type Surroundings = Omit<Environment, 'gateway'>;
+
+/** Translates one RPC, whose name is `kind`. */
+export interface WriteMethod<Request, Asked extends WriteRequest> extends Named {
+  /** @throws StatusError */
+  ask(environment: Surroundings, request: Request, caller: Caller): Asked;
+  answer(
+    environment: Surroundings,
+    request: Request,
+    caller: Caller,
+    answer: AnswerTo<Asked>,
+  ): UnaryResponse;
+}
+
+interface Writer<Request, Asked extends WriteRequest> {
+  readonly environment: Environment;
+  readonly method: WriteMethod<Request, Asked>;
+  readonly grants: Grants;
+}
+
+export function writing<Request extends object, Asked extends WriteRequest>(
+  environment: Environment,
+  method: WriteMethod<Request, Asked>,
+): UnaryHandler<Request> {
+  const writer = { environment, method, grants: new Grants(environment.access) };
+  return (call) => new Write(writer, call).start();
+}
+
+class Write<Request extends object, Asked extends WriteRequest>
+  extends UnaryContext
+  implements Waiter
+{
+  authorizedUsers: Waiter['authorizedUsers'] = undefined;
+  readonly #writer: Writer<Request, Asked>;
+  readonly #call: UnaryCall<Request>;
+  #asked: Asked | null = null;
+  #largeBytes = 0;
+  #endUse: (() => void) | null = null;
+
+  constructor(writer: Writer<Request, Asked>, call: UnaryCall<Request>) {
+    super(call, writer.environment.clock);
+    this.#writer = writer;
+    this.#call = call;
+  }
+
+  start(): void {
+    const { environment, grants, method } = this.#writer;
+    const { access, inFlight, largeRequests } = environment;
+    inFlight.begin();
+    try {
+      this.#largeBytes = largeRequests.take(method.kind, this.#call.request);
+      const grant = grants.find(this.#call.metadata, this.arrivedAtMs);
+      if (grant !== null) this.#submitWith(grant, this.#translate());
+      else if (access.isOn) this.#identify();
+      else this.#submit(null, this.#translate());
+    } catch (error) {
+      this.reject(error);
+    }
+  }
+
+  resolve(answer: BrokerResponse): void {
+    const { environment, method } = this.#writer;
+    const call = this.#call;
+    let response: UnaryResponse;
+    try {
+      const checked = checkedAnswer(this.#asked!, answer); // only what was asked is answered
+      response = method.answer(environment, call.request, callerOf(call), checked);
+    } catch (error) {
+      this.reject(error);
+      return;
+    }
+    if (response.status.code !== CODE.ok) environment.counters.countRejection(response.status.code);
+    environment.largeRequests.release(method.kind, this.#largeBytes);
+    this.#end(response);
+  }
+
+  reject(error: unknown): void {
+    const { environment, method } = this.#writer;
+    environment.largeRequests.release(method.kind, this.#largeBytes);
+    // It rejects only on a broken invariant, which ends the process.
+    void refusalOf(environment, method.kind, this.#call, error).then((refusal) =>
+      this.#end(refusal),
+    );
+  }
+
+  /** An unknown caller is refused before anything is done for its request. */
+  #identify(): void {
+    const { environment, method } = this.#writer;
+    const { access } = environment;
+    const identified = access.authorize(principalOf(access, this.#call), 'anyUser', method, 'read');
+    this.#after(identified, (principal) =>
+      this.#authorize(principal, this.#translate(), this.arrivedAtMs),
+    );
+  }
+
+  #translate(): Asked {
+    const { environment, method } = this.#writer;
+    const caller = callerOf(this.#call);
+    this.#endUse = environment.clientDrain.begin(caller.clientId);
+    this.#asked = method.ask(environment, this.#call.request, caller);
+    return this.#asked;
+  }
+
+  #submitWith(grant: Grant, asked: Asked): void {
+    this.authorizedUsers = grant.authorizedUsers;
+    if (permits(grant, asked)) this.#submit(grant.principal, asked);
+    else this.#authorize(grant.principal, asked, grant.atMs);
+  }
+
+  #authorize(claimed: Principal, asked: Asked, identifiedAtMs: number): void {
+    const { environment, grants } = this.#writer;
+    const needs = BROKER_CALLS.formOf(asked).needsOf(asked);
+    const authorized = environment.access.authorize(claimed, needs, asked, 'any');
+    // After a wait, the user may already be a newer one than the gate has judged.
+    if (!(authorized instanceof Promise))
+      grants.add(this.#call.metadata, authorized, asked, identifiedAtMs);
+    this.#after(authorized, (principal) => {
+      const user = environment.access.authorizedUserOf(principal, needs);
+      this.authorizedUsers = user === null ? undefined : [user];
+      this.#submit(principal, asked);
+    });
+  }
+
+  #after(authorized: Principal | Promise<Principal>, next: (principal: Principal) => void): void {
+    if (authorized instanceof Promise) authorized.then(next).catch((error) => this.reject(error));
+    else next(authorized);
+  }
+
+  #submit(principal: Principal | null, asked: WriteRequest): void {
+    const { connections, gateway, quotas } = this.#writer.environment;
+    if (asked.kind === 'ack' || quotas?.isOn !== true) {
+      submit(gateway, asked, this);
+      return;
+    }
+    const user = principal?.kind === 'user' ? principal.name : undefined;
+    const connection = connections.signalOf(callerOf(this.#call).peer);
+    const refusal = quotas.takeSlots({ user, topic: asked.messages[0]?.topic }, connection);
+    if (refusal !== null) throw refusal;
+    submit(gateway, Object.assign(asked, { quotaUser: user }), this);
+  }
+
+  #end(response: UnaryResponse): void {
+    this.#endUse?.();
+    this.#call.write(response);
+    this.#call.end();
+    this.#writer.environment.inFlight.end();
+  }
+}
