@@ -28,8 +28,10 @@ const V2_SIGNATURE = Buffer.from('\r\n\r\n\0\r\nQUIT\n');
 /** signature │ u8 version and command │ u8 family and transport │ u16 size of the rest, which bounds the header at 64 KiB */
 const V2_AT = { command: 12, family: 13, size: 14, addresses: 16 } as const;
 const V2_COMMAND = { local: 0x20, proxy: 0x21 } as const;
-const V2_FAMILY = { unspecified: 0x00, tcp4: 0x11, tcp6: 0x21, unixStream: 0x31 } as const;
-const ADDRESS_SIZE_BYTES = { tcp4: 4, tcp6: 16 } as const;
+/** The high half of the byte is the address family. The low half is the transport: unspecified, stream or datagram. */
+const V2_FAMILY = { ip4: 1, ip6: 2, unix: 3 } as const;
+const V2_TRANSPORT = { unspecified: 0, datagram: 2 } as const;
+const ADDRESS_SIZE_BYTES = { ip4: 4, ip6: 16 } as const;
 
 /** @param bytes the start of a connection */
 export function readProxyHeader(bytes: Buffer): ProxyHeader {
@@ -62,24 +64,29 @@ function readVersion1(bytes: Buffer): ProxyHeader {
 /** The optional values after the addresses are skipped. */
 function readVersion2(bytes: Buffer): ProxyHeader {
   if (bytes.length < V2_AT.addresses) return { kind: 'incomplete', sizeBytesMin: V2_AT.addresses };
-  const [command, family] = [bytes[V2_AT.command], bytes[V2_AT.family]];
+  const [command, protocol] = [bytes[V2_AT.command], bytes.readUInt8(V2_AT.family)];
   if (command !== V2_COMMAND.local && command !== V2_COMMAND.proxy)
     return invalid('the header has an unknown version or command');
   const sizeBytes = V2_AT.addresses + bytes.readUInt16BE(V2_AT.size);
   if (bytes.length < sizeBytes) return { kind: 'incomplete', sizeBytesMin: sizeBytes };
-  const hasNoAddress = family === V2_FAMILY.unspecified || family === V2_FAMILY.unixStream;
-  if (command === V2_COMMAND.local || hasNoAddress)
-    return { kind: 'header', sizeBytes, source: null };
-  if (family !== V2_FAMILY.tcp4 && family !== V2_FAMILY.tcp6)
-    return invalid('the header is not for TCP');
-  const ipSizeBytes = ADDRESS_SIZE_BYTES[family === V2_FAMILY.tcp4 ? 'tcp4' : 'tcp6'];
+  const withoutSource = { kind: 'header', sizeBytes, source: null } as const;
+  if (command === V2_COMMAND.local) return withoutSource;
+  const [family, transport] = [protocol >> 4, protocol & 0xf];
+  if (family > V2_FAMILY.unix || transport > V2_TRANSPORT.datagram)
+    return invalid('the header has an unknown address family or transport');
+  // A datagram's source counts too. Ignoring it would give that client the rights of the proxy's address.
+  const isIp = family === V2_FAMILY.ip4 || family === V2_FAMILY.ip6;
+  if (!isIp) return withoutSource;
+  if (transport === V2_TRANSPORT.unspecified)
+    return invalid('the header has addresses but no transport');
+  const ipSizeBytes = ADDRESS_SIZE_BYTES[family === V2_FAMILY.ip4 ? 'ip4' : 'ip6'];
   // source address │ destination address │ u16 source port │ u16 destination port
   const block = bytes.subarray(V2_AT.addresses, sizeBytes);
   if (block.length < 2 * (ipSizeBytes + 2))
     return invalid('the header is too short for its addresses');
   const ip = block.subarray(0, ipSizeBytes);
   const text =
-    family === V2_FAMILY.tcp4 ? ip.join('.') : ip.toString('hex').replace(/.{4}(?!$)/g, '$&:');
+    family === V2_FAMILY.ip4 ? ip.join('.') : ip.toString('hex').replace(/.{4}(?!$)/g, '$&:');
   return { kind: 'header', sizeBytes, source: sourceOf(text, block.readUInt16BE(2 * ipSizeBytes)) };
 }
 
