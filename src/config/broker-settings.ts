@@ -141,6 +141,16 @@ const table = {
     more: 'Created if missing. Never copy it to another node, and never start an emptied directory under its old node id.',
     example: '/var/lib/mq-raft/n1',
   }),
+  'derived-dir': setting({
+    form: 'text',
+    value: 'path',
+    schema: z.string().min(1, 'must be a path').nullable(),
+    standard: null,
+    standardText: 'inside the data directory',
+    help: 'existing directory for the derived state, on another disk than the log',
+    more: 'The first start with it rebuilds the derived state there. See [separate disks](operations/sizing.md#separate-disks).',
+    example: '/mnt/index/mq-raft',
+  }),
   grpc: setting({
     form: 'text',
     value: 'ip:port',

@@ -86,7 +86,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     redeleteHangedFileInterval`,
   ],
   [
-    'all files of a node are in `dir`',
+    'the log is in `dir`; `derived-dir` puts queues and indexes on another disk',
     `storePathCommitLog storePathConsumeQueue storePathIndex storeCheckpoint abortFile readOnlyCommitLogStorePaths
     rocketmqHome brokerConfigPath configStorePath kvConfigPath configName configManagerVersion replicasPerDiskPartition`,
   ],

@@ -6,6 +6,7 @@
 
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { FatalError } from '../../base/errors.ts';
 import { StateCopy } from '../../broker/front/state-copy.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
@@ -109,6 +110,7 @@ export async function runBroker(): Promise<void> {
   stage.tasks.note(null);
   tls.keep();
   logger.info({ event: 'log.opened', ...recoveredFields(log) }, 'Opened the commit log');
+  await care.openDerivedDisk(options, log.identity);
   // The probe blocks, so it runs before Raft's timers start.
   const fsyncP99Ms = probeSyncMs(options.directory);
   const transport = openTransport(options, log, tools);
@@ -227,7 +229,7 @@ async function startReplicaOf(
   const { clusterId, groupId, nodeId, directory } = options;
   const disk = care.stateDisk;
   const stateOptions: OpenDerivedStateOptions = {
-    directory,
+    directory: care.derivedDirectory,
     disk,
     clock,
     durableIndexMax: log.lastIndex,
@@ -288,8 +290,12 @@ function condemned({ reason, message }: FatalError, markPath: string): FatalErro
       `${message}. This node exits, and rebuilds it when it starts again`,
     );
   } catch (cause) {
-    return new FatalError(reason, `${message}. Delete derived/ and start this node again`, {
-      cause,
-    });
+    return new FatalError(
+      reason,
+      `${message}. Delete ${dirname(markPath)} and start this node again`,
+      {
+        cause,
+      },
+    );
   }
 }

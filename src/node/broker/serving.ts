@@ -130,10 +130,9 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
 
 async function openNode(options: BrokerOptions, tools: ServingTools, late: LateParts) {
   const { replica, clock, logger, care, tls, stage } = tools;
-  const guard = await care.watchRoom(options);
-  const diskRoom = () => guard.room;
-  const [disk, reserveBytes] = [new NodeDisk(), () => guard.room.reserveBytes];
-  const integrity = startIntegrity({ options, replica, clock, logger, disk, reserveBytes });
+  const { diskRoom, derived } = await care.watchRoom(options);
+  const disk = new NodeDisk();
+  const integrity = startIntegrity({ options, replica, clock, logger, disk, derived });
   const machine: MachinePorts = {
     diskRoom,
     integrity: {

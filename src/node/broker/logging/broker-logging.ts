@@ -220,14 +220,14 @@ export function logDerivedEvent(logger: Logger, event: DerivedEvent): void {
   }
 }
 
-export function logRoomEvent(logger: Logger, event: RoomEvent): void {
+export function logRoomEvent(logger: Logger, event: RoomEvent, directory: string): void {
   if (event.kind === 'roomUnknown') {
     const fields = { event: 'store.room_unknown', error: event.error.message };
     logger.error(fields, 'Cannot read the free disk space');
     return;
   }
   const { from, room } = event;
-  const fields = { event: 'store.room_changed', from, ...room };
+  const fields = { event: 'store.room_changed', directory, from, ...room };
   switch (room.level) {
     case 'full':
       logger.error(

@@ -3,22 +3,28 @@
  * (H10).
  */
 
+import { randomUUID } from 'node:crypto';
+import { resolve } from 'node:path';
 import { FatalError } from '../../../base/errors.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { DiskError } from '../../../io/disk.ts';
+import { type DirectoryLock, DiskError } from '../../../io/disk.ts';
 import { BlockReserver } from '../../../io/node/disk/block-reserver.ts';
 import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
 import {
   type ProcessWatchdog,
   startProcessWatchdog,
 } from '../../../io/node/process/process-watchdog.ts';
+import type { PeriodicTask } from '../../../io/periodic-task.ts';
 import { DISK_FAILED_MS } from '../../../replica/limits.ts';
-import { DiskSpaceGuard } from '../../../store/log/segments/disk-space.ts';
-import { setExitHook } from '../../process/exit.ts';
+import type { StoreIdentity } from '../../../store/log/commit-log.ts';
+import { DiskSpaceGuard, scarcerRoom } from '../../../store/log/segments/disk-space.ts';
+import { linkDerived } from '../../../store/state/derived-link.ts';
+import { exitWith, setExitHook } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { logRoomEvent } from '../logging/broker-logging.ts';
 import { diskFailureOf, noteDiskFailure, readDiskFailures, requireTrust } from './disk-failures.ts';
+import { startDiskProbe } from './disk-probe.ts';
 
 /** The event loop checks the same limit and can report more detail, so it gets a head start. */
 const WATCHDOG_MARGIN_MS = 1_500;
@@ -47,6 +53,19 @@ export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logg
   return new DiskCare(watchdog, options, clock, logger);
 }
 
+interface DerivedDisk {
+  readonly directory: string;
+  readonly guard: DiskSpaceGuard;
+  /** A copy of the data directory links to the same folder. */
+  readonly lock: DirectoryLock;
+  readonly probe: PeriodicTask;
+}
+
+function fatalOf(error: unknown): FatalError {
+  if (!(error instanceof DiskError)) throw error;
+  return new FatalError('diskFailed', error.message, { cause: error });
+}
+
 export class DiskCare {
   /** The disk for the log. The watchdog watches its calls. */
   readonly logDisk: NodeDisk;
@@ -58,6 +77,8 @@ export class DiskCare {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #guard: DiskSpaceGuard | null = null;
+  /** null unless `derived-dir` is set. */
+  #derived: DerivedDisk | null = null;
 
   constructor(watchdog: ProcessWatchdog, options: BrokerOptions, clock: Clock, logger: Logger) {
     this.#watchdog = watchdog;
@@ -74,26 +95,51 @@ export class DiskCare {
     });
   }
 
-  /** The directory must exist. @throws FatalError if its free space cannot be read */
-  async watchRoom(options: BrokerOptions): Promise<DiskSpaceGuard> {
-    const { segmentSizeBytes, diskReserveBytes: reserveBytes } = options;
-    try {
-      this.#guard = await DiskSpaceGuard.start({
-        disk: new NodeDisk(),
-        directory: this.#directory,
-        clock: this.#clock,
-        segmentSizeBytes,
-        reserveBytes,
-        onEvent: (event) => logRoomEvent(this.#logger, event),
-      });
-      return this.#guard;
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      throw new FatalError('diskFailed', error.message, { cause: error });
-    }
+  /** The directory that contains `derived/`. */
+  get derivedDirectory(): string {
+    return this.#derived?.directory ?? this.#directory;
   }
 
-  /** false before `watchRoom`. */
+  /** Call this once the log is open. @throws FatalError */
+  async openDerivedDisk(options: BrokerOptions, identity: StoreIdentity): Promise<void> {
+    const [disk, given] = [this.stateDisk, options.settings['derived-dir']];
+    const parent = given === null ? null : resolve(given);
+    const request = { directory: this.#directory, parent, identity, mintUuid: randomUUID };
+    const directory = await linkDerived(disk, request).catch((error) =>
+      Promise.reject(fatalOf(error)),
+    );
+    if (parent === null) return;
+    const lock = await disk.lock(directory);
+    const guard = await this.#startGuard(directory, { ...options, segmentSizeBytes: 0 });
+    const probe = startDiskProbe(disk, this.#clock, `${directory}/probe`, (error) =>
+      exitWith(fatalOf(error)),
+    );
+    this.#derived = { directory, guard, lock, probe };
+  }
+
+  /** The directory must exist. @throws FatalError if its free space cannot be read */
+  async watchRoom(options: BrokerOptions) {
+    const ofLog = await this.#startGuard(this.#directory, options);
+    const ofDerived = this.#derived?.guard ?? ofLog;
+    this.#guard = ofLog;
+    return {
+      diskRoom: () => scarcerRoom(ofLog.room, ofDerived.room),
+      derived: { directory: this.derivedDirectory, reserveBytes: ofDerived.room.reserveBytes },
+    };
+  }
+
+  #startGuard(directory: string, options: BrokerOptions): Promise<DiskSpaceGuard> {
+    return DiskSpaceGuard.start({
+      disk: new NodeDisk(),
+      directory,
+      clock: this.#clock,
+      segmentSizeBytes: options.segmentSizeBytes,
+      reserveBytes: options.diskReserveBytes,
+      onEvent: (event) => logRoomEvent(this.#logger, event, directory),
+    }).catch((error) => Promise.reject(fatalOf(error)));
+  }
+
+  /** Whether the log's disk is short of space; false before `watchRoom`. */
   get isRoomScarce(): boolean {
     return this.#guard !== null && this.#guard.room.level !== 'ok';
   }
@@ -107,10 +153,13 @@ export class DiskCare {
   stopWaiting(): void {
     this.#stopping.abort();
     this.#guard?.close();
+    this.#derived?.guard.close();
+    this.#derived?.probe.stop();
   }
 
   async close(): Promise<void> {
     this.stopWaiting();
+    await this.#derived?.lock.release();
     await Promise.all([this.logDisk.close(), this.stateDisk.close()]);
     this.#watchdog.close();
   }

@@ -43,8 +43,8 @@ export interface IntegrityParts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Disk space that must stay free. */
-  readonly reserveBytes: () => number;
+  /** The directory that contains `derived/`, and the space that must stay free on its disk. */
+  readonly derived: { readonly directory: string; readonly reserveBytes: number };
 }
 
 export interface Integrity {
@@ -153,13 +153,13 @@ function reportOf(progress: ScrubProgress) {
 
 /** Marks the diverged state or log, so that the next start does not use it. */
 async function condemn(
-  { options: { directory }, disk }: IntegrityParts,
+  { options: { directory }, disk, derived }: IntegrityParts,
   divergence: Divergence,
 ): Promise<FatalError> {
   const what = divergenceText(divergence);
   if (divergence.kind === 'state') {
-    const derived = new DerivedDirectory(disk, directory);
-    await derived.condemn(await derived.current(), what);
+    const databases = new DerivedDirectory(disk, derived.directory);
+    await databases.condemn(await databases.current(), what);
     const message = `${what}. This node exits, and rebuilds its state from its log when it starts again`;
     return new FatalError('logDamaged', message);
   }
@@ -168,14 +168,14 @@ async function condemn(
 }
 
 async function withScratch<T>(
-  { options: { directory }, disk, reserveBytes }: IntegrityParts,
+  { derived: { directory, reserveBytes }, disk }: IntegrityParts,
   work: (store: KvStore) => Promise<T>,
 ): Promise<T | string> {
   const derived = new DerivedDirectory(disk, directory);
   const path = `${derived.pathOf(await derived.current())}/data.mdb`;
   const sizeBytes = (await disk.sizeOf(path)) ?? 0;
   const { freeBytes } = await disk.room(directory);
-  const neededBytes = Math.ceil(sizeBytes * SCRATCH_ROOM_FACTOR) + reserveBytes();
+  const neededBytes = Math.ceil(sizeBytes * SCRATCH_ROOM_FACTOR) + reserveBytes;
   if (freeBytes < neededBytes) {
     return `${freeBytes} bytes are free on the disk, and a second database needs ${neededBytes}`;
   }

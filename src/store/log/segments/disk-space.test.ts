@@ -12,6 +12,7 @@ import {
   nextLevel,
   ROOM_SAMPLE_MS,
   type RoomEvent,
+  scarcerRoom,
 } from './disk-space.ts';
 
 const reserves: readonly {
@@ -168,4 +169,13 @@ test('when the disk does not say, the last figure holds, and that is said once',
   await clock.advanceSettling(ROOM_SAMPLE_MS);
   assert.equal(events.at(-1)?.kind, 'roomUnknown');
   guard.close();
+});
+
+test('of two disks, the one at the worse level counts', () => {
+  const levels = ['ok', 'low', 'full'] as const;
+  const rooms = () =>
+    levels.map((level) => ({ level, totalBytes: 0, freeBytes: 0, reserveBytes: 0 }));
+  for (const [i, log] of rooms().entries())
+    for (const [k, derived] of rooms().entries())
+      assert.equal(scarcerRoom(log, derived), k > i ? derived : log);
 });

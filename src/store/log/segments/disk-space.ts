@@ -45,6 +45,13 @@ export function nextLevel(level: RoomLevel, freeBytes: number, reserveBytes: num
   return freeBytes < lowBytes * (level === 'ok' ? 1 : LEAVE_FACTOR) ? 'low' : 'ok';
 }
 
+/** A node with two disks reports that of its log, unless the other is at a worse level. */
+export function scarcerRoom(log: RoomReport, derived: RoomReport): RoomReport {
+  return derived.level === 'ok' || derived.level === log.level || log.level === 'full'
+    ? log
+    : derived;
+}
+
 export type RoomEvent =
   | { readonly kind: 'roomChanged'; readonly from: RoomLevel; readonly room: RoomReport }
   /** Sampling failed, and the last value stays in force. Reported once until a sample succeeds. */

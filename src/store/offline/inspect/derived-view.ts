@@ -1,7 +1,9 @@
 /** What is in `derived/`: which database is the current one, and how far it has applied the log. */
+
 import { InvariantError } from '../../../base/assert.ts';
 import type { LogIndex, Term } from '../../../base/units.ts';
 import { DiskError } from '../../../io/disk.ts';
+import { linkedDirectory } from '../../state/derived-link.ts';
 import { TABLE } from '../../state/kv/key-codec.ts';
 import { decodeMeta } from '../../state/meta-row.ts';
 import { type DatabaseRow, databaseRow } from './lmdb-file.ts';
@@ -25,7 +27,15 @@ export interface DerivedView {
 }
 
 export async function viewDerived(disk: ReadDisk, directory: string): Promise<DerivedView> {
-  const parent = `${directory}/derived`;
+  const home = await linkedDirectory(disk, directory);
+  const parent = `${home}/derived`;
+  if (home !== directory && (await disk.sizeOf(home)) === null) {
+    const applied = {
+      kind: 'unreadable',
+      why: 'it is missing or its disk is not mounted',
+    } as const;
+    return { path: home, sizeBytes: 0, applied, setAside: [], openAttempts: 0 };
+  }
   const numbers = (await disk.list(parent))
     .filter((name) => /^[1-9]\d{0,8}$/.test(name))
     .map(Number)
