@@ -96,6 +96,23 @@ export function parseNumber(text: string): number | null {
   return quantity(text, COUNT_UNITS);
 }
 
+/** Returns null if the unit is not a unit of time. */
+export function unitMsOf(unit: string): number | null {
+  return parseDuration(`1 ${unit}`, 0);
+}
+
+/** Converts text to the unit of a setting, such as `1 GiB` to bytes or `30m` to hours. A bare number is in that unit. */
+export function parseInUnit(text: string, unit: string): number | null {
+  const unitMs = unitMsOf(unit);
+  if (unitMs === null && ambiguityOf(text, 'amount') !== null) return null;
+  if (/^-?\d+(\.\d+)?$/.test(text.trim())) return Number(text);
+  if (unit === 'bytes') return parseSize(text);
+  if (unitMs === null) return parseNumber(text);
+  // No setting in seconds can be months long, so there M means minutes.
+  const ms = parseDuration(unit === 'seconds' ? text.toLowerCase() : text, unitMs);
+  return ms === null ? null : ms / unitMs;
+}
+
 /** Parses a date, or a date and time. Without a time zone it is UTC, like all times that the commands print. */
 export function parseTime(text: string): number | null {
   const [, day, clock = '00:00', zone = 'Z'] =

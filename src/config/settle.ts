@@ -3,7 +3,7 @@
  * are validated too, so that a mistake in the file does not surface only when a flag is removed.
  */
 import { oddCharacterIn, strayCharacterIn } from '../base/odd-characters.ts';
-import { ambiguityOf, parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
+import { ambiguityOf, parseInUnit, unitMsOf } from '../base/quantities.ts';
 import type { ConfigFile, FileEntry } from './config-file.ts';
 import { nearestWord } from './nearest.ts';
 import { type Problem, problem } from './problem.ts';
@@ -161,8 +161,7 @@ export function valueOfText(text: string, { form, value: unit }: Setting, home?:
       // A shell expands `~` in most places, and leaves it in `--dir=~/data` and in a file.
       return isPath(unit) && home !== undefined ? text.replace(/^~(?=\/|$)/, home) : text;
     case 'number':
-      if (isAmbiguousAmount(text, unit)) return text;
-      return /^-?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : (quantityIn(text, unit) ?? text);
+      return parseInUnit(text, unit) ?? text;
     case 'switch':
       if (text === 'true') return true;
       return text === 'false' ? false : text;
@@ -174,22 +173,6 @@ export function valueOfText(text: string, { form, value: unit }: Setting, home?:
 }
 
 const isPath = (value: string): boolean => value === 'path' || value === 'file';
-
-/** Returns null if the unit is not a unit of time. */
-const unitMsOf = (unit: string): number | null => parseDuration(`1 ${unit}`, 0);
-
-const isAmbiguousAmount = (text: string, unit: string): boolean =>
-  unitMsOf(unit) === null && ambiguityOf(text, 'amount') !== null;
-
-/** Converts text to the unit, such as `1 GiB` to bytes or `30m` to hours; null if it cannot be read in that unit. */
-function quantityIn(text: string, unit: string): number | null {
-  if (unit === 'bytes') return parseSize(text);
-  const unitMs = unitMsOf(unit);
-  if (unitMs === null) return parseNumber(text);
-  // No setting in seconds can be months long, so there M means minutes.
-  const ms = parseDuration(unit === 'seconds' ? text.toLowerCase() : text, unitMs);
-  return ms === null ? null : ms / unitMs;
-}
 
 function memberOf(text: string): object {
   const cut = text.indexOf('=');
@@ -210,7 +193,8 @@ function valueOfYaml({ value, digits }: FileEntry, line: Setting, home?: string)
   // `cluster-id: 007` is a name, unless the setting takes that number.
   if (digits !== null && line.form === 'text' && !line.schema.safeParse(value).success)
     return digits;
-  if (digits !== null && isAmbiguousAmount(digits, line.value)) return digits;
+  if (digits !== null && unitMsOf(line.value) === null && ambiguityOf(digits, 'amount') !== null)
+    return digits;
   if (typeof value === 'string') return valueOfText(value, line, home);
   if (line.form !== 'members' || typeof value !== 'object' || value === null) return value;
   if (!Array.isArray(value)) return membersIn(value);

@@ -7,7 +7,7 @@ interface Field<Value> {
   readonly onChange: (value: Value) => void;
 }
 
-interface TextProps extends Field<string> {
+export interface TextProps extends Field<string> {
   readonly isRequired?: boolean;
   readonly isWide?: boolean;
   /** Shown while the field is empty. */
@@ -40,22 +40,6 @@ export function TextField({
         placeholder={example}
         list={list}
         ref={(input) => input?.setCustomValidity(problem)}
-        value={value}
-        onInput={(event) => onChange(event.currentTarget.value)}
-      />
-    </label>
-  );
-}
-
-/** A whole number from 1 on, kept as it is typed. */
-export function CountField({ label, onChange, value }: Field<string>): VNode {
-  return (
-    <label>
-      {label}
-      <input
-        type="number"
-        min={1}
-        required
         value={value}
         onInput={(event) => onChange(event.currentTarget.value)}
       />

@@ -11,7 +11,7 @@ import type { View } from './view-names.ts';
 
 /** User-supplied text such as names, keys and bodies, with its text direction isolated. */
 export function Foreign({ text }: { readonly text: string }): VNode {
-  return <bdi class="foreign">{plainText(text)}</bdi>;
+  return <bdi class={/^\S+$/.test(text) ? 'foreign name' : 'foreign'}>{plainText(text)}</bdi>;
 }
 
 /** A sentence of the server, in the page's language. It may quote users' text. */
@@ -22,7 +22,7 @@ export function Said({
   readonly text: string;
   readonly reason?: FailureReason | undefined;
 }): VNode {
-  return <Foreign text={failureText({ message: text, reason }, useWords())} />;
+  return <bdi class="foreign">{plainText(failureText({ message: text, reason }, useWords()))}</bdi>;
 }
 
 export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
@@ -69,6 +69,8 @@ export interface Column<Row> {
   readonly isNumber?: boolean;
   /** Left out on a phone. */
   readonly isExtra?: boolean;
+  /** Has a line of its own on a phone. */
+  readonly isWide?: boolean;
 }
 
 export interface TableProps<Row> {
@@ -80,8 +82,8 @@ export interface TableProps<Row> {
 }
 
 export function Table<Row>({ columns, keyOf, label, rows }: TableProps<Row>): VNode {
-  const classOf = ({ isExtra, isNumber }: Column<Row>): string =>
-    `${isNumber === true ? 'number' : ''} ${isExtra === true ? 'extra' : ''}`;
+  const classOf = ({ isExtra, isNumber, isWide }: Column<Row>): string =>
+    `${isNumber === true ? 'number' : ''} ${isExtra === true ? 'extra' : ''} ${isWide === true ? 'wide' : ''}`;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll a wide table
     <section class="scroll" tabIndex={0} aria-label={label}>

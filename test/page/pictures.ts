@@ -24,9 +24,16 @@ const HOME: Picture = {
   view: 'safety',
   colorScheme: 'light',
   width: 1_280,
-  height: 1_120,
+  height: 900,
 };
 const MORE: readonly Picture[] = [
+  {
+    name: 'page-messages',
+    view: `messages?topic=orders&tag=placed&sql=${encodeURIComponent("shop = 'osaka'")}`,
+    colorScheme: 'light',
+    width: 1_280,
+    height: 800,
+  },
   {
     name: 'page-message',
     view: 'messages?id=order-10150',
@@ -38,7 +45,7 @@ const MORE: readonly Picture[] = [
     name: 'page-phone',
     view: 'groups/billing',
     colorScheme: 'dark',
-    width: 400,
+    width: 390,
     height: 700,
   },
 ];

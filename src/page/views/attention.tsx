@@ -1,15 +1,17 @@
-/** What puts messages at risk although the nodes are well. */
+/** What an operator should look at: failed nodes, and messages at risk. */
+
 import type { VNode } from 'preact';
 import type { Backlog, Outlook } from '../../protocol/requests/outlook.ts';
 import { unreplayedOf } from '../../protocol/unreplayed.ts';
-import type { Totals } from '../api.ts';
+import type { BrokerGroupView, Totals } from '../api.ts';
 import type { Subject } from '../api-cluster.ts';
 import { useAnswer } from '../ask.ts';
-import { durationText, sizeText } from '../format.ts';
+import { durationText, failureText, sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, Foreign } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import type { Words } from '../words.ts';
+import { toneOf } from './group-safety.tsx';
 
 interface Item {
   readonly text: string;
@@ -22,17 +24,22 @@ const ITEMS_MAX = 5;
 
 /** @param messaging adds the transactions and dead letters of the whole cluster */
 export function Attention({
+  brokerGroups = [],
   messaging = null,
   subject: { group, topic } = {},
 }: {
   readonly subject?: Subject;
+  readonly brokerGroups?: readonly BrokerGroupView[];
   readonly messaging?: Totals['messaging'];
 }): VNode {
   const words = useWords();
   const live = useAnswer('outlook', topic === undefined ? {} : { topic }, PERIOD_MS);
+  const isLeaderless =
+    brokerGroups.length > 0 && brokerGroups.every(({ leader }) => leader === null);
   // During an upgrade, an older leader has no outlook.
-  const isFailed = live.error !== null && live.error.code !== 'unsupported';
+  const isFailed = !isLeaderless && live.error !== null && live.error.code !== 'unsupported';
   const items = [
+    ...brokerGroupItems(brokerGroups, words),
     ...(live.answer === null ? [] : outlookItems(live.answer, group, words)),
     ...totalItems(messaging, words),
   ];
@@ -59,6 +66,31 @@ export function Attention({
 
 function counted(count: number, textOf: (count: number) => string, href: string): readonly Item[] {
   return count <= 0 ? [] : [{ text: textOf(count), href }];
+}
+
+function brokerGroupItems(brokerGroups: readonly BrokerGroupView[], words: Words): readonly Item[] {
+  const { common, safety } = words;
+  const items = brokerGroups.flatMap(
+    ({ archive, group, nameConflict, nodes, paused, pausedReason }) => {
+      const failed = nodes.filter((node) => toneOf(node) === 'bad');
+      const notices = [
+        paused &&
+          `${safety.paused} ${failureText({ message: paused, reason: pausedReason }, words)}`,
+        archive?.isBehind && `${safety.archive} ${failureText(archive, words)}`,
+        nameConflict,
+      ];
+      return [
+        ...failed.map(({ nodeId, state }) =>
+          safety.failedNode(nodeId, group, safety.states[state]),
+        ),
+        ...notices.flatMap((text) => (text ? `${group}: ${text}` : [])),
+      ].map((text) => ({ text, href: linkTo('operations', '', { group }) }));
+    },
+  );
+  return [
+    ...items.slice(0, ITEMS_MAX),
+    ...counted(items.length - ITEMS_MAX, common.more, linkTo('operations')),
+  ];
 }
 
 function outlookItems(outlook: Outlook, group: string | undefined, words: Words): readonly Item[] {

@@ -122,6 +122,7 @@ function clientColumns({ clients, common, groups }: Words): readonly Column<Clie
   return [
     {
       title: clients.client,
+      isWide: true,
       cell: ({ address, clientId }) => (
         <>
           <Foreign text={clientId} />

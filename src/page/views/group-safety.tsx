@@ -44,6 +44,32 @@ function verdictOf(group: BrokerGroupView, { safety, sites }: Words): Verdict {
   };
 }
 
+const VERDICTS_MAX = 3;
+const WORST_FIRST: readonly Tone[] = ['bad', 'warn', 'good'];
+
+/** One sentence for each of the broker groups that are worst off. */
+export function Verdicts({ groups }: { readonly groups: readonly BrokerGroupView[] }): VNode {
+  const words = useWords();
+  const verdicts = groups
+    .map((group) => ({ name: group.group, ...verdictOf(group, words) }))
+    .sort((a, b) => WORST_FIRST.indexOf(a.tone) - WORST_FIRST.indexOf(b.tone));
+  const restCount = verdicts.length - VERDICTS_MAX;
+  return (
+    <section class={`card safety verdicts ${verdicts[0]?.tone}`}>
+      {verdicts.slice(0, VERDICTS_MAX).map(({ name, sentence, tone }) => (
+        <p key={name} class={`sentence ${tone}`} role="status">
+          <span class="lamp" aria-hidden="true" />
+          <span>
+            {sentence} <small>{name}</small>
+          </span>
+        </p>
+      ))}
+      {verdicts.length === 1 && <p class="why">{verdicts[0]?.why}</p>}
+      {restCount > 0 && <p class="why">{words.safety.moreGroups(restCount)}</p>}
+    </section>
+  );
+}
+
 export function GroupSafety({
   group,
   isOne,
@@ -56,17 +82,14 @@ export function GroupSafety({
   const { leader, nameConflict, nodes, paused, term, underWay } = group;
   const { sentence, tone, why } = verdictOf(group, words);
   return (
-    <section class={`card safety ${tone}`} aria-label={`${safety.group} ${group.group}`}>
-      {!isOne && (
-        <p class="over">
+    <section class="card nodes" aria-label={`${safety.group} ${group.group}`}>
+      <div class="head">
+        <h2>
           {safety.group} <Foreign text={group.group} />
-        </p>
-      )}
-      <p class="sentence" role="status">
-        <span class="lamp" aria-hidden="true" />
-        {sentence}
-      </p>
-      <p class="why">{why}</p>
+        </h2>
+        {!isOne && <Mark tone={tone} text={sentence} />}
+      </div>
+      {!isOne && <p class="why">{why}</p>}
       <Survival group={group} />
       {group.archive && (
         <p class={group.archive.isBehind ? 'notice bad' : 'why'}>
@@ -146,7 +169,7 @@ function nodeColumns(words: Words, hasSites: boolean): readonly Column<NodeRow>[
   ];
 }
 
-function toneOf({ state }: NodeRow): Tone {
+export function toneOf({ state }: NodeRow): Tone {
   const isPassing = state === 'catching up' || state === 'starting';
   return state === 'ready' ? 'good' : isPassing ? 'warn' : 'bad';
 }

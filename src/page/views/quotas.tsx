@@ -1,15 +1,17 @@
 /** The quotas of users, topics and consumer groups. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { DEFAULT_QUOTA, type Quota, quotaId } from '../../protocol/quota.ts';
 import { Action, Confirmation, useAct } from '../act.tsx';
 import type { QuotaRow } from '../api-cluster.ts';
 import { useAnswer } from '../ask.ts';
-import { ChoiceField, CountField, TextField } from '../fields.tsx';
+import { ChoiceField, TextField } from '../fields.tsx';
 import { countText, sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, type Column, Empty, Foreign, Head, Pager, Table } from '../parts.tsx';
 import type { Place } from '../place.ts';
+import { QuantityField, quantityOf } from '../quantity-fields.tsx';
 import type { Words } from '../words.ts';
 import { Finder } from './finder.tsx';
 
@@ -108,8 +110,9 @@ function SetQuota({
   const [name, setName] = useState(known?.name ?? '');
   const [measure, setMeasure] = useState(known?.measure ?? 'send-messages');
   const [limit, setLimit] = useState(String(known?.limit ?? ''));
+  const kind = measure.endsWith('bytes') ? 'size' : 'count';
   const save = async (): Promise<void> => {
-    const quota = { scope, name: name.trim(), measure, limit: Number(limit) };
+    const quota = { scope, name: name.trim(), measure, limit: quantityOf(kind, limit) };
     if ((await act.make('quotaSet', { quotas: [quota] })) !== null) onClose();
   };
   return (
@@ -138,7 +141,9 @@ function SetQuota({
             />
           </>
         )}
-        <CountField
+        <QuantityField
+          kind={kind}
+          isRequired
           label={`${quotas.limit}: ${quotas.measures[measure]}`}
           value={limit}
           onChange={setLimit}

@@ -1,12 +1,15 @@
 /** Resets a consumer group's offsets in a topic, after a preview for each queue. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { withoutJumps } from '../../protocol/fork-offsets.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { Changes, ResetRequest } from '../api.ts';
+import { TextField } from '../fields.tsx';
 import { countText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Foreign, Table } from '../parts.tsx';
+import { typedTimeMs } from '../typed-time.ts';
 
 type Plan = Changes['planReset']['answer'];
 type Kind = 'earliest' | 'latest' | 'time';
@@ -20,18 +23,17 @@ export function ResetOffset({
   readonly topics: readonly string[];
   readonly onClose: () => void;
 }): VNode {
-  const { reset } = useWords();
+  const { common, reset } = useWords();
   const act = useAct();
   const [topic, setTopic] = useState(topics[0] ?? '');
   const [kind, setKind] = useState<Kind>('time');
   const [time, setTime] = useState('');
   const [plan, setPlan] = useState<Plan | null>(null);
   const [isDone, setDone] = useState(false);
-  const atMs = Date.parse(time);
-  const isComplete = kind !== 'time' || !Number.isNaN(atMs);
   const ask = async (): Promise<void> => {
-    const to: ResetRequest['to'] = kind === 'time' ? { atMs } : kind;
-    setPlan(await act.make('planReset', { group: consumerGroup, topic, to }));
+    const atMs = typedTimeMs(time, Date.now());
+    const to: ResetRequest['to'] | null = kind !== 'time' ? kind : atMs === null ? null : { atMs };
+    if (to !== null) setPlan(await act.make('planReset', { group: consumerGroup, topic, to }));
   };
   const run = async ({ queues, ids }: Plan): Promise<void> => {
     const done = await act.make('reset', { group: consumerGroup, topic, queues, ids });
@@ -49,7 +51,7 @@ export function ResetOffset({
       act={act}
       run={plan === null ? reset.show : reset.run}
       isDanger={plan !== null}
-      onRun={isDone || !isComplete ? null : onRun}
+      onRun={isDone ? null : onRun}
       onClose={onClose}
     >
       <div class="finder">
@@ -80,17 +82,14 @@ export function ResetOffset({
             ))}
           </select>
         </label>
-        {kind === 'time' && (
-          <label>
-            {reset.time}
-            <input
-              type="datetime-local"
-              step="1"
-              disabled={isDone}
-              value={time}
-              onInput={(event) => choose(setTime, event.currentTarget.value)}
-            />
-          </label>
+        {kind === 'time' && !isDone && (
+          <TextField
+            label={reset.time}
+            value={time}
+            example={common.timeExample}
+            problem={typedTimeMs(time, 0) === null ? common.timeForms : ''}
+            onChange={(text) => choose(setTime, text)}
+          />
         )}
       </div>
       {plan !== null && <PlanTable plan={plan.queues} />}

@@ -9,7 +9,7 @@ import { useWords } from '../language.ts';
 import { Answered, Figure, Mark, Said, type Tone } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Attention } from './attention.tsx';
-import { GroupSafety } from './group-safety.tsx';
+import { GroupSafety, Verdicts } from './group-safety.tsx';
 import { GroupTable, LagNote } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 
@@ -43,18 +43,21 @@ function Seen({
   const rate = history.error === null ? history.answer?.points.at(-1)?.stored : null;
   return (
     <>
-      {groups.some(({ leader }) => leader !== null) && <Attention messaging={messaging} />}
-      {groups.map((group) => (
-        <GroupSafety key={group.group} group={group} isOne={groups.length === 1} />
-      ))}
-      <SecurityWarnings nodes={groups.flatMap(({ nodes }) => nodes)} />
+      <div class="summary">
+        <Verdicts groups={groups} />
+        <Attention brokerGroups={groups} messaging={messaging} />
+      </div>
       <div>
         <Answered live={totals} silent={totals.answer?.silent ?? []}>
           {() => messaging !== null && <Figures messaging={messaging} rate={rate ?? null} />}
         </Answered>
       </div>
       <LagNote lagAgeMs={messaging?.lagAgeMs ?? null} />
+      <SecurityWarnings nodes={groups.flatMap(({ nodes }) => nodes)} />
       <LastHour live={history} />
+      {groups.map((group) => (
+        <GroupSafety key={group.group} group={group} isOne={groups.length === 1} />
+      ))}
       {messaging !== null && (
         <section class="card">
           <h2>{safety.behindTitle}</h2>

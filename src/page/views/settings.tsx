@@ -1,6 +1,8 @@
 /** The settings of the cluster. A change of retention shows what it deletes first. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { parseInUnit } from '../../base/quantities.ts';
 import { declarationOf, isSettingKey, type SettingKey } from '../../protocol/cluster-settings.ts';
 import type { SettingDescription, SettingPlan } from '../../protocol/requests/settings.ts';
 import { Action, Confirmation, useAct } from '../act.tsx';
@@ -30,6 +32,7 @@ export function Settings(): VNode {
   const columns: readonly Column<Row>[] = [
     {
       title: settings.key,
+      isWide: true,
       cell: ({ key }) => (
         <>
           {key}
@@ -92,13 +95,17 @@ function SetValue({ row, onClose }: { readonly row: Row; readonly onClose: () =>
   const line = declarationOf(key);
   const [value, setValue] = useState(row.all.find(({ topic }) => topic === '')?.value ?? '');
   const [plans, setPlans] = useState<readonly SettingPlan[] | null>(null);
+  const amount = line.form === 'number' ? parseInUnit(value, line.unit) : null;
   const isPlanDue = key.startsWith('retention-') && plans === null;
   // A limit of 0 keeps everything.
   const keepsLess =
-    plans?.some(({ before }) => (Number(value) || Infinity) < (Number(before) || Infinity)) ??
-    false;
+    plans?.some(({ before }) => (amount || Infinity) < (Number(before) || Infinity)) ?? false;
   const run = async (): Promise<void> => {
-    const answer = await act.make('settingSet', { key, value: value.trim(), isDryRun: isPlanDue });
+    const answer = await act.make('settingSet', {
+      key,
+      value: String(amount ?? value.trim()),
+      isDryRun: isPlanDue,
+    });
     if (answer !== null && isPlanDue) setPlans(answer.plans);
     else if (answer !== null) onClose();
   };

@@ -8,12 +8,13 @@ import type { WithIds } from '../../protocol/requests/item-ids.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { GroupPurgePlan } from '../api-cluster.ts';
 import { AskFailed, ask, type Live } from '../ask.ts';
-import { CheckField, ChoiceField, TextField } from '../fields.tsx';
+import { CheckField, ChoiceField } from '../fields.tsx';
 import { useWords } from '../language.ts';
 import { Answered, Foreign } from '../parts.tsx';
 import { linkTo } from '../place.ts';
+import { durationInput, QuantityField, quantityOf } from '../quantity-fields.tsx';
 import type { Words } from '../words.ts';
-import { HOUR_MS, hoursOf, useTopicSettings } from './topic-settings.tsx';
+import { useTopicSettings } from './topic-settings.tsx';
 
 interface Props {
   readonly topic: TopicDescription;
@@ -29,18 +30,20 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
     queues: '',
     type: '',
     permission: String(current.permission),
-    min: hoursOf(current.minRetentionMs),
-    max: hoursOf(current.maxRetentionMs),
+    min: durationInput(current.minRetentionMs),
+    max: durationInput(current.maxRetentionMs),
   });
   const [draft, setDraft] = useState(before);
-  const field = (name: keyof typeof before) => ({
+  const field = (name: keyof typeof before, label: string) => ({
+    label,
     value: draft[name],
-    onChange: (value: string) => setDraft((now) => ({ ...now, [name]: value.trim() })),
+    onChange: (value: string) => setDraft((now) => ({ ...now, [name]: value })),
   });
   const isEdited = (name: keyof typeof before): boolean => draft[name] !== before[name];
+  const [minMs, maxMs] = [quantityOf('duration', draft.min), quantityOf('duration', draft.max)];
   const keepsLess =
-    (Number(draft.max) || Infinity) < (Number(before.max) || Infinity) ||
-    Number(draft.min) < Number(before.min);
+    (maxMs || Infinity) < (quantityOf('duration', before.max) || Infinity) ||
+    minMs < quantityOf('duration', before.min);
   const warnings = keepsLess ? `${topics.keepsLess} ${warning}` : warning;
   const save = async (): Promise<void> => {
     const order = {
@@ -48,10 +51,10 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
       messageTypes: isEdited('type')
         ? [Object.entries(MESSAGE_TYPES).find(([name]) => name === draft.type)?.[1] ?? 0]
         : [],
-      ...(isEdited('queues') && { queueCount: Number(draft.queues) }),
+      ...(isEdited('queues') && { queueCount: quantityOf('count', draft.queues) }),
       ...(isEdited('permission') && { permission: Number(draft.permission) }),
-      ...(isEdited('min') && { minRetentionMs: Math.round(Number(draft.min) * HOUR_MS) }),
-      ...(isEdited('max') && { maxRetentionMs: Math.round(Number(draft.max) * HOUR_MS) }),
+      ...(isEdited('min') && { minRetentionMs: minMs }),
+      ...(isEdited('max') && { maxRetentionMs: maxMs }),
     };
     if ((await act.make('topicEdit', { ...order, ...edited })) !== null) onClose();
   };
@@ -67,19 +70,17 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
     >
       <div class="fields">
         <ChoiceField<string>
-          label={topics.permission}
           choices={permissionChoices(topics)}
-          {...field('permission')}
+          {...field('permission', topics.permission)}
         />
         <ChoiceField<string>
-          label={topics.accepts}
           choices={{ '': topics.unchanged, all: topics.everyType, ...topics.types }}
-          {...field('type')}
+          {...field('type', topics.accepts)}
         />
-        <TextField label={topics.optional(topics.minHours)} {...field('min')} />
-        <TextField label={topics.optional(topics.maxHours)} {...field('max')} />
+        <QuantityField kind="duration" {...field('min', topics.minRetention)} />
+        <QuantityField kind="duration" {...field('max', topics.maxRetention)} />
         {!current.isFixed && (
-          <TextField label={topics.optional(topics.raiseQueues)} isWide {...field('queues')} />
+          <QuantityField kind="count" {...field('queues', topics.raiseQueues)} />
         )}
         {fields}
       </div>

@@ -1,13 +1,15 @@
 /** Creating a topic, changing what it keeps, and sending a message to it. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import { useAnswer } from '../ask.ts';
-import { CheckField, ChoiceField, CountField, TextField, wordsIn } from '../fields.tsx';
+import { CheckField, ChoiceField, TextField, wordsIn } from '../fields.tsx';
 import { newId } from '../format.ts';
 import { useWords } from '../language.ts';
 import { linkTo } from '../place.ts';
+import { QuantityField, quantityOf } from '../quantity-fields.tsx';
 import { useTopicSettings } from './topic-settings.tsx';
 
 /** The number of broker groups hardly changes while a form is open. */
@@ -27,7 +29,13 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
     const messageTypes = Object.entries(MESSAGE_TYPES).flatMap(([each, number]) =>
       each === type ? number : [],
     );
-    const order = { topic, queueCount: Number(queues), messageTypes, isFixed, ...edited };
+    const order = {
+      topic,
+      queueCount: quantityOf('count', queues),
+      messageTypes,
+      isFixed,
+      ...edited,
+    };
     if ((await act.make('topicCreate', order)) !== null) location.hash = linkTo('topics', topic);
   };
   return (
@@ -40,7 +48,9 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
     >
       <div class="fields">
         <TextField label={topics.name} value={name} onChange={setName} isRequired isWide />
-        <CountField
+        <QuantityField
+          kind="count"
+          isRequired
           label={topics.queueCount(isSeveral && !isFixed)}
           value={queues}
           onChange={setQueues}

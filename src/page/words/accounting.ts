@@ -14,20 +14,20 @@ export const accountingEn = {
   day: 'Day',
   group: 'Consumer group',
   show: 'Show',
-  balanced: 'The books balance',
-  unbalanced: 'The books do not balance',
-  partial: 'What could be read balances, but the account is not complete',
-  ofAll: 'Since the counting began.',
+  balanced: 'The account balances',
+  unbalanced: 'The account does not balance',
+  partial: 'The account is incomplete; the available part balances',
+  ofAll: 'Since accounting began.',
   ofDay: (day: string) => `The movements of ${day}, with the balances at its end.`,
   position: (brokerGroup: string, index: number) => `${brokerGroup} at entry ${number(index)}`,
   lost: (names: string) =>
     `Declared lost: ${names}. The counts are the last known ones, and what was left counts as purged.`,
   ofLostGroup: 'all queues of a lost broker group',
-  retired: (names: string) => `What the retired broker groups counted is missing: ${names}.`,
+  retired: (names: string) => `The counts of these retired broker groups are missing: ${names}.`,
   equation:
-    'For each group: stored = acknowledged + waiting + in flight + dead + filtered out + skipped + purged + expired.',
+    'For each consumer group: stored = acknowledged + waiting + in flight + dead + filtered out + skipped + purged + expired.',
   dayEquation:
-    'For each group: opening + stored − all that ended = closing. A balance is what waits or is in flight.',
+    'For each consumer group: opening + stored − finished = closing. A balance counts waiting and in-flight messages.',
   terms: {
     stored: 'Stored',
     acknowledged: 'Acknowledged',
@@ -46,7 +46,7 @@ export const accountingEn = {
     retained: 'Still kept',
     purged: 'Purged',
     expired: 'Expired',
-    before: 'Gone before the counting',
+    before: 'Removed before accounting began',
     delayed: 'Delayed',
     undecided: 'Undecided',
     rolledBack: 'Rolled back',
@@ -56,14 +56,14 @@ export const accountingEn = {
   remarks: {
     replayed: (count: number) => `${number(count)} stored again by replays`,
     rewound: (count: number) => `${number(count)} stored again by a reset backwards`,
-    before: (count: number) => `${number(count)} ended before the counting`,
+    before: (count: number) => `${number(count)} finished before accounting began`,
     byOffset: (count: number) => `${number(count)} acknowledged by an offset only`,
     atStart: (count: number) => `${number(count)} skipped before its start`,
     sentBack: (count: number) => `${number(count)} sent back for a retry`,
     sentBackDead: (count: number) => `${number(count)} sent back as dead letters`,
   },
   groupNotes: {
-    pulls: 'classic pulls tell only an offset',
+    pulls: 'classic pull consumers report only an offset',
     broadcasts: 'broadcasts: its members keep their own offsets, so nothing is counted',
     upgrade: 'counted since an upgrade',
     notBegun: 'has not subscribed; shown as if it began now',
@@ -71,14 +71,14 @@ export const accountingEn = {
     deleted: 'deleted; its offsets are kept',
   } satisfies Record<GroupNote, string>,
   topicNotes: {
-    upgrade: 'The topic is older than the counting, which began with an upgrade.',
-    failOver: 'The log has been through a forced failover. What that lost is in no count.',
+    upgrade: 'Accounting for this topic began with an upgrade, after the topic was created.',
+    failOver: 'Messages lost in a forced failover are not counted.',
     dayOpen: 'The day has not ended yet.',
   } satisfies Record<TopicNote, string>,
   offBalance: 'does not balance',
-  first: 'From the first group',
-  losses: 'Left without being consumed',
-  noLosses: 'Nothing has expired, was purged or was skipped before a group had it.',
+  first: 'First page',
+  losses: 'Removed or skipped unconsumed',
+  noLosses: 'No unconsumed message has expired, been purged or been skipped.',
   omitted: (count: number) => `${plural(count, 'older record')}:`,
   dropped: 'Records up to this time are no longer kept, but are in the counts:',
   cause: 'Cause',
@@ -112,10 +112,10 @@ export const accountingEn = {
   expire: 'expire',
   keep: 'Keep unconsumed messages',
   keepPlan:
-    'The topic then never expires what a consumer group or an unread dead letter still needs. If that fills the disk, sends to all topics are refused.',
+    'Unconsumed messages and unread dead letters will not expire. If that fills the disk, sends to all topics are refused.',
   release: 'Let them expire',
   releasePlan:
-    'Unconsumed messages that are past the retention are then removed at once, for good.',
+    'Unconsumed messages older than the retention period will be deleted immediately and permanently.',
 };
 
 const amountZh = ({ messageCount, of }: Backlog): string =>

@@ -12,7 +12,7 @@ export const groupsEn = {
     letters: 'Dead letters',
     attempts: 'Attempts',
     empty: 'No consumer groups yet. A consumer creates its group when it first polls:',
-    emptyFind: 'No group has this in its name.',
+    emptyFind: 'No consumer group matches this filter.',
     sorts: {
       lag: 'lag',
       oldest: 'oldest message',
@@ -25,7 +25,7 @@ export const groupsEn = {
     queue: 'Queue',
     next: 'Next offset',
     offset: 'Consumed up to',
-    noQueues: 'It has not consumed anything yet.',
+    noQueues: 'This consumer group has not consumed any messages yet.',
     firstQueues: (count: number) => `The ${count} queues with the largest lag`,
     reset: 'Reset offsets',
     pause: 'Pause',
@@ -35,7 +35,7 @@ export const groupsEn = {
     pausePlan: 'Its consumers stay connected, and get no messages until you resume the group.',
     resumePlan: 'Its consumers continue where they stopped.',
     lagAge: (ago: string) =>
-      `With this many groups, lag is computed less often. These figures are from ${ago}; the view of a group has its present lag.`,
+      `With this many consumer groups, lag is computed less often. These figures are from ${ago}; open a consumer group to see its current lag.`,
     unreplayed: (count: number) => `${number(count)} not replayed`,
     allReplayed: (count: number) => `${number(count)}, all replayed`,
     nobody: 'Messages are waiting, and no consumer of this group is connected.',
@@ -44,7 +44,7 @@ export const groupsEn = {
     title: (group: string) => `Reset the offsets of ${group}`,
     topic: 'Topic',
     to: 'Resume from',
-    earliest: 'the first message that is kept',
+    earliest: 'the oldest retained message',
     latest: 'the end: only new messages',
     time: 'a time',
     show: 'Show the plan',
@@ -56,7 +56,7 @@ export const groupsEn = {
     skipped: (count: number) => `${plural(count, 'message')} skipped`,
     same: 'no change',
     run: 'Reset',
-    done: 'Done. The group resumes from there.',
+    done: 'Offsets reset. The consumer group resumes from the new offsets.',
   },
 };
 

@@ -6,8 +6,8 @@ export const historyEn = {
   stored: 'Stored',
   delivered: 'Delivered',
   lag: 'Lag',
-  early: 'The first samples come within a minute of a start.',
-  gaps: 'A gap is a time of which no running node has figures, as around an election. Nodes keep only the largest figures of each sample.',
+  early: 'The first samples appear within a minute of startup.',
+  gaps: 'Gaps mean that no running node has data, for example during an election. Only the busiest topics and consumer groups are sampled.',
 };
 
 export const historyZh: typeof historyEn = {

@@ -9,14 +9,13 @@ export const operationsEn = {
     limit: 'Expected',
     remedy: 'What to do',
     verdicts: { ok: 'Passed', warning: 'Warning', failed: 'Failed' },
-    changes: 'Change the group',
-    changesIntro:
-      'Each change shows its plan first, the same as the command line. Nothing happens before you agree.',
+    changes: 'Change the broker group',
+    changesIntro: 'Each change shows its plan first. Nothing changes until you confirm.',
     node: 'Node',
     kinds: {
       transfer: 'Make it the leader',
       drain: 'Drain: move clients and leadership away',
-      undrain: 'Take it back into service',
+      undrain: 'Return it to service',
       snapshot: 'Take a snapshot',
       scrub: 'Scrub: verify its whole log',
       promote: 'Make it a voter',
@@ -30,18 +29,18 @@ export const operationsEn = {
     steps: 'Steps',
     quorum: (needed: number, voters: string, tolerates: number) =>
       tolerates < 0
-        ? `needs ${needed} of ${voters}: cannot decide`
+        ? `needs ${needed} of ${voters}: no quorum`
         : `needs ${needed} of ${voters}, survives ${tolerates}`,
     refused: 'This plan is refused. Nothing was changed.',
     confirm: (word: string) => `Type ${word} to confirm`,
     run: 'Apply',
-    allow: 'I take this risk',
-    command: 'The same on the command line',
+    allow: 'I accept this risk',
+    command: 'Equivalent command',
     done: 'Done',
     alreadySo: 'No change needed',
     pending: 'Under way',
     events: 'Change history',
-    noEvents: 'Nobody has changed the group yet.',
+    noEvents: 'No changes have been recorded.',
     when: 'When',
     who: 'Who',
     phase: 'Phase',

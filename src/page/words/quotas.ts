@@ -8,10 +8,10 @@ export const quotasEn = {
   remove: 'Remove a quota',
   scope: 'For',
   nameField: 'Name, or * for the default',
-  measure: 'What is counted',
+  measure: 'Metric',
   limit: 'Limit',
   scopes: { user: 'user', topic: 'topic', group: 'consumer group' },
-  each: 'each without its own',
+  each: 'default',
   measures: {
     'send-messages': 'messages sent per second',
     'send-bytes': 'bytes sent per second',
@@ -21,7 +21,7 @@ export const quotasEn = {
   },
   throttled: 'Throttled',
   throttledNote:
-    'Throttled counts the requests that the present leaders have refused or delayed since they started.',
+    'Throttled counts the requests that the current leaders have refused or delayed since they started.',
 };
 
 export const quotasZh: typeof quotasEn = {

@@ -9,19 +9,19 @@ export const safetyEn = {
       count === 1 ? 'Survives one more failure' : `Survives ${count} more failures`,
     survivesWhy: (live: number, voters: number, needed: number) =>
       `${live} of ${voters} voters are up, and the quorum is ${needed}. Each acknowledged message is on at least ${needed} disks.`,
-    edge: 'The next failure stops this group',
+    edge: 'The next failure stops this broker group',
     edgeWhy: (live: number, voters: number, needed: number) =>
       `${live} of ${voters} voters are up, and the quorum is ${needed}. Nothing that was acknowledged is lost when one more fails, but sending and receiving stop until it is back.`,
-    single: 'This group has one node',
+    single: 'This broker group has one node',
     singleWhy:
       'If it fails, sending and receiving stop; if its disk is lost, so are the messages. Three nodes survive a failure.',
     leaderless: 'No leader: nothing can be sent or received',
     leaderlessWhy: (needed: number, voters: number) =>
       `${needed} of ${voters} voters must reach each other. Acknowledged messages are kept. Start the stopped nodes or repair the network.`,
-    unsure: 'The leader does not say how many failures it survives',
-    unsureWhy: 'It may have been elected a moment ago.',
+    unsure: 'Fault tolerance is unknown',
+    unsureWhy: 'The leader has not reported it yet. An election may have just ended.',
     leads: (node: string, term: number) => `${node} leads in term ${term}`,
-    underWay: (action: string, owner: string) => `Under way: ${action}, by ${owner}`,
+    underWay: (action: string, owner: string) => `In progress: ${action}, started by ${owner}`,
     members: 'Nodes',
     node: 'Node',
     role: 'Role',
@@ -47,13 +47,13 @@ export const safetyEn = {
       'catching up': 'catching up',
       'no leader': 'no leader',
       'not serving yet': 'taking over',
-      'disk stalled': 'disk does not answer',
+      'disk stalled': 'disk stalled',
       'disk full': 'disk is full',
-      diverged: 'differs from its group',
+      diverged: 'diverged',
       damaged: 'damaged',
       starting: 'starting',
       'under repair': 'under repair',
-      unreachable: 'does not answer',
+      unreachable: 'unreachable',
     },
     tasks: {
       'log-scan': 'reading the log',
@@ -80,19 +80,23 @@ export const safetyEn = {
     behindTitle: 'Furthest behind',
     nobodyBehind: 'No consumer group has messages waiting.',
     refusing: 'Sends are refused',
-    fullWhy: 'The disk of the leader is full. Make room, or let retention keep less.',
-    standbyWhy: 'The standby lacks as many messages as it may. Look at it and at the link to it.',
+    fullWhy: 'The leader’s disk is full. Free space or reduce retention.',
+    standbyWhy: 'The standby has reached its lag limit. Check the standby and its network link.',
     archive: 'Archive:',
     paused: 'Paused since the restore, until mq-raft resume:',
     attention: 'Needs attention',
+    failedNode: (node: string, group: string, state: string) =>
+      `Node ${node} of ${group}: ${state}.`,
+    moreGroups: (count: number) =>
+      `${plural(count, 'more broker group is', 'more broker groups are')} listed below.`,
     parked: (count: number) =>
       `${plural(count, 'transaction waits', 'transactions wait')} for your decision.`,
     stranded: (count: number) =>
-      `At least ${plural(count, 'open transaction has', 'open transactions have')} no producer left to ask.`,
+      `At least ${plural(count, 'open transaction has', 'open transactions have')} no connected producer to check with.`,
     failing: (group: string, count: number, ago: string) =>
-      `${group} has ${plural(count, 'dead letter')} not replayed; the last came ${ago}.`,
+      `${group} has ${plural(count, 'dead letter')} not replayed (latest: ${ago}).`,
     moreFailing: (count: number) =>
-      `${plural(count, 'more group has', 'more groups have')} dead letters.`,
+      `${plural(count, 'more consumer group has', 'more consumer groups have')} dead letters.`,
   },
 };
 
@@ -178,6 +182,8 @@ export const safetyZh: typeof safetyEn = {
     archive: '归档：',
     paused: '自恢复以来一直暂停，直到执行 mq-raft resume：',
     attention: '需要关注',
+    failedNode: (node, group, state) => `${group} 的节点 ${node}：${state}。`,
+    moreGroups: (count) => `另有 ${number(count)} 个 Broker 组，见下方。`,
     parked: (count) => `${number(count)} 个事务等待您裁决。`,
     stranded: (count) => `至少 ${number(count)} 个未裁决的事务已没有可回查的生产者。`,
     failing: (group, count, ago) =>

@@ -3,18 +3,18 @@ import { declarationOf, type SettingKey } from '../../protocol/cluster-settings.
 import { number, plural } from './counts.ts';
 
 export const settingsEn = {
-  intro: 'One value holds on every node of every broker group. A change needs no restart.',
+  intro: 'These settings apply to every node. Changes take effect without a restart.',
   key: 'Setting',
   value: 'Value',
   help: (key: SettingKey): string => declarationOf(key).help,
-  unrecorded: 'not recorded: the leader’s own',
+  unrecorded: 'not set for the cluster; the leader’s configuration applies',
   ofTopic: (topic: string) => `topic ${topic}`,
   plan: 'Show the effect',
   deletes: (brokerGroup: string, count: number) =>
     `${brokerGroup} deletes ${plural(count, 'message')} at once`,
   unconsumed: (group: string, count: number) =>
     `${plural(count, 'message')} that ${group} has not consumed`,
-  deletesNothing: 'Nothing is deleted at once.',
+  deletesNothing: 'No messages will be deleted immediately.',
 };
 
 const HELP_ZH: Readonly<Record<SettingKey, string>> = {

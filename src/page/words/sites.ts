@@ -5,8 +5,8 @@ import { number, plural } from './counts.ts';
 
 const COSTS_EN: Readonly<Record<LossCost, string>> = {
   needsLift: 'loses nothing, but stops sending until an operator lifts the rule of two sites',
-  stops: 'loses nothing, but stops the group',
-  losesMessages: 'stops the group and can lose acknowledged messages',
+  stops: 'loses nothing, but stops the broker group',
+  losesMessages: 'stops the broker group and can lose acknowledged messages',
 };
 
 export const sitesEn = {
@@ -18,7 +18,7 @@ export const sitesEn = {
   unlocated: (nodeIds: readonly string[]) => `the location of ${nodeIds.join(', ')} is incomplete`,
   sentence: (clauses: readonly string[]) => `With all voters up: ${clauses.join('; ')}.`,
   unmet: (domain: FailureDomain) =>
-    `This group has declared that it survives the loss of a ${domain}, and it does not.`,
+    `This broker group is required to survive the loss of a ${domain}, but would not.`,
   stalled: 'One of two sites is missing: nothing can be sent',
   stalledWhy:
     'Every message must be stored in two sites. Bring the other one back, or accept one site with: mq-raft site lift',
@@ -36,8 +36,8 @@ export const sitesEn = {
   inTwo: (rule: SiteKind) => `two ${rule}s`,
   majority: 'any majority',
   leaders: 'Leaders preferred in',
-  bound: 'The standby may lack',
-  unbounded: 'any number of messages',
+  bound: 'Maximum standby lag',
+  unbounded: 'unlimited',
   messages: (count: number) => plural(count, 'message'),
   incarnation: 'Incarnation since the failover',
   standbyWhole: 'has every message',

@@ -22,8 +22,8 @@ export const usersEn = {
   secret: 'Secret',
   once: 'Copy the secret now. It is not shown again.',
   rotate: 'New secret',
-  rotatePlan: 'Clients and tokens with the old secret are refused once it ends.',
-  keepOld: 'The old secret ends',
+  rotatePlan: 'Clients and tokens with the old secret are refused once it expires.',
+  keepOld: 'The old secret expires',
   atOnce: 'at once',
   changes: {
     enable: 'Enable',
@@ -35,12 +35,12 @@ export const usersEn = {
   plans: {
     enable: 'Its clients are accepted again.',
     disable: 'Its clients are refused at once. Its rules are kept.',
-    makeSuper: 'It may then do everything, whatever its rules say.',
-    makeNormal: 'It may then do only what its rules allow.',
+    makeSuper: 'The user will have full access, regardless of rules.',
+    makeNormal: 'The user will have only the access that the rules grant.',
     delete: 'Its clients are refused at once, and its rules are deleted.',
   },
   self: 'This is the user that you are signed in as.',
-  noRules: 'No rules: it may do nothing.',
+  noRules: 'No rules: this user has no access.',
   superRules: 'Rules do not apply to a super user.',
   addRule: 'Add a rule',
   effect: 'Effect',
@@ -64,7 +64,7 @@ export const usersEn = {
   anywhere: 'anywhere',
   removeRule: 'Remove a rule',
   removePlan:
-    'These actions are taken out of every rule of the user for this resource, also out of denials:',
+    'These actions will be removed from all of the user’s rules for this resource, including deny rules:',
 };
 
 export const usersZh: typeof usersEn = {

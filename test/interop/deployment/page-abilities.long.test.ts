@@ -121,7 +121,7 @@ async function downloadAndRemove(scene: Scene): Promise<void> {
   await open('topics/refunds');
   await press('Edit');
   await page.getByRole('dialog').getByLabel('Permission').selectOption('4');
-  await fill('Keep at least', '48');
+  await fill('Keep at least', '2d');
   await press('Save');
   await see('at least 2 days');
   equal((await client.topicDescribe('refunds')).permission, 4);
@@ -130,6 +130,8 @@ async function downloadAndRemove(scene: Scene): Promise<void> {
   await fill('Type refunds', 'refunds');
   await press('Purge');
   await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await open('operations');
+  await page.getByRole('row', { name: /page@.*topic purge refunds.*2 messages/ }).waitFor();
   await open('account/refunds');
   match(await saved(scene, 'Download as CSV'), /^day,topic,group,.*\r\n,refunds,,0,2,/);
   match(await saved(scene, 'Download the losses'), /\nrefunds,.*,purge,page@/);
@@ -147,9 +149,9 @@ async function changeSettings({ fill, open, page, press, see }: Scene): Promise<
   await fill('Value', '-1');
   await press('Show the effect');
   await see('must not be negative');
-  await fill('Value', '70');
+  await fill('Value', '2d 22h');
   await press('Show the effect');
-  await see('Nothing is deleted at once.');
+  await see('No messages will be deleted immediately.');
   await fill('Type retention-hours', 'retention-hours');
   await press('Save');
   await page.getByRole('row', { name: /retention-hours.* 70 / }).waitFor();
@@ -208,7 +210,7 @@ async function tellWhatIsAtRisk({ client, open, page, see }: Scene): Promise<voi
   await open('safety');
   await see('billing has 140 messages that expire in 6 hours');
   await see('mailing has 7 dead letters not replayed');
-  await see('At least 2 open transactions have no producer left to ask');
+  await see('At least 2 open transactions have no connected producer to check with');
   await page.getByRole('link', { name: '2 Undecided transactions' }).waitFor();
   await open(`messages?id=${encodeURIComponent('<b>bold</b>')}`);
   await page.locator('.present .dead').getByText('mailing: dead letter').waitFor();
@@ -226,7 +228,7 @@ async function showAccount({ client, open, page, see }: Scene): Promise<void> {
   const reset = { group: 'bookkeeping', topic: 'payments', queueId: null, dryRun: false };
   await client.resetOffset({ ...reset, to: { kind: 'latest' } });
   await open('account/payments');
-  await see('The books balance');
+  await see('The account balances');
   const cells = page
     .getByRole('row', { name: /^bookkeeping/ })
     .first()
@@ -246,7 +248,7 @@ async function outliveLeader({ client, cluster, open, page, press, see }: Scene)
   await client.send([aMessage('orders', '{}')]);
   await page.reload();
   await page.locator('.legend').getByText('141', { exact: true }).waitFor();
-  await see('A gap is a time');
+  await see('Gaps mean');
   await see(`No answer from ${leader}`);
   await page.getByRole('button', { name: 'As a table' }).last().click();
   await page.locator('.chart').getByRole('cell', { name: '140', exact: true }).first().waitFor();

@@ -147,7 +147,7 @@ async function resetOffset({ open, page }: Shop): Promise<void> {
   await dialog.getByRole('button', { name: 'Show the plan' }).click();
   await dialog.getByText('240 messages again').waitFor();
   await dialog.getByRole('button', { name: 'Reset' }).click();
-  await dialog.getByText(/The group resumes from there/).waitFor();
+  await dialog.getByText(/Offsets reset/).waitFor();
   await page.keyboard.press('Escape');
   await page.locator('.facts dd').first().getByText('240').waitFor();
 }
@@ -195,7 +195,8 @@ async function loseNodes({ cluster, open, page }: Shop): Promise<void> {
   const sentence = page.locator('.sentence');
   await sentence.getByText('Survives one more failure').waitFor();
   await cluster.kill('n3');
-  await sentence.getByText('The next failure stops this group').waitFor();
+  await sentence.getByText('The next failure stops this broker group').waitFor();
+  await page.locator('.attention').getByText('Node n3 of broker-a: unreachable').waitFor();
   await cluster.kill('n2');
   await sentence.getByText('No leader: nothing can be sent or received').waitFor();
   await page.getByRole('button', { name: '中文' }).click();

@@ -67,37 +67,41 @@ export function messageQuestions(
     },
     letters: ({ group, brokerGroup = '', before = '' }) =>
       letterPage(sources, String(group), brokerGroup, before),
-    waiting: async (_asks, { mayRead }) => {
-      const list = async (topic: string) => {
-        const asked = { topic, id: '', onlyParked: false, countMax: transactionsMax };
-        const { answer, silent } = await cluster.askAll(
-          { kind: 'transactionList', ...asked },
-          callMs,
-        );
-        const rows = answer.transactions;
-        return { ...answer, rows, mayHaveMore: isFull(rows, transactionsMax), silent };
-      };
-      const [{ rows, silent }, open] = await Promise.all([
-        topics(),
-        readable(topics, '', transactionsMax, mayRead, list),
-      ]);
-      const delayed = rows
-        .filter(({ delayedCount }) => delayedCount > 0)
-        .map(({ delayedCount: count, nextDeliveryAtMs: nextMs, topic }) => {
-          return { topic, count, nextMs };
-        })
-        .sort((a, b) => (a.nextMs ?? 0) - (b.nextMs ?? 0));
-      const { openCount, parkedCount } = open;
-      const transactions = await withViews(sources, open.rows);
-      return {
-        delayed: delayed.slice(0, rowsMax),
-        delayedTopicCount: delayed.length,
-        transactions,
-        openCount,
-        parkedCount,
-        silent: allSilent(silent, open.silent),
-      };
-    },
+    waiting: (_asks, visitor) => waiting(sources, topics, visitor),
+  };
+}
+
+async function waiting(
+  sources: PageSources,
+  topics: () => Promise<Rows<TopicRow>>,
+  { mayRead }: Visitor,
+) {
+  const { cluster } = sources;
+  const list = async (topic: string) => {
+    const asked = { topic, id: '', onlyParked: false, countMax: transactionsMax };
+    const { answer, silent } = await cluster.askAll({ kind: 'transactionList', ...asked }, callMs);
+    const rows = answer.transactions;
+    return { ...answer, rows, mayHaveMore: isFull(rows, transactionsMax), silent };
+  };
+  const [{ rows, silent }, open] = await Promise.all([
+    topics(),
+    readable(topics, '', transactionsMax, mayRead, list),
+  ]);
+  const delayed = rows
+    .filter(({ delayedCount }) => delayedCount > 0)
+    .map(({ delayedCount: count, nextDeliveryAtMs: nextMs, topic }) => {
+      return { topic, count, nextMs };
+    })
+    .sort((a, b) => (a.nextMs ?? 0) - (b.nextMs ?? 0));
+  const { openCount, parkedCount } = open;
+  const transactions = await withViews(sources, open.rows);
+  return {
+    delayed: delayed.slice(0, rowsMax),
+    delayedTopicCount: delayed.length,
+    transactions,
+    openCount,
+    parkedCount,
+    silent: allSilent(silent, open.silent),
   };
 }
 

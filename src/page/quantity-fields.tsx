@@ -1,0 +1,38 @@
+/** Fields that take amounts as the command line does. The browser does not submit a form while one cannot be read. */
+import type { VNode } from 'preact';
+import { parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
+import { TextField, type TextProps } from './fields.tsx';
+import { useWords } from './language.ts';
+
+const PARSERS = {
+  /** A number without a unit is ambiguous, except for 0. */
+  duration: (text: string) => (text.trim() === '0' ? 0 : parseDuration(text, Number.NaN)),
+  count: (text: string) => parseNumber(withoutRate(text)) || null,
+  size: (text: string) => parseSize(withoutRate(text)) || null,
+};
+
+type Kind = keyof typeof PARSERS;
+
+function withoutRate(text: string): string {
+  return text.replace(/\/\s*s(ec(ond)?)?\s*$/i, '');
+}
+
+/** Milliseconds, bytes or a count; 0 for an empty field, and NaN for one that cannot be read. */
+export function quantityOf(kind: Kind, text: string): number {
+  return text.trim() === '' ? 0 : (PARSERS[kind](text) ?? Number.NaN);
+}
+
+const UNITS_MS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });
+
+/** The exact text of a duration field. */
+export function durationInput(ms = 0): string {
+  const [unit, unitMs] = UNITS_MS.find(([, each]) => ms % each === 0) ?? ['ms', 1];
+  return ms === 0 ? '' : `${ms / unitMs}${unit}`;
+}
+
+export function QuantityField({ kind, ...field }: TextProps & { readonly kind: Kind }): VNode {
+  const { example, problem } = useWords().common.quantities[kind];
+  const quantity = quantityOf(kind, field.value);
+  const isValid = field.isRequired ? quantity > 0 : quantity >= 0;
+  return <TextField {...field} example={example} problem={isValid ? '' : problem} />;
+}
