@@ -161,3 +161,10 @@ test('a look-up by key says when it has stopped early', async (t) => {
   for (const id of ['many', 'large', 'one'])
     equal((await ask('find', { id })).mayHaveMore, id !== 'one', id);
 });
+
+test("a topic's search includes its lite topics", async (t) => {
+  const { broker, step } = await openSearch(t);
+  await broker.send({ messageId: 'plain', keys: ['k'] });
+  await broker.send({ messageId: 'lite', keys: ['k'], liteTopic: 'chat' });
+  for (const key of ['', 'k']) deepEqual(idsOf(await step({ key })), ['lite', 'plain']);
+});
