@@ -50,9 +50,10 @@ export class ClassicSender {
     addresses: readonly string[],
     topic: string,
     bodySizeBytes: number,
+    keyProperty = 'KEYS',
   ): Promise<ClassicSender> {
     const sockets = await Promise.all(addresses.map(connected));
-    return new ClassicSender(sockets, templateOf(topic, bodySizeBytes));
+    return new ClassicSender(sockets, templateOf(topic, bodySizeBytes, keyProperty));
   }
 
   /** One message. @returns null: it is stored; else what was answered */
@@ -164,10 +165,11 @@ export class ClassicSender {
   }
 }
 
-function templateOf(topic: string, bodySizeBytes: number): Template {
+function templateOf(topic: string, bodySizeBytes: number, keyProperty: string): Template {
   const counter = '0'.repeat(COUNTER_DIGITS);
   const id = randomBytes(11).toString('hex').toUpperCase() + counter;
-  const properties = `KEYS\\u0001key-${counter}\\u0002UNIQ_KEY\\u0001${id}\\u0002WAIT\\u0001true`;
+  // Keys differ between runs, because a topic with a period would take them for repeats.
+  const properties = `${keyProperty}\\u0001${id.slice(0, 6)}key-${counter}\\u0002UNIQ_KEY\\u0001${id}\\u0002WAIT\\u0001true`;
   const fields =
     `"a":"bench","b":"${topic}","c":"TBW102","d":"${QUEUE_COUNT}","e":"0","f":"0","g":"${Date.now()}",` +
     `"h":"0","i":"${properties}","j":"0","k":"false","m":"false"`;

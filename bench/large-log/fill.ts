@@ -7,7 +7,15 @@ import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { LogAppender } from '../storage/log-appender.ts';
-import { MessageWriter, QUEUE_COUNT, QUEUES_PER_TOPIC, TOPICS, topicOf } from './messages.ts';
+import {
+  ALL_QUEUES,
+  MessageWriter,
+  QUEUE_COUNT,
+  QUEUES_PER_TOPIC,
+  type Shape,
+  TOPICS,
+  topicOf,
+} from './messages.ts';
 
 export const NODE = 'n1';
 /** The age of the first message: a broker with the default retention of 72 hours deletes nothing for some hours. */
@@ -21,11 +29,12 @@ export interface FillPlan {
   readonly messageCount: number;
   readonly messagesPerEntry: number;
   readonly bodySizeBytes: number;
+  readonly shape?: Shape;
 }
 
 export async function fill(plan: FillPlan): Promise<void> {
   useFastCrc32WhenBusy(console.error);
-  const { directory } = plan;
+  const { directory, shape = ALL_QUEUES } = plan;
   const appender = await LogAppender.open(directory, NODE, plan.segmentSizeBytes);
   const { disk, log, lastIndex } = appender;
   const options = { directory, disk, durableIndexMax: lastIndex, onEvent: console.error };
@@ -38,7 +47,8 @@ export async function fill(plan: FillPlan): Promise<void> {
   if (lastIndex === 0) {
     const atMs = Date.now() - SPAN_MS;
     appender.found(atMs);
-    for (const topic of TOPICS) appender.addTopic(topic, QUEUES_PER_TOPIC, atMs);
+    for (const topic of TOPICS.slice(0, shape.queueCount / QUEUES_PER_TOPIC))
+      appender.addTopic(topic, QUEUES_PER_TOPIC, atMs);
     await apply(state, await appender.persist());
   }
   await addMessages(appender, state, plan);
@@ -55,7 +65,8 @@ async function addMessages(appender: LogAppender, state: DerivedState, plan: Fil
     { length: QUEUE_COUNT },
     (_, queue) => state.queueRange(topicOf(queue), queue % QUEUES_PER_TOPIC).next,
   );
-  const writer = new MessageWriter(plan.bodySizeBytes);
+  const { shape = ALL_QUEUES } = plan;
+  const writer = new MessageWriter(plan.bodySizeBytes, shape);
   const report = progressPrinter(first, plan.messageCount);
   let number = first;
   let writing = appender.persist();
@@ -68,7 +79,7 @@ async function addMessages(appender: LogAppender, state: DerivedState, plan: Fil
         for (let usedBytes = 0; usedBytes < sizeBytes; usedBytes += writer.sizeBytes, number++) {
           writer.write(bytes, at + usedBytes, {
             number,
-            queueOffset: queueEnds[number % QUEUE_COUNT]!++, // by modulo
+            queueOffset: queueEnds[number % shape.queueCount]!++, // by modulo
             physicalOffset: payloadOffset + usedBytes,
             atMs: Math.floor(fromMs + (number - first) * stepMs),
           });

@@ -8,7 +8,9 @@ import {
   PHYSICAL_OFFSET_AT,
   QUEUE_ID_AT,
   QUEUE_OFFSET_AT,
+  SYS_FLAG,
 } from '../../src/protocol/message/message-record.ts';
+import { ONCE_PROPERTY } from '../../src/protocol/message/once-key.ts';
 
 export const TOPIC_COUNT = 1_250;
 export const QUEUES_PER_TOPIC = 16;
@@ -17,6 +19,15 @@ export const TOPICS = Array.from(
   { length: TOPIC_COUNT },
   (_, number) => `t${String(number).padStart(4, '0')}`,
 );
+
+export interface Shape {
+  /** Messages take turns among the first queues. */
+  readonly queueCount: number;
+  /** The key of each is a once key. */
+  readonly isKeyed: boolean;
+}
+export const ALL_QUEUES: Shape = { queueCount: QUEUE_COUNT, isKeyed: false };
+export const ONE_KEYED_TOPIC: Shape = { queueCount: QUEUES_PER_TOPIC, isKeyed: true };
 
 const DIGIT_COUNT = 8;
 const HEX_DIGITS = Buffer.from('0123456789abcdef');
@@ -38,12 +49,14 @@ export class MessageWriter {
   readonly #storeTimestampAt: number;
   readonly #idDigitsAt: number;
   readonly #keyAt: number;
+  readonly #queueCount: number;
   #bytes: Uint8Array = new Uint8Array(0);
   #view = viewOf(this.#bytes);
 
-  constructor(bodySizeBytes: number) {
+  constructor(bodySizeBytes: number, { isKeyed, queueCount } = ALL_QUEUES) {
+    this.#queueCount = queueCount;
     const body = Buffer.alloc(bodySizeBytes, 'm');
-    this.#templates = TOPICS.map((topic) => templateOf(topic, body));
+    this.#templates = TOPICS.map((topic) => templateOf(topic, body, isKeyed));
     const first = Buffer.from(this.#templates[0]!); // there are topics
     this.sizeBytes = first.length;
     this.#storeTimestampAt = messageLayoutAt(viewOf(first), 0).storeTimestampAt;
@@ -59,7 +72,7 @@ export class MessageWriter {
     if (bytes !== this.#bytes) [this.#bytes, this.#view] = [bytes, viewOf(bytes)];
     const view = this.#view;
     const { number } = message;
-    bytes.set(this.#templates[Math.floor((number % QUEUE_COUNT) / QUEUES_PER_TOPIC)]!, at); // by modulo
+    bytes.set(this.#templates[Math.floor((number % this.#queueCount) / QUEUES_PER_TOPIC)]!, at); // by modulo
     view.setUint32(at + QUEUE_ID_AT, number % QUEUES_PER_TOPIC);
     writeU64(view, at + QUEUE_OFFSET_AT, message.queueOffset);
     writeU64(view, at + PHYSICAL_OFFSET_AT, message.physicalOffset);
@@ -73,14 +86,14 @@ export class MessageWriter {
   }
 }
 
-function templateOf(topic: string, body: Uint8Array): Uint8Array {
+function templateOf(topic: string, body: Uint8Array, isKeyed: boolean): Uint8Array {
   return encodeMessageRecord({
     topic,
     queueId: 0,
     queueOffset: QueueOffset(0),
     physicalOffset: PhysicalOffset(0),
     flag: 0,
-    sysFlag: 0,
+    sysFlag: isKeyed ? SYS_FLAG.keyed : 0,
     bornTimestampMs: 0,
     bornHost: '127.0.0.1:1234',
     storeTimestampMs: 0,
@@ -89,7 +102,7 @@ function templateOf(topic: string, body: Uint8Array): Uint8Array {
     body,
     properties: new Map([
       ['UNIQ_KEY', ID_PREFIX + keyOf(0)],
-      ['KEYS', keyOf(0)],
+      [isKeyed ? ONCE_PROPERTY.stored : 'KEYS', keyOf(0)],
     ]),
   });
 }

@@ -1,6 +1,7 @@
 /** The real broker on a filled directory, with a name server and a client. */
 import { randomInt, randomUUID } from 'node:crypto';
 import type { MqClient } from '../../src/client/mq-client.ts';
+import type { OutgoingMessage, SendReceipt } from '../../src/protocol/broker-api.ts';
 import { clientOf } from '../../test/interop/helpers/audit.ts';
 import { TestCluster, waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { type FillPlan, NODE } from './fill.ts';
@@ -65,9 +66,9 @@ export class BenchNode {
   }
 
   /** One message with a new id and a key, to a random topic. */
-  async send(): Promise<void> {
+  send(more: Partial<OutgoingMessage> = {}): Promise<readonly SendReceipt[]> {
     const messageId = randomUUID().replaceAll('-', '');
-    await this.client.send([
+    return this.client.send([
       {
         topic: topicOf(randomInt(QUEUE_COUNT)),
         messageId,
@@ -79,6 +80,7 @@ export class BenchNode {
         bornTimestampMs: Date.now(),
         bornHost: '127.0.0.1:1',
         traceContext: null,
+        ...more,
       },
     ]);
   }

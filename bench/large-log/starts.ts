@@ -75,7 +75,7 @@ export function printDiskUse(directory: string): void {
 }
 
 /** As after a power cut. GNU dd needs no privileges for it. */
-function evictFromPageCache(directory: string): void {
+export function evictFromPageCache(directory: string): void {
   for (const path of filesIn(directory)) {
     const flags = ['oflag=nocache', 'conv=notrunc,fdatasync', 'count=0', 'status=none'];
     execFileSync('dd', [`of=${path}`, ...flags]);

@@ -80,7 +80,7 @@ const UNPLACED = PhysicalOffset(0);
  * @param liteOrderKey the order key of its lite topic, if it has one
  */
 export function storedMessageOf(
-  message: OutgoingMessage,
+  message: OutgoingMessage & { readonly isKeyed?: boolean },
   sender: string | null,
   place: QueuePlace,
   storeHost: string,
@@ -96,7 +96,9 @@ export function storedMessageOf(
     queueOffset: place.queueOffset,
     physicalOffset: UNPLACED,
     flag: message.userFlag ?? 0,
-    sysFlag: message.bodyEncoding === 'gzip' ? compressionFlagsOf(message.body) : 0,
+    sysFlag:
+      (message.bodyEncoding === 'gzip' ? compressionFlagsOf(message.body) : 0) |
+      (message.isKeyed === true ? SYS_FLAG.keyed : 0),
     bornTimestampMs: message.bornTimestampMs,
     bornHost: message.bornHost,
     storeTimestampMs: place.storeTimestampMs,

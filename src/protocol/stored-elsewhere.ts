@@ -28,6 +28,12 @@ export function orderedElsewhere(topic: string, brokerGroup: string): BrokerErro
   return new BrokerError('busy', message, { reason, elsewhere: { brokerGroup, epoch: 0 } });
 }
 
+/** The node tries again, because a move is the usual cause. */
+export function noSoleOwner(topic: string): BrokerError {
+  const { message, reason } = worded('onceOwnerChanging', { topic });
+  return new BrokerError('busy', message, { reason, elsewhere: { brokerGroup: '', epoch: 0 } });
+}
+
 function openIn(brokerGroup: string): Worded {
   return brokerGroup === '' ? verbatim('') : worded('takenBy', { brokerGroup });
 }

@@ -37,7 +37,7 @@ export const TOPIC_SETTINGS = {
     minMs: 1_000,
     // Ten years.
     maxMs: 3_660 * DAY_MS,
-    help: 'require the property ONCE_KEY, and store each key once within this period: 7d; 0 turns it off',
+    help: 'require the property ONCE_KEY, and store each key once within this period: 7d; makes the topic fixed; 0 turns it off',
     onText: (duration) => `stores each ONCE_KEY once within ${duration}`,
     offText: 'requires no ONCE_KEY',
     loss: 'older ONCE_KEY values',
@@ -50,6 +50,9 @@ export const TOPIC_SETTINGS = {
     },
   },
 } as const satisfies Record<string, TopicSettingDeclaration>;
+
+/** The row beside `onceMs` that says since when the topic has had a period. Only the broker writes it. */
+export const ONCE_SINCE_SETTING = 'onceSinceMs';
 
 export type TopicSettingName = keyof typeof TOPIC_SETTINGS;
 export type TopicSettingOption = (typeof TOPIC_SETTINGS)[TopicSettingName]['option'];

@@ -1,5 +1,6 @@
 /** The forms of a run, and how a seed of the search draws its form, its pace and the features that it stresses. */
 import { Prng } from '../prng.ts';
+import { withKeyed } from './features/keyed.ts';
 import { withRestores } from './restores/restore.ts';
 import { featuresOf } from './script.ts';
 import { withSites } from './sites/disaster.ts';
@@ -50,7 +51,7 @@ export interface Draw {
 
 /** A run of the given form that stresses nothing. */
 export function plainDrawOf(seed: number, { adjust, hasSeveral }: Form, backend: Backend): Draw {
-  const features = featuresOf(seed, hasSeveral, backend === 'replicas');
+  const features = withKeyed(seed, featuresOf(seed, hasSeveral, backend === 'replicas'));
   return { seed, only: adjust?.(features) ?? features, stressed: [], pace: 1 };
 }
 

@@ -9,6 +9,7 @@ import { auditAccounts, judgeAccounts } from './account/audit.ts';
 import { ABSENCE } from './features/absence.ts';
 import { FEATURES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
+import { KEYED, setPeriod } from './features/keyed.ts';
 import { REPLICAS } from './features/replicas.ts';
 import { judgeAcknowledged } from './model/deliveries.ts';
 import { judgeDuplicates } from './model/duplicates.ts';
@@ -17,6 +18,7 @@ import { judgeFixedQueues } from './model/fixed-queues.ts';
 import { judgeLag } from './model/lag.ts';
 import { entriesOf, isMissed, judgeMessages } from './model/law.ts';
 import type { Ledger } from './model/ledger.ts';
+import { judgeKeys } from './model/once.ts';
 import { judgeOrder } from './model/order.ts';
 import { judgeRefusals } from './model/refusals.ts';
 import { judgeRemovals } from './model/removals.ts';
@@ -106,6 +108,7 @@ async function play(stage: Stage, script: Script, features: readonly Feature[]):
   // The nodes register, and the broker groups find each other.
   await timeline.sleep((stage.cluster.hasSeveral ? OTHER_GROUPS.pollPeriodMs : 0) + 1_000);
   for (const topic of TOPICS) await operator.createTopic(topic);
+  if (stage.has(KEYED.name)) await setPeriod(stage);
   for (const group of groups) await operator.createGroup(group);
   for (const group of groups) {
     // Only a consumer that has come can go away.
@@ -148,6 +151,7 @@ async function play(stage: Stage, script: Script, features: readonly Feature[]):
     judgeMessages(ledger, listedMs);
     judgeRemovals(ledger);
     judgeDuplicates(ledger);
+    judgeKeys(ledger);
     judgeAcknowledged(ledger);
     judgeLag(ledger);
     judgeOrder(ledger);

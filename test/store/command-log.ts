@@ -22,6 +22,7 @@ export interface TestMessage {
   readonly messageId: string;
   readonly tag?: string;
   readonly keys?: string;
+  readonly onceKey?: string;
   readonly messageGroup?: string;
   /** Number of its lite topic. */
   readonly liteOrderKey?: number;
@@ -35,6 +36,7 @@ export function messageRecord(message: TestMessage): Uint8Array {
   const properties = new Map([['UNIQ_KEY', message.messageId]]);
   if (message.tag !== undefined) properties.set('TAGS', message.tag);
   if (message.keys !== undefined) properties.set('KEYS', message.keys);
+  if (message.onceKey !== undefined) properties.set('ONCE_REF', message.onceKey);
   if (message.messageGroup !== undefined) {
     properties.set('MSG_TYPE', 'FIFO').set('__SHARDINGKEY', message.messageGroup);
   }
@@ -47,7 +49,9 @@ export function messageRecord(message: TestMessage): Uint8Array {
     queueOffset: QueueOffset(message.queueOffset),
     physicalOffset: PhysicalOffset(0),
     flag: 0,
-    sysFlag: message.isHeld === true ? SYS_FLAG.held : 0,
+    sysFlag:
+      (message.isHeld === true ? SYS_FLAG.held : 0) |
+      (message.onceKey === undefined ? 0 : SYS_FLAG.keyed),
     bornTimestampMs: 1,
     bornHost: '10.0.0.1:1234',
     storeTimestampMs: message.storeTimestampMs ?? 1_000,

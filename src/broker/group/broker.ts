@@ -52,6 +52,7 @@ import { traceHandlers } from './message-trace/message-tracer.ts';
 import type { Capacity } from './metadata/capacity.ts';
 import type { Settings } from './metadata/settings.ts';
 import { Moves } from './moves/moves.ts';
+import { KeyRegister } from './once/key-register.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
@@ -150,7 +151,7 @@ export class Broker {
     this.bodies = context.bodies;
     this.#holding = new Holding(context);
     const lite = new LiteTopics(context);
-    const putBack = new PutBack(context, lite);
+    const putBack = new PutBack(context, lite, new KeyRegister(context));
     const pulling = new Pulling(context, this.meters, storeAsOriginal.bind(null, context, putBack));
     this.#pulling = pulling;
     this.freshness = freshnessOf(context, catalogue, options);
@@ -168,14 +169,14 @@ export class Broker {
       : [];
     this.#tasks = [...own, retries, this.archive, ...ofCatalogue];
 
-    const sending = { ...context, lite, meters: this.meters };
+    const sending = { ...context, lite, meters: this.meters, keys: putBack.keys };
     const deadLetters = new DeadLetters(context, putBack, turns);
     const handlers = withQuotas(sending, {
       ...produceHandlers(context, new SendMessage(sending)),
       ...lite.handlers(),
       ...frontHandlers(context.askFront),
       ...holdHandlers(context),
-      ...inboundHandlers(context),
+      ...inboundHandlers(context, putBack.keys),
       ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
       ...spanHandlers(context, pulling),

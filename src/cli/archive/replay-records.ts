@@ -4,6 +4,7 @@ import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { addressedTo, addresseeOf } from '../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../protocol/message/message-record.ts';
+import { onceKeyOf } from '../../protocol/message/once-key.ts';
 import { contentsOf, storedMessageOf } from '../../protocol/message-contents.ts';
 import { liteHomeOf } from '../../protocol/reserved-topics.ts';
 import { sha256Of } from '../../store/archive/format/seal.ts';
@@ -47,7 +48,8 @@ function copyOf(archived: ArchivedMessage, replay: Replay): StoredMessage {
   const sent = into === topic && isCopy ? plainOf(message) : outgoingOf(archived, replay);
   const storedIn = sent.liteTopic === undefined ? into : liteHomeOf(into);
   const sender = senderOf(sent.messageId);
-  return storedMessageOf({ ...sent, topic: storedIn }, sender, message, message.storeHost);
+  const isKeyed = onceKeyOf(message) !== null;
+  return storedMessageOf({ ...sent, topic: storedIn, isKeyed }, sender, message, message.storeHost);
 }
 
 /** The message gets a new id, because two archived messages can share one. */

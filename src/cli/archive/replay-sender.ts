@@ -4,14 +4,16 @@
  */
 import { mapBounded } from '../../base/map-bounded.ts';
 import { hasReason } from '../../compat/failure-reasons.ts';
-import { BrokerError } from '../../protocol/broker-api.ts';
+import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
 import { addresseeOf } from '../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import {
+  decodeMessageRecord,
   encodeMessageRecord,
   messageIdOf,
   type StoredMessage,
 } from '../../protocol/message/message-record.ts';
+import { ONCE_PROPERTY, onceKeyOf } from '../../protocol/message/once-key.ts';
 import { contentsOf } from '../../protocol/message-contents.ts';
 import { PUT_BACK_LIMITS as LIMITS } from '../../protocol/requests/put-back.ts';
 import { groupOfStream } from '../../store/archive/format/records.ts';
@@ -102,8 +104,19 @@ export class ReplaySender {
       );
       while (all.length > 0) {
         const records = all.splice(0, fittingCountOf(all));
-        const { known } = await this.#invocation.client().askReplay({ ...how, records }, options);
-        sentCount += records.length - (isOwnTopic ? known.length : 0);
+        const {
+          known,
+          repeats = [],
+          conflicts = [],
+        } = await this.#invocation.client().askReplay({ ...how, records }, options);
+        sentCount +=
+          records.length - (isOwnTopic ? known.length : 0) - repeats.length - conflicts.length;
+        for (const record of records.filter((_, at) => conflicts.includes(at))) {
+          const key = JSON.stringify(onceKeyOf(decodeMessageRecord(record)));
+          this.#invocation.note(
+            `left out: ${into} has a message with other contents under the key ${key}`,
+          );
+        }
         for (const each of lane.splice(0, records.length)) left.delete(each);
       }
       for (const each of lane) left.delete(each);
@@ -157,7 +170,7 @@ export class ReplaySender {
     const lanes = lanesOf(batch, (each) => orderKeyOf(each) ?? String(each.message.queueId));
     await mapBounded([...lanes.values()], SENDS_AT_ONCE_MAX, async (lane) => {
       for (const each of lane) {
-        const message = outgoingOf(each, this.#replay);
+        const message = withOnceKey(outgoingOf(each, this.#replay), onceKeyOf(each.message));
         const isPlaced = orderKeyOf(each) !== undefined || (message.priority ?? 0) > 0;
         await this.#invocation.client().send([message], {
           ...(await this.#through(originOf(each))),
@@ -173,6 +186,11 @@ export class ReplaySender {
     const timeout = !this.#isDryRun && { timeoutMs: SEND_TIMEOUT_MS };
     return { signal: this.#invocation.signal, ...timeout, ...(via !== null && { via }) };
   }
+}
+
+function withOnceKey(message: OutgoingMessage, key: string | null): OutgoingMessage {
+  if (key === null) return message;
+  return { ...message, userProperties: { ...message.userProperties, [ONCE_PROPERTY.key]: key } };
 }
 
 function isNotOffered(error: unknown): error is BrokerError {

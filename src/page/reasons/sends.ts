@@ -74,6 +74,31 @@ export const sendsZh: Readonly<Record<keyof typeof SENDS, string>> = {
     '已有 {sizeBytes} 字节在等待写入该队列，上限为 {sizeBytesMax}。请降低发送速度。',
   earlierStoreSilent:
     'Broker 组 {brokerGroup} 此前存储该主题，但没有答复是否已有这条消息。请用相同的消息 ID 重新发送。（<why>）',
+  onceKeyMissing:
+    '主题“{topic}”对每个键只存储一次。请将用户属性 ONCE_KEY 设为不超过 {sizeBytesMax} 字节的业务键。',
+  onceKeyTooLong:
+    'ONCE_KEY 有 {sizeBytes} 字节，上限为 {sizeBytesMax}。请使用更短的键，例如它的哈希值。',
+  onceKeyConflict:
+    'ONCE_CONFLICT：键“{key}”属于内容不同的消息 {messageId}。本次发送没有存储任何内容。',
+  onceKeyTwice:
+    '批次中两条不同的消息使用了同一个 ONCE_KEY“{key}”。没有存储任何内容。请为每条消息设置各自的键。',
+  onceKeyCrowded:
+    '与 ONCE_KEY“{key}”哈希值相同的消息过多，无法判断它是否为新键。没有存储任何内容。',
+  onceSinceInvalid:
+    'ONCE_SINCE 的值为“{text}”。请设置一个过去的时间，格式为自 1970 年起的毫秒数或 2026-01-31T12:00:00Z。',
+  onceSinceTooEarly:
+    'ONCE_TOO_OLD：键“{key}”最早可能在 {since} 发送过，但主题只记得 {from} 之后的键。没有存储任何内容。如果该消息从未发送过，请去掉 ONCE_SINCE 再发送。',
+  onceUndecided:
+    'ONCE_UNDECIDED：键“{key}”属于事务尚未结束的消息 {messageId}。请在其提交或回滚后重试。',
+  onceRecordDamaged: 'ONCE_KEY 为“{key}”的第一条消息在主节点上已损坏，无法比较。请在修复后重试。',
+  onceOwnerSilent:
+    'Broker 组 {brokerGroup} 此前拥有该主题，但没有答复是否已有这个键。没有存储任何内容。请重试。（<why>）',
+  onceOwnerChanging:
+    '主题“{topic}”设有去重周期，但目前没有 Broker 组拥有它的全部队列。请重试。如果没有正在进行的迁移，请将主题迁移到一个 Broker 组。',
+  onceNeedsOwner:
+    '去重周期要求主题是位于一个 Broker 组的固定主题。请先完成：mq-raft topic move {topic} --fixed --to {brokerGroup}',
+  onceNeedsFixed:
+    '主题“{topic}”含有优先级、轻量主题、重试消息或死信，不能设置去重周期。请使用其他主题。',
   topicNotWritable: '主题“{topic}”不接受消息。',
   queueElsewhere:
     '主题“{topic}”的队列 {queueId} 未在此处开放<owner>。没有存储任何内容。请不指定 Broker 组重试。',

@@ -173,6 +173,58 @@ export const SENDS = {
     'timeout',
     'Broker group {brokerGroup} stored this topic until recently and has not confirmed whether it has the message already. Repeat the send with the same message id. ({why})',
   ],
+  onceKeyMissing: [
+    'illegalKey',
+    'Topic "{topic}" stores each key once. Set the user property ONCE_KEY to a business key of at most {sizeBytesMax} bytes.',
+  ],
+  onceKeyTooLong: [
+    'illegalKey',
+    'ONCE_KEY has {sizeBytes} bytes; the limit is {sizeBytesMax}. Set a shorter key, such as a hash of this one.',
+  ],
+  onceKeyConflict: [
+    'illegalKey',
+    'ONCE_CONFLICT: key "{key}" belongs to message {messageId}, which has other contents. Nothing of this send was stored.',
+  ],
+  onceKeyTwice: [
+    'illegalKey',
+    'Two different messages of the batch have the ONCE_KEY "{key}". Nothing was stored. Give each its own key.',
+  ],
+  onceKeyCrowded: [
+    'illegalKey',
+    'Too many messages share the hash of ONCE_KEY "{key}" to tell whether it is new. Nothing was stored.',
+  ],
+  onceSinceInvalid: [
+    'illegalKey',
+    'ONCE_SINCE is "{text}". Set a past time, in milliseconds since 1970 or as in 2026-01-31T12:00:00Z.',
+  ],
+  onceSinceTooEarly: [
+    'illegalKey',
+    'ONCE_TOO_OLD: key "{key}" may have been sent since {since}, but the topic remembers keys only from {from}. Nothing was stored. If the message was never sent, send it without ONCE_SINCE.',
+  ],
+  onceUndecided: [
+    'busy',
+    'ONCE_UNDECIDED: key "{key}" belongs to message {messageId}, whose transaction is open. Try again after its commit or rollback.',
+  ],
+  onceRecordDamaged: [
+    'busy',
+    'The first message with ONCE_KEY "{key}" is damaged on the leader and cannot be compared. Try again after its repair.',
+  ],
+  onceOwnerSilent: [
+    'busy',
+    'Broker group {brokerGroup} owned this topic earlier and does not say whether it has the key. Nothing was stored. Try again. (<why>)',
+  ],
+  onceOwnerChanging: [
+    'busy',
+    'Topic "{topic}" has a period for keys, and no broker group owns all its queues now. Try again. If no move is under way, move the topic to one broker group.',
+  ],
+  onceNeedsOwner: [
+    'forbidden',
+    'A period for keys needs a fixed topic in one broker group. First let this finish: mq-raft topic move {topic} --fixed --to {brokerGroup}',
+  ],
+  onceNeedsFixed: [
+    'forbidden',
+    'Topic "{topic}" cannot have a period for keys, because it has priorities, lite topics, retries or dead letters. Use another topic.',
+  ],
   topicNotWritable: ['forbidden', 'Topic "{topic}" does not accept messages.'],
   queueElsewhere: [
     'busy',

@@ -5,7 +5,7 @@
  */
 import { isBinaryAt } from '../../base/binary-string.ts';
 import { indexOfByte, KnownText } from '../../base/byte-scan.ts';
-import { readU64 } from '../../base/bytes.ts';
+import { readU64, tryReadU64 } from '../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { ADDRESSED_TAGS_CODE } from './addressee.ts';
 import { javaHashCodeAt } from './java-hash.ts';
@@ -19,6 +19,7 @@ import {
   VALUE_END_BYTE,
 } from './message-properties.ts';
 import {
+  BORN_TIMESTAMP_AT,
   emptyLayout,
   holdIdIn,
   messageLayoutAt,
@@ -28,6 +29,7 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
 } from './message-record.ts';
+import { ONCE_PROPERTY } from './once-key.ts';
 
 export interface ByteRange {
   readonly from: number;
@@ -47,6 +49,10 @@ export interface MessageIndexFields {
   /** Where the value of the property lies in the bytes; null without it. */
   readonly id: ByteRange | null;
   readonly keys: ByteRange | null;
+  /** The once key that the message occupies. */
+  readonly onceKey: ByteRange | null;
+  /** When the message was sent, if it has `ONCE_KEY` as an ordinary property; otherwise 0. */
+  readonly uncheckedMs: number;
   /** The key of the message's message group, or the number of its lite topic; 0 if it has neither. */
   readonly orderKey: number;
   /** The hold from which the message was released; 0 if the record does not say. */
@@ -60,6 +66,8 @@ const NAME = {
   messageGroup: new KnownText(MESSAGE_GROUP_PROPERTY),
   type: new KnownText(MESSAGE_PROPERTY.messageType),
   liteOrderKey: new KnownText(MESSAGE_PROPERTY.liteOrderKey),
+  onceKey: new KnownText(ONCE_PROPERTY.stored),
+  uncheckedKey: new KnownText(ONCE_PROPERTY.key),
 } as const;
 
 /** Topic names by the low bits of their hash. A name that is found here needs no new string, and V8 knows its hash. */
@@ -88,11 +96,14 @@ export class MessageIndexReader implements MessageIndexFields {
   tagsCode = 0;
   id: ByteRange | null = null;
   keys: ByteRange | null = null;
+  onceKey: ByteRange | null = null;
+  uncheckedMs = 0;
   orderKey = NO_ORDER;
   holdId = 0;
   readonly #layout = emptyLayout();
   readonly #id = new ValueRange();
   readonly #keys = new ValueRange();
+  readonly #onceKey = new ValueRange();
   readonly #type = new ValueRange();
   readonly #messageGroup = new ValueRange();
   readonly #liteOrderKey = new ValueRange();
@@ -110,6 +121,7 @@ export class MessageIndexReader implements MessageIndexFields {
     this.storeTimestampMs = readU64(view, layout.storeTimestampAt);
     this.#readProperties(bytes, view, layout.propertiesAt, at + layout.sizeBytes);
     if ((sysFlag & SYS_FLAG.addressed) !== 0) this.tagsCode = ADDRESSED_TAGS_CODE;
+    if ((sysFlag & SYS_FLAG.keyed) === 0) this.onceKey = null;
     this.orderKey = this.#orderKeyIn(bytes);
     this.holdId = holdIdIn(view, layout);
     return this;
@@ -128,6 +140,8 @@ export class MessageIndexReader implements MessageIndexFields {
   #readProperties(bytes: Buffer, view: DataView, start: number, end: number): void {
     this.id = null;
     this.keys = null;
+    this.onceKey = null;
+    this.uncheckedMs = 0;
     this.tagsCode = 0;
     this.#type.set(0, 0);
     this.#messageGroup.set(0, 0);
@@ -143,8 +157,16 @@ export class MessageIndexReader implements MessageIndexFields {
       else if (NAME.messageGroup.isAt(view, at, nameEnd)) this.#messageGroup.set(from, to);
       else if (NAME.type.isAt(view, at, nameEnd)) this.#type.set(from, to);
       else if (NAME.liteOrderKey.isAt(view, at, nameEnd)) this.#liteOrderKey.set(from, to);
+      else if (NAME.onceKey.isAt(view, at, nameEnd)) this.onceKey = this.#onceKey.set(from, to);
+      else if (NAME.uncheckedKey.isAt(view, at, nameEnd)) this.uncheckedMs = this.#sentMsIn(view);
       at = to + 1;
     }
+  }
+
+  /** The born time, unless the producer's clock is ahead or it gave none. */
+  #sentMsIn(view: DataView): number {
+    const bornMs = tryReadU64(view, this.#layout.at + BORN_TIMESTAMP_AT);
+    return Math.min(bornMs || this.storeTimestampMs, this.storeTimestampMs);
   }
 
   #orderKeyIn(bytes: Buffer): number {
@@ -165,8 +187,13 @@ export function messageIndexFieldsAt(
   view: DataView,
   at: number,
 ): MessageIndexFields {
-  const { id, keys } = reader.read(bytes, view, at);
-  return { ...reader, id: id && { ...id }, keys: keys && { ...keys } };
+  const { id, keys, onceKey } = reader.read(bytes, view, at);
+  return {
+    ...reader,
+    id: id && { ...id },
+    keys: keys && { ...keys },
+    onceKey: onceKey && { ...onceKey },
+  };
 }
 
 /** Empty without a span. */

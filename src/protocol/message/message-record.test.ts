@@ -185,6 +185,8 @@ test('the index fields are those of the whole message', () => {
         isHeld: (message.sysFlag & SYS_FLAG.held) !== 0,
         orderKey: 0,
         holdId: 0,
+        onceKey: null,
+        uncheckedMs: 0,
         tagsCode: tagsCodeOf(tagOf(message)),
       });
     }),

@@ -86,6 +86,8 @@ export const SYS_FLAG = {
   storeHostIpv6: 1 << 5,
   /** The message may be for one consumer group only (addressee.ts). RocketMQ does not use this bit. */
   addressed: 1 << 20,
+  /** The message occupies its once key (once-key.ts). RocketMQ does not use this bit. */
+  keyed: 1 << 21,
 } as const;
 
 export interface StoredMessage {

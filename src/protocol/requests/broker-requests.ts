@@ -74,6 +74,7 @@ import {
 } from './metadata.ts';
 import { firstReceipts, idsKnown, orderConcede, outboundPass } from './moved-sends.ts';
 import { MOVE_REQUESTS } from './moves.ts';
+import { keyHolders } from './once-keys.ts';
 import { retentionOutlook } from './outlook.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
@@ -187,6 +188,7 @@ const REQUESTS = [
   outboundRepeat,
   idsKnown,
   firstReceipts,
+  keyHolders,
   orderConcede,
   outboundPass,
   retryReaders,

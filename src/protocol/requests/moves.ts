@@ -198,6 +198,9 @@ const holding = {
   unexportedCount: field(35, optional(u64)),
   /** `mq-raft import` has copied the topic into the broker group. */
   isImported: field(39, optional(flag)),
+  /** The topic's period as the broker group knows it, and for how much longer its once keys count. */
+  onceMs: field(66, optional(u64)),
+  keysKeptMs: field(67, optional(u64)),
 };
 
 const holdings = {

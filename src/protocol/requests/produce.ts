@@ -43,6 +43,8 @@ export const receipt = {
   firstBornHost: field(12, optional(text)),
   /** The duplicate of a classic send counts as a retry only if a node proves that the first send got no OK. */
   needsProof: field(13, optional(flag)),
+  /** The duplicate was recognised by its once key, so it needs no proof. `messageId` is that of the first message. */
+  isOfKey: field(14, optional(flag)),
 };
 
 /** The receipts of a send, or why it was refused. */

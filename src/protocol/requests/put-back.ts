@@ -43,6 +43,9 @@ export const putBack = defineRequest('putBack', 2050, {
   answer: answer('putBack', 2050, {
     /** The positions in `records` of those that were there before, as far as broker groups were asked. */
     known: field(1, u32List),
+    /** The positions of those that were left out because an equal message has their once key, or a different one. */
+    repeats: field(2, optional(listOf(u32))),
+    conflicts: field(3, optional(listOf(u32))),
   }),
   routeBy: ({ topic }) => ({ to: 'holder', topic }),
 });

@@ -25,10 +25,23 @@ export const TRIMMED_MESSAGES_PER_MESSAGE = 2;
 export const TRIMMED_RUN_ROWS_PER_ENTRY = 64;
 /** Messages of other keys with the same hash that one query passes. Crafted keys must not block the event loop. */
 export const HASH_COLLISIONS_MAX = 16_384;
-/** LOG. A message with more keys has a row for each. This bounds a block of the hash index to 2.5 MiB. */
+/** LOG. A message with more keys has a row for each. This bounds a block of the hash index to 3 MiB. */
 export const HASHED_KEYS_MAX = 4;
 /** LOG. Longer keys and message ids are indexed by their SHA-256, within LMDB's bound of 1978 bytes. */
 export const INDEX_KEY_SIZE_BYTES_MAX = 255;
+
+/**
+ * The filter over once keys. With 3 bytes a key, a full generation mistakes about one new key in 5,000 for a known one.
+ * The largest generations take 288 MiB together, for 100 million keys.
+ */
+export const PRINT_FILTER = {
+  keysMin: 2 ** 15,
+  keysMax: 2 ** 23,
+  keySizeBytes: 3,
+  generationsMax: 12,
+};
+/** What one look-up adds to a filter that is not whole yet: about two milliseconds. */
+export const PRINT_ROWS = { warmedMax: 64, loadedKeysMax: 32_768 } as const;
 
 /** LOG. Lines of the audit trail that are kept: years of an operator's work, read into memory at start. */
 export const AUDIT_LINES_MAX = 1_000;

@@ -16,6 +16,7 @@ import {
   decodeMessageListMeta,
   MESSAGE_LIST_UNITS_PER_CHUNK,
 } from './tables/messages/message-list.ts';
+import { isWholePrintRow, oncePrints } from './tables/messages/once-keys.ts';
 import { UNITS_PER_CHUNK } from './tables/messages/queue-unit.ts';
 import { decodeTopic } from './tables/topics/topic-table.ts';
 
@@ -42,7 +43,9 @@ export function liveFilterOf(view: KvView): IsLive {
   // These two are read only when a row needs them, because most slices of a comparison have no such row.
   let remembered: ReadonlySet<KvKey | undefined> | undefined;
   let firstChunks: ReadonlyMap<KvKey, number> | undefined;
-  const firstMessageListChunk = firstMessageListChunkOf(view);
+  const messageList = view.get(TABLE.messageListMeta);
+  const firstMessage = messageList === null ? 0 : decodeMessageListMeta(messageList).first;
+  const firstMessageListChunk = firstMessageListChunkOf(view, firstMessage);
   return ({ key, value }) => {
     const table = tableOf(key);
     const isNumberLive = (at: number): boolean => {
@@ -72,6 +75,8 @@ export function liveFilterOf(view: KvView): IsLive {
       }
       case TABLE.messageListChunk:
         return readU32Key(key, MESSAGE_LIST_CHUNK_NUMBER_AT) >= firstMessageListChunk;
+      case oncePrints.prefix:
+        return isWholePrintRow(key, firstMessage);
       default: {
         const { since = 0, topicAt = null } = TABLES.of(key) ?? {};
         if (topicAt === 'last') return isNumberLive(key.length - TOPIC_NUMBER_SIZE_BYTES);
@@ -92,10 +97,8 @@ function firstChunksOf(view: KvView): ReadonlyMap<KvKey, number> {
   return firsts;
 }
 
-function firstMessageListChunkOf(view: KvView): number {
-  const messageList = view.get(TABLE.messageListMeta);
+function firstMessageListChunkOf(view: KvView, first: number): number {
   const window = view.get(TABLE.windowMeta);
-  const first = messageList === null ? 0 : decodeMessageListMeta(messageList).first;
   const head = window === null ? 0 : new RowReader(window).u64();
   return Math.floor(Math.min(first, head) / MESSAGE_LIST_UNITS_PER_CHUNK);
 }

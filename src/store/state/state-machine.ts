@@ -176,6 +176,7 @@ export class StateMachine extends StateReader implements DerivedState {
     this.tables.purge.step();
     this.tables.trim.step(this.tables.messageList.next - messagesBefore);
     this.tables.hashes.trim();
+    this.tables.onceKeys.trim();
     this.#digest.addEntry(entry, payloadCrc);
     let commandCount = 0;
     for (const result of applied.results) {
@@ -293,6 +294,7 @@ export class StateMachine extends StateReader implements DerivedState {
     this.tables.queues.writeDirty(this.#isInBacklog ? BACKLOG_BATCH_QUEUES_MAX : HOT_TAILS_MAX);
     this.tables.messageList.writeDirty();
     this.tables.window.writeDirty();
+    this.tables.onceKeys.writeDirty();
     this.tables.trim.writeDirty();
     this.tables.groupAccounts.writeDirty();
     const meta = encodeMeta(this.#rows, {

@@ -9,6 +9,7 @@ import {
   grpc,
   http2,
   levels,
+  once,
   policy,
   remoting,
   sql,
@@ -105,6 +106,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       ['Properties of an imported message', size(MESSAGE.storedPropertiesSizeBytesMax), 'refused'],
       ['Trace context over gRPC', size(GRPC.traceContextSizeBytesMax), 'refused'],
       ['Message id', `${count(MESSAGE.messageIdLengthMax)} characters`, 'refused'],
+      ['`ONCE_KEY`', size(once.ONCE_KEY_SIZE_BYTES_MAX), 'refused'],
       ['Name of a message group', size(MESSAGE.messageGroupSizeBytesMax), 'refused'],
       [
         'Producer group, or a part of a reply address',

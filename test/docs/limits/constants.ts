@@ -30,6 +30,7 @@ import * as zstdModule from '../../../src/protocol/compression/zstd-frame.ts';
 import * as levelsModule from '../../../src/protocol/delay-levels.ts';
 import * as forkModule from '../../../src/protocol/fork-offsets.ts';
 import * as policyModule from '../../../src/protocol/group-policy.ts';
+import * as onceModule from '../../../src/protocol/message/once-key.ts';
 import * as remotingModule from '../../../src/protocol/remoting/limits.ts';
 import * as accountModule from '../../../src/protocol/requests/account.ts';
 import * as exportModule from '../../../src/protocol/requests/exports.ts';
@@ -101,6 +102,7 @@ export const compressed = recording('protocol/compression/compressed-body.ts ', 
 export const frames = recording('protocol/compression/frame-sequence.ts ', framesModule);
 export const zstd = recording('protocol/compression/zstd-frame.ts ', zstdModule);
 export const remoting = recording('protocol/remoting/limits.ts ', remotingModule);
+export const once = recording('protocol/message/once-key.ts ', onceModule);
 export const exporting = recording('protocol/requests/exports.ts ', exportModule);
 export const putBack = recording('protocol/requests/put-back.ts ', putBackModule);
 export const reconcile = recording('protocol/requests/reconcile.ts ', reconcileModule);

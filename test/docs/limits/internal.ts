@@ -14,6 +14,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
     METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax
     PULL_LIMITS.rewindsPerEntryMax PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax`,
+  'broker/group/once/limits.ts': 'ONCE',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
   'broker/common/quota-meters.ts': 'QUOTA_LIMITS.repeatDebtMsMax',

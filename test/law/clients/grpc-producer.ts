@@ -5,6 +5,7 @@ import { msToWireTime, wireTimeToMs } from '../../../src/protocol/grpc-v2/time.t
 import type { WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import type { Send } from '../model/facts.ts';
 import type { Stamp } from '../model/ledger.ts';
+import { KEYED_TOPIC } from '../model/once.ts';
 import { groupOfNode } from '../world/names.ts';
 import { TOPICS } from '../world/world.ts';
 import { bodyOf, tokenOf } from './bodies.ts';
@@ -47,7 +48,10 @@ export class GrpcProducer {
       const messages = sends.map((send) => ({
         topic: resource(send.topic),
         body: bodyOf(send.token, codec),
-        userProperties: { amount: String(send.amount) },
+        userProperties: {
+          amount: String(send.amount),
+          ...(send.topic === KEYED_TOPIC && { ONCE_KEY: send.token }),
+        },
         systemProperties: {
           messageId: messageIdOf(send),
           tag: send.tag,

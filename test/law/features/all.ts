@@ -14,6 +14,7 @@ import { FAULTS } from './faults.ts';
 import type { Feature } from './feature.ts';
 import { FOLLOWER_READS } from './follower-reads.ts';
 import { KEEPING } from './keeping.ts';
+import { KEYED } from './keyed.ts';
 import { MOVES, SWEEP } from './moves.ts';
 import { OFFSET_IDS, PUT_BACKS } from './old-messages.ts';
 import { PAUSES } from './pauses.ts';
@@ -55,6 +56,7 @@ export const FEATURES = [
   ...OF_SEVERAL,
   ...REPLICA_FEATURES,
   KEEPING,
+  KEYED,
   disaster(),
   LOST_GROUP,
   restores(),

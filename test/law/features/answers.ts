@@ -4,6 +4,7 @@ import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts
 import { ClassicWire } from '../clients/classic-wire.ts';
 import { APPLICATION, Program } from '../clients/program.ts';
 import { keptCopiesOf, wasRemovedSince } from '../model/copies.ts';
+import { KEYED_TOPIC } from '../model/once.ts';
 import type { Feature, Stage } from './feature.ts';
 
 /** A node that has started reaches its peers and knows the other broker groups by then. */
@@ -17,7 +18,10 @@ export const POLL_UPS: Feature = {
     const overGrpc = new Set(
       ledger.sends.flatMap(({ port, token }) => (port === 'grpc' ? token : [])),
     );
-    const stored = ledger.sends.filter(({ okMs, token }) => okMs !== null && !overGrpc.has(token));
+    // The id of a keyed message does not follow from its token.
+    const stored = ledger.sends.filter(
+      ({ okMs, token, topic }) => okMs !== null && !overGrpc.has(token) && topic !== KEYED_TOPIC,
+    );
     if (stored.length === 0) return false;
     const send = random.pick(stored);
     const copies = keptCopiesOf(send);

@@ -6,6 +6,7 @@ import type { ConsumerGroup } from '../clients/consumer-group.ts';
 import { type Outcome, wishOf } from '../clients/mover.ts';
 import { queuedCopiesOf } from '../model/copies.ts';
 import type { Send } from '../model/facts.ts';
+import { KEYED_TOPIC } from '../model/once.ts';
 import { GROUP_NAMES } from '../world/names.ts';
 import { patience } from '../world/patience.ts';
 import { TOPICS } from '../world/world.ts';
@@ -69,7 +70,7 @@ async function follow(stage: Stage, { remedy, what }: Wait, stopped: ConsumerGro
 
 async function giveUp(stage: Stage, topic: string, brokerGroup: string): Promise<void> {
   const { groups, operator, saw } = stage;
-  if (TOPICS.some((each) => each === topic))
+  if ([...TOPICS, KEYED_TOPIC].includes(topic))
     return void (await purge(stage, topic, false, brokerGroup));
   const [plan] = (await operator.ask({ kind: 'topicPurgePlan', topic }, brokerGroup))?.plans ?? [];
   if (plan === undefined) return;

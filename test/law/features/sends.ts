@@ -29,7 +29,7 @@ export function newContents({ ledger, random }: Stage, at = 0): Contents {
   return { token, tag: random.pick(['a', 'b', 'c']), amount: random.below(100) };
 }
 
-function mayLoseAnswer(stage: Stage, program: Program): void {
+export function mayLoseAnswer(stage: Stage, program: Program): void {
   if (!stage.has('lost answers') || !stage.random.chance(1, 8)) return;
   program.mishap = stage.random.pick(['cut', 'freeze'] as const);
 }
@@ -140,7 +140,7 @@ async function mayRecall(
 }
 
 /** The local transaction runs only after an OK, and its producer may forget to say how it ended. */
-async function transact(
+export async function transact(
   stage: Stage,
   program: Program,
   send: Send,

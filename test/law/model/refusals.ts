@@ -15,6 +15,8 @@ export function judgeRefusals(ledger: Ledger): void {
     for (const failure of send.failures) {
       const { fromMs, why } = failure;
       const isExplained =
+        // Such a refusal is the answer about a key, which once.ts judges.
+        /ONCE_(CONFLICT|UNDECIDED)/.test(why) ||
         (send.mayBeRefused && failure.code !== undefined) ||
         faultsAt(ledger, send, failure, fromMs).some(
           ({ node }) => (node ?? failure.node) === failure.node,

@@ -48,7 +48,7 @@ export async function readDisks(
   return { ...owner, disk, signal, history, logs };
 }
 
-/** `site reconcile --resend --into-new-topics`, until nothing is refused but for a missing disk. */
+/** `site reconcile --resend --into-new-topics`, until nothing is refused but for a missing disk or a key with other contents. */
 export async function reconcile(
   stage: Stage,
   { disk, groupId, heir, history, logs, signal }: OldDisks,
@@ -81,7 +81,9 @@ export async function reconcile(
       if (item.state !== 'consumed') noteResent(ledger, groupId, item);
     }
     const [refused] = items.flatMap((item) =>
-      item.kind === 'message' && item.state === 'refused' ? item : [],
+      item.kind === 'message' && item.state === 'refused' && !item.reason.includes('ONCE_CONFLICT')
+        ? item
+        : [],
     );
     if (mayLackRecalls || refused === undefined) return items;
     goOn(`${groupId} still refuses the lost message of entry ${refused.index}: ${refused.reason}`);

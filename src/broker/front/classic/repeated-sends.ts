@@ -107,7 +107,7 @@ export function receiptsToTell(
 ): readonly SendReceipt[] | Promise<readonly SendReceipt[]> {
   const { brokerName, clock, told } = environment;
   const [first] = receipts;
-  if (first === undefined) return receipts;
+  if (first === undefined || receipts.some(({ isOfKey }) => isOfKey)) return receipts;
   if (send.recipient.state === 'cut')
     throw new BrokerError('timeout', 'The connection has closed.');
   const isTold =

@@ -12,19 +12,28 @@ import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import type { KeyRegister } from '../once/key-register.ts';
+import { storeArriving } from '../once/old-keys.ts';
 
-export function inboundHandlers(context: GroupContext): Handlers<'outboundPass'> {
+export function inboundHandlers(
+  context: GroupContext,
+  keys: KeyRegister,
+): Handlers<'outboundPass'> {
   return {
     outboundPass: decided(async (request) => {
       check(request);
       const key = `inbound ${request.topic} ${request.queueId} of ${request.stream}`;
-      await context.locks.withLock(key, () => take(context, request));
+      await context.locks.withLock(key, () => take(context, keys, request));
       return { kind: 'outboundPassed' };
     }),
   };
 }
 
-async function take(context: GroupContext, request: OutboundPassRequest): Promise<void> {
+async function take(
+  context: GroupContext,
+  keys: KeyRegister,
+  request: OutboundPassRequest,
+): Promise<void> {
   const { appender, fence, gate, proposer, standbys, state } = context;
   const { topic, topicId, queueId, epoch, stream } = request;
   const term = proposer.requireTerm();
@@ -42,15 +51,18 @@ async function take(context: GroupContext, request: OutboundPassRequest): Promis
   // The queue is not adopted yet. Passing the messages on would send them back.
   if (owner !== null && owner.epoch <= epoch) throw queueElsewhere(topic, queueId, owner);
   gate.requireRoom();
-  await standbys.within(fresh.length, () =>
-    appender.append(topic, queueId, {
-      term,
-      messages: fresh.map(({ record }) => record),
-      commands: [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })],
-      sizeBytes: fresh.reduce((sum, { record }) => sum + record.length, 0),
-      whenMoved: 'passOn',
-    }),
-  );
+  const store = (messages: readonly Uint8Array[]) =>
+    standbys.within(fresh.length, () =>
+      appender.append(topic, queueId, {
+        term,
+        messages,
+        commands: [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })],
+        sizeBytes: fresh.reduce((sum, { record }) => sum + record.length, 0),
+        whenMoved: 'passOn',
+      }),
+    );
+  const records = fresh.map(({ record }) => record);
+  await (owner === null ? storeArriving(context, keys, { records, topic }, store) : store(records));
   if (fresh.length < missing.length)
     throw new BrokerError('busy', 'A part was stored, within standby-lag-max. Pass them on again.');
 }

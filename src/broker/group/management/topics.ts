@@ -35,6 +35,7 @@ import {
 } from '../metadata/topic-settings.ts';
 import { checkFixedCreation, fixedPlacement, ownersOfNew } from '../moves/create-fixed.ts';
 import { chosenTypes, isClassicExempt } from '../produce/message-type.ts';
+import { periodCommands, untilOwnerKnows } from './period-change.ts';
 
 export class Topics {
   readonly #context: GroupContext;
@@ -62,16 +63,27 @@ export class Topics {
     const { state, proposer, capacity, catalogue, gate, refusePolls, wakePulls } = this.#context;
     const { topic, permission, queueCount = DEFAULT_QUEUE_COUNT } = change;
     checkTopicName(topic);
-    const mayFix = change.isFixed === true && change.mayCreate;
-    if (mayFix) await catalogue.requireHere();
+    const hasPeriod = (change.onceMs ?? 0) > 0;
+    const mayFix = (change.isFixed === true || hasPeriod) && change.mayCreate;
+    checkTopicSettings(change, this.#context.groupId, state.featureLevel);
+    if (mayFix || hasPeriod) await catalogue.requireHere();
     if (TOPIC_SETTING_LIST.some(({ name }) => change[name])) await this.#checkOtherLevels(change);
-    return this.#serialized(topic, async () => {
+    const isNew = await this.#serialized(topic, async () => {
       const isNewFixed = mayFix && state.topic(topic) === null;
       const owners = isNewFixed ? await ownersOfNew(this.#context, topic) : null;
       const before = state.topic(topic);
       if (before === null && !change.mayCreate) throw topicNotFound(topic);
       const placing =
-        owners === null ? [] : [fixedPlacement(this.#context, topic, queueCount, owners)];
+        owners === null
+          ? []
+          : [
+              fixedPlacement(
+                this.#context,
+                topic,
+                queueCount,
+                hasPeriod ? owners.slice(0, 1) : owners,
+              ),
+            ];
       const commands = [...this.#commandsFor(change, before), ...placing];
       if (commands.length === 0) return false;
       // A change of retention or of the read permission may be what frees a full disk.
@@ -87,6 +99,8 @@ export class Topics {
       }
       return before === null;
     });
+    if (change.onceMs !== undefined) await untilOwnerKnows(this.#context, topic);
+    return isNew;
   }
 
   /** The topic with the settings that the change would give it. @throws BrokerError as `change` does */
@@ -113,6 +127,7 @@ export class Topics {
       queueCount: commands.find((each) => each.kind === 'topicPut')?.queueCount ?? now.queueCount,
       messageTypes: acceptedTypes({ messageTypes: chosen }),
       ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
+      ...(commands.some(({ kind }) => kind === 'placementPut') && { isFixed: true }),
       ...(liteExpiryMs > 0 && { liteExpiryMs }),
       ...(maxRetentionMs > 0 && { maxRetentionMs }),
       ...((change.keepsUnconsumed ?? keepsNow) && { keepsUnconsumed: true }),
@@ -154,7 +169,12 @@ export class Topics {
     const keeping = this.#context.metadata.keepDefault.commandsFor(topic, change.keepsUnconsumed);
     checkTopicSettings(change, this.#context.groupId, this.#context.state.featureLevel);
     const declared = topicSettingCommands(this.#context.state, topic, change);
-    const commands = [...(put === null ? [] : [put]), ...keeping, ...declared];
+    const commands = [
+      ...(put === null ? [] : [put]),
+      ...keeping,
+      ...declared,
+      ...periodCommands(this.#context, change),
+    ];
     if (minRetentionMs !== undefined && minRetentionMs !== (before?.minRetentionMs ?? 0)) {
       commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
     }

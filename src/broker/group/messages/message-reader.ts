@@ -54,12 +54,19 @@ export async function readMessageAt(
   log: Pick<CommitLog, 'readRecord'>,
   physicalOffset: PhysicalOffset,
 ): Promise<StoredMessage | null> {
+  const bytes = await readRecordAt(log, physicalOffset);
+  return bytes === null ? null : decodeMessageRecord(bytes);
+}
+
+export async function readRecordAt(
+  log: Pick<CommitLog, 'readRecord'>,
+  physicalOffset: PhysicalOffset,
+): Promise<Uint8Array | null> {
   const sizePlace = { physicalOffset, sizeBytes: SIZE_FIELD_END };
   const size = await readRecordUnlessGone(log, sizePlace);
   if (size === null) return null;
   const sizeBytes = viewOf(size).getUint32(TOTAL_SIZE_AT);
-  const bytes = await readRecordUnlessGone(log, { physicalOffset, sizeBytes });
-  return bytes === null ? null : decodeMessageRecord(bytes);
+  return readRecordUnlessGone(log, { physicalOffset, sizeBytes });
 }
 
 /** The message at an offset that a client named; null if there is none, or retention has removed it. */

@@ -7,7 +7,7 @@ import { isReservedKind } from '../../common/names.ts';
 import { openPlacement } from '../catalogue/items.ts';
 import { isChosenForDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
-import { askMembers, fitGroups } from './survey.ts';
+import { askMembers, fitGroups, membersOf } from './survey.ts';
 
 /** @throws BrokerError if the topic cannot be created as a fixed one */
 export function checkFixedCreation({ state }: GroupContext, topic: string): void {
@@ -26,6 +26,7 @@ export async function ownersOfNew(
   context: GroupContext,
   topic: string,
 ): Promise<readonly string[]> {
+  if (membersOf(context).length === 1) return [context.groupId];
   const request = { kind: 'topicHoldings', topics: [topic], withBacklog: false } as const;
   const survey = await askMembers(context, request);
   // A group's copy of the catalogue can still list a fixed topic that was deleted.

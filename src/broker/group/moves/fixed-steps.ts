@@ -77,7 +77,7 @@ function batchesOf(
 
 /** Sends wait from the seal to the adoption, so whatever could hold up the adoption is ruled out first. */
 function waitsBeforeSeal(
-  { topic, placement, held, survey }: TopicFacts,
+  { topic, placement, held, survey, onceMs = 0 }: TopicFacts,
   { from, to }: Batch,
 ): readonly Wait[] {
   // Until the first move, a group that still treats the topic as spread could store its messages.
@@ -89,7 +89,12 @@ function waitsBeforeSeal(
   if (error !== '') {
     return [{ what: `broker group ${to}, which ${error}`, remedy: `mq-raft check --group ${to}` }];
   }
-  const behind = needed.filter((group) => held.get(group)?.topicId !== placement.topicId);
+  // An owner that lacks the period would store a key again.
+  const lacksPeriod = (group: string) =>
+    [from, to].includes(group) && (held.get(group)?.onceMs ?? 0) !== onceMs;
+  const behind = needed.filter(
+    (group) => held.get(group)?.topicId !== placement.topicId || lacksPeriod(group),
+  );
   return behind.map((group) => placementWait(topic, group));
 }
 

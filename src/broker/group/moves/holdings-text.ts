@@ -127,6 +127,11 @@ export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wa
       `the minimum retention of ${topic}, ${minutesText(here.keptMs)} more`,
       `wait, or give the messages up: ${purge} --keep-delayed`,
     ],
+    [
+      here.keysKeptMs ?? 0,
+      `the keys of ${topic} to leave its period, ${minutesText(here.keysKeptMs ?? 0)} more`,
+      `wait, or shorten the period: mq-raft topic set ${word(topic)} --once DURATION`,
+    ],
   ] as const;
   const waits = kinds.flatMap(([count, what, remedy]) => (count > 0 ? [{ what, remedy }] : []));
   return [...unconsumedIn(facts, brokerGroup), ...waits];

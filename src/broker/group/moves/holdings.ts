@@ -21,6 +21,7 @@ import { unexportedCountOf } from '../metadata/export-backlog.ts';
 import { describeQueues } from '../metadata/group-description.ts';
 import { beganAfterFixing, groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
+import { keysKeptMs, periodMsOf } from '../once/period.ts';
 import { pendingRetryCount } from '../pull/pending-retries.ts';
 import { unreconciledOf } from '../reconcile/unreconciled.ts';
 import { spansIn } from '../rejoin/handlers.ts';
@@ -151,6 +152,10 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
   const newFromMs = time.nowMs() - DEDUP_WINDOW_MS;
   // A retry of a held message is recognised where it is held.
   const hasHolds = heldCountOf(state, topic, ...Object.values(HOLD_KIND)) > 0;
+  const once = {
+    onceMs: periodMsOf(state, topic),
+    keysKeptMs: keysKeptMs(state, topic, time.nowMs()),
+  };
   return {
     topic,
     queueCount: config.queueCount - config.priorityQueues.length,
@@ -162,7 +167,11 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     hasPriorities: config.priorityQueues.length > 0,
     isUsed: ranges.some(({ next }) => next > 0),
     spans: own?.spans ?? [],
-    keptEpochs: hasHolds ? [] : queues.map((queue, id) => keptEpochOf(queue, ranges[id]?.min ?? 0)),
+    // The next owner finds the earlier ones, and so their keys, by their spans.
+    keptEpochs:
+      hasHolds || once.keysKeptMs > 0
+        ? []
+        : queues.map((queue, id) => keptEpochOf(queue, ranges[id]?.min ?? 0)),
     hasNewSpan: queues.some(({ own }) => own.some(({ adoptedAtMs }) => adoptedAtMs > newFromMs)),
     storedCount,
     unclaimedCount: withBacklog ? unclaimedCountOf(state, topic, storedCount) : 0,
@@ -172,6 +181,7 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     transactionCount: heldCountOf(state, topic, transaction, parked),
     ...(progressOf(state, topic).length > 0 && { isImported: true }),
     ...(unexportedCount > 0 && { unexportedCount }),
+    ...(once.onceMs > 0 && once),
     outboundCount: heldCountOf(state, topic, outbound),
     keptMs: config.minRetentionMs > 0 ? Math.max(0, Math.ceil(keptMs)) : 0,
   };

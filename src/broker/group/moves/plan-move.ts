@@ -59,7 +59,15 @@ export function planMove(facts: TopicFacts, aim: Aim): readonly Move[] {
       aim,
       false,
     );
-    const addedCount = moves.flatMap(({ queueIds }) => queueIds).length;
+    const movedIds = new Set(moves.flatMap(({ queueIds }) => queueIds));
+    const staying = lastSpansOf(placement).filter(({ queueId }) => !movedIds.has(queueId));
+    const owners = new Set([
+      ...moves.flatMap(({ to }) => to),
+      ...staying.map(({ brokerGroup }) => brokerGroup),
+    ]);
+    if (facts.onceMs && moves.length > 0 && owners.size > 1)
+      throw refusal(topic, 'it has a period for keys, so all its queues go to one broker group');
+    const addedCount = movedIds.size;
     if (addedCount === 0 || placement.spans.length + addedCount <= MOVES.spansPerTopicMax)
       return moves;
     throw refusal(topic, 'it has moved too often. Wait until its oldest messages have expired');

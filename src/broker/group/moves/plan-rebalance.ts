@@ -4,6 +4,7 @@ import { catalogueItems, itemKey } from '../../../store/state/features/catalogue
 import { BrokerError } from '../../common/broker-api.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
+import { periodMsOf } from '../once/period.ts';
 import { balance, type Unit } from './balance.ts';
 import { sum } from './holdings.ts';
 import { MOVES } from './limits.ts';
@@ -37,12 +38,10 @@ export async function planRebalance(
     const loads = [...(byTopic.get(topic)?.values() ?? [])];
     // A queue's load counts for its owner, wherever it was stored. So a move shows in the next plan at once.
     for (const { queueId, brokerGroup: owner } of placement ? lastSpansOf(placement) : []) {
-      units.push({
-        topic,
-        queueId,
-        owner,
-        count: sum(loads.map(({ counts }) => counts[queueId] ?? 0)),
-      });
+      const count = sum(loads.map(({ counts }) => counts[queueId] ?? 0));
+      // A topic with a period stays, because each of its sends would load the earlier owner too.
+      if (periodMsOf(state, topic) === 0) units.push({ topic, queueId, owner, count });
+      else if (base.has(owner)) base.set(owner, (base.get(owner) ?? 0) + count);
     }
   });
   for (const [topic, loads] of byTopic) {

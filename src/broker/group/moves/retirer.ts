@@ -209,7 +209,12 @@ export class Retirer {
         { topic: facts.topic, from: facts.open, to: openIn, queueIds: [], becomesFixed: false },
       ];
     }
-    const targetOf = (_: number, owner: string) => (owner === leaving ? next() : undefined);
+    let sole: string | undefined;
+    const targetOf = (_: number, owner: string) => {
+      if (owner !== leaving) return undefined;
+      if (facts.onceMs) sole ??= next();
+      return sole ?? next();
+    };
     return planMove(facts, { to, targetOf, fixing: facts.isListed ? 'ifNeeded' : 'ifOrdered' });
   }
 

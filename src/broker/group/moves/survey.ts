@@ -8,6 +8,7 @@ import { brokerGroups } from '../../../store/state/features/placement/broker-gro
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
 import { openPlacement } from '../catalogue/items.ts';
 import type { GroupContext } from '../context.ts';
+import { periodMsOf } from '../once/period.ts';
 import { MOVES } from './limits.ts';
 
 export interface Answers<Answer> {
@@ -25,6 +26,8 @@ export interface TopicFacts {
   /** false if a client created the topic, and the catalogue has not listed it yet. */
   readonly isListed: boolean;
   readonly placement: TopicPlacement;
+  /** The period in the catalogue, if the topic has one. Its queues then have one owner. */
+  readonly onceMs?: number;
   /** The holding of each broker group that has the topic. */
   readonly held: ReadonlyMap<string, Holding>;
   /** The broker groups that accept the topic's messages, if it is spread. */
@@ -85,6 +88,7 @@ export async function factsOf(
     topic,
     topicNumber: state.topicNumber(topic),
     isListed: state.rows(catalogueItems).get({ key: itemKey('topic', topic) }) !== null,
+    onceMs: periodMsOf(state, topic),
     placement: state.layout(topic)?.placement ?? openPlacement(topic),
   }));
   const members = membersOf(context);

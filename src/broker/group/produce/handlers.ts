@@ -122,7 +122,7 @@ function receiptOf(state: DerivedState, { messageId, place: own, first }: Attemp
     place.brokerGroup === undefined
       ? shownPhysicalOf(state, place.physicalOffset)
       : place.physicalOffset;
-  if (own === null) return { ...place, physicalOffset, messageId, duplicate: true };
+  if (own === null) return { messageId, ...place, physicalOffset, duplicate: true };
   const { queueId, queueOffset, recallHandle } = own;
   const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate: false };
   return recallHandle === undefined ? receipt : { ...receipt, recallHandle };

@@ -29,6 +29,8 @@ export interface MessagePlace extends QueuedPlace {
   readonly entryGroup?: string;
   readonly firstBornHost?: string;
   readonly needsProof?: boolean;
+  readonly isOfKey?: boolean;
+  readonly messageId?: string;
 }
 
 /** A plain draft that has passed validation. The leader copies it. */

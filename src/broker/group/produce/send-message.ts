@@ -28,11 +28,14 @@ import type { DelayLimits } from '../messages/delivery-time.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { type Metadata, PERMISSION, topicNotFound } from '../metadata/metadata.ts';
+import { periodMsOf } from '../once/period.ts';
 import { chargeSends, type RateLimiterOptions } from '../quotas/rate-limiter.ts';
 import type { StandbyLag } from '../standby/standby-lag.ts';
 import { Claims } from './claims.ts';
 import { type DelayedSends, delayedOf } from './delayed-sends.ts';
 import { EarlierStores } from './earlier-stores.ts';
+import { KeyedAttempts } from './keyed-attempt.ts';
+import { KeyedSends, type KeyedSendsOptions } from './keyed-sends.ts';
 import { checkClassicType, checkType } from './message-type.ts';
 import { type Attempt, messageGroupOf, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { allEnded, ProposedSends, type ProposedSendsOptions, refuse } from './proposed-sends.ts';
@@ -41,7 +44,10 @@ import { RepeatCheck, type RepeatCheckOptions } from './repeat-check.ts';
 import { fixedQueueOfSend, SendRights, type SendRightsOptions } from './send-rights.ts';
 import { WaitingLines } from './waiting-lines.ts';
 
-export interface SendMessageOptions extends RateLimiterOptions, RepeatCheckOptions {
+export interface SendMessageOptions
+  extends RateLimiterOptions,
+    RepeatCheckOptions,
+    KeyedSendsOptions {
   readonly replica: Replica;
   readonly proposer: Proposer;
   readonly appender: QueueAppender;
@@ -62,6 +68,8 @@ interface Rights {
   readonly layout: TopicLayout | null;
   /** Why new messages of the send cannot be stored in this broker group. */
   readonly refusal: BrokerError | null;
+  /** Set if the topic has a period. */
+  readonly keyed: KeyedSends | null;
 }
 
 export class SendMessage {
@@ -71,6 +79,7 @@ export class SendMessage {
   readonly #earlier: EarlierStores;
   readonly #repeats: RepeatCheck;
   readonly #lines = new WaitingLines();
+  readonly #keyedAttempts = new KeyedAttempts();
   #nextQueue = 0;
 
   constructor(options: SendMessageOptions) {
@@ -152,10 +161,18 @@ export class SendMessage {
       work,
       again: (waiting: readonly PendingSend[]) => this.#admit(waiting),
     };
+    const keyedByTopic = new Map<string, KeyedSends | null>();
     for (const send of sends) {
       try {
         const layout = this.#options.state.layout(send.topic);
         const refusal = rights.refusalOf(send, layout);
+        const keyed = this.#keyedOf(send.topic, keyedByTopic, refusal);
+        if (keyed !== null) {
+          const searches = keyed.waitsOf(send);
+          if (!this.#lines.holds(send, admission, () => this.#waitsOf(send, searches)))
+            this.#accept(send, { layout, refusal, keyed }, proposed);
+          continue;
+        }
         const mayAsk = layout !== null && refusal === null;
         const asked = mayAsk ? this.#earlier.waitOf(send, layout) : null;
         if (asked !== null) {
@@ -168,7 +185,7 @@ export class SendMessage {
           return check === null ? waits : [check];
         };
         if (!this.#lines.holds(send, admission, waitsOf))
-          this.#accept(send, { layout, refusal }, proposed);
+          this.#accept(send, { layout, refusal, keyed }, proposed);
       } catch (error) {
         // The error is not thrown here: the claims of earlier sends must still be proposed and released.
         if (error instanceof BrokerError) send.refusal = error;
@@ -176,8 +193,27 @@ export class SendMessage {
       }
     }
     for (const [asked, waiting] of asking) work.push(this.#admitAfter(asked, waiting));
-    work.push(proposed.propose());
+    const proposal = proposed.propose();
+    work.push(proposal);
+    for (const keyed of keyedByTopic.values())
+      if (keyed !== null) work.push(proposal.finally(() => keyed.settle()));
     await allEnded(work);
+  }
+
+  /** @returns null if the topic has no period @throws BrokerError if it has one, and its owner must decide */
+  #keyedOf(
+    topic: string,
+    known: Map<string, KeyedSends | null>,
+    refusal: BrokerError | null,
+  ): KeyedSends | null {
+    const found = known.get(topic);
+    if (found === null) return null;
+    const hasPeriod = found !== undefined || periodMsOf(this.#options.state, topic) > 0;
+    if (hasPeriod && refusal !== null) throw refusal;
+    const keyed =
+      found ?? (hasPeriod ? new KeyedSends(this.#options, this.#keyedAttempts, topic) : null);
+    known.set(topic, keyed);
+    return keyed;
   }
 
   #admitAfter(asked: Promise<void>, sends: readonly PendingSend[]): Promise<void> {
@@ -190,7 +226,7 @@ export class SendMessage {
   }
 
   /** If there is nothing to wait for, each attempt knows whether it was stored before. */
-  #waitsOf(send: PendingSend): readonly Promise<unknown>[] {
+  #waitsOf(send: PendingSend, keySearches?: Promise<void>[]): readonly Promise<unknown>[] {
     const { metadata, state } = this.#options;
     const { topic } = send;
     const config = state.topic(topic);
@@ -199,7 +235,7 @@ export class SendMessage {
       send.mayCreateTopic = false;
       return [metadata.topicForSend(topic)];
     }
-    const waits: Promise<void>[] = [];
+    const waits = keySearches ?? [];
     const priority = send.request?.messages[0]?.priority ?? 0;
     // The first message with a message group, or with this priority, needs a command before it.
     if (messageGroupOf(send) !== undefined) {
@@ -209,7 +245,7 @@ export class SendMessage {
     }
     const firstWord = this.#options.standbys.waitOf(send.attempts.length);
     if (firstWord !== null) waits.push(firstWord);
-    return this.#searchesOf(send.attempts, waits);
+    return keySearches === undefined ? this.#searchesOf(send.attempts, waits) : waits;
   }
 
   #searchesOf(attempts: readonly Attempt[], waits: Promise<void>[] = []): readonly Promise<void>[] {
@@ -222,7 +258,7 @@ export class SendMessage {
   }
 
   /** @throws BrokerError */
-  #accept(send: PendingSend, { layout, refusal }: Rights, proposed: ProposedSends): void {
+  #accept(send: PendingSend, { layout, refusal, keyed }: Rights, proposed: ProposedSends): void {
     const { counters, gate, standbys, state } = this.#options;
     const { attempts } = send;
     const config = state.topic(send.topic);
@@ -233,8 +269,9 @@ export class SendMessage {
       if (isClassic) checkClassicType(state, config, type);
       else checkType(config, type);
     }
-    const fresh = attempts.every(isFresh) ? attempts : attempts.filter(isFresh);
-    if (fresh !== attempts) this.#askForProof(send);
+    const fresh =
+      keyed?.take(send) ?? (attempts.every(isFresh) ? attempts : attempts.filter(isFresh));
+    if (fresh !== attempts && keyed === null) this.#askForProof(send);
     if (fresh.length === 0) {
       // Duplicates get their receipts even when the disk is full.
       counters.sentDuplicates += attempts.length;

@@ -2,7 +2,7 @@
  * The request `putBack`. A broker group stores the messages that belong in it, and passes the others on.
  *
  * Invariant: a broker group stores a message once, because it looks for a copy and stores under one lock. No lock is
- * held while another broker group is asked, since two may pass messages to each other.
+ * held while another broker group is asked to store, since two may pass messages to each other.
  */
 
 import { CorruptionError } from '../../../base/errors.ts';
@@ -20,7 +20,7 @@ import {
   type PutBackRequest,
 } from '../../../protocol/requests/put-back.ts';
 import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
-import { BrokerError } from '../../common/broker-api.ts';
+import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { isLiteHome } from '../../common/names.ts';
 import { checkPlainTopic } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
@@ -28,6 +28,7 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { isPurged } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
+import { needsKey, type OldKeyed, storeNothing, storeUnlessTaken } from '../once/old-keys.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import { otherBrokerGroups } from '../pull/retry-hand-over.ts';
 import { checkOldMessage, type PutBack, sendingGroupOf, sentContentsOf } from './put-back.ts';
@@ -39,8 +40,9 @@ import { StoringGroups } from './storing-group.ts';
 export function putBackHandlers(
   context: GroupContext,
   putBack: PutBack,
-): Handlers<'putBack' | 'messagesKept' | 'lossesMend'> {
+): Handlers<'putBack' | 'messagesKept' | 'lossesMend' | 'keyHolders'> {
   return {
+    ...putBack.keys.handlers(),
     lossesMend: read(async (request) => {
       await mendLosses(context, request);
       return { kind: 'lossesMended' };
@@ -59,28 +61,55 @@ export function putBackHandlers(
         ...known,
         ...(mayBeElsewhere ? await askOthers(context, request) : []),
       ]);
-      const answer = { kind: 'putBack', known: [...stored] } as const;
-      if (request.isDryRun) return answer;
-      const storing = new StoringGroups(context);
-      const byGroup = new Map<string, number[]>();
-      for (const [at, message] of all.entries()) {
-        if (stored.has(at)) continue;
-        const brokerGroup = await storing.inOrder(message);
-        byGroup.set(brokerGroup, [...(byGroup.get(brokerGroup) ?? []), at]);
-      }
-      const take = (brokerGroup: string, places: readonly number[]) => {
-        if (brokerGroup !== context.groupId)
-          return passOn(context, brokerGroup, {
-            ...request,
-            records: itemsAt(request.records, places),
-          });
-        const store = () => storeAll(context, putBack, itemsAt(all, places), request);
-        return context.locks.withLock(`putBack:${request.topic}`, store).catch(withoutRedirect);
+      // A dry run goes on only to look keys up.
+      const left = [...all.entries()].filter(
+        ([at, message]) =>
+          !stored.has(at) && (!request.isDryRun || needsKey(context.state, message)),
+      );
+      return {
+        kind: 'putBack',
+        known: [...stored],
+        ...(await distribute(context, putBack, left, request)),
       };
-      await allEnded([...byGroup].map(([brokerGroup, places]) => take(brokerGroup, places)));
-      return answer;
     }),
   };
+}
+
+type KeysTaken = Pick<AnswerTo<PutBackRequest>, 'repeats' | 'conflicts'>;
+type Numbered = readonly [at: number, message: StoredMessage];
+
+async function distribute(
+  context: GroupContext,
+  putBack: PutBack,
+  messages: readonly Numbered[],
+  request: PutBackRequest,
+): Promise<KeysTaken> {
+  const storing = new StoringGroups(context);
+  const byGroup = new Map<string, Numbered[]>();
+  for (const each of messages) {
+    const brokerGroup = await storing.inOrder(each[1]);
+    // The broker group that asks about copies looks the keys up by itself.
+    if (request.isDryRun && request.passedBy.includes(brokerGroup)) continue;
+    byGroup.set(brokerGroup, [...(byGroup.get(brokerGroup) ?? []), each]);
+  }
+  const [repeats, conflicts]: [number[], number[]] = [[], []];
+  const take = async (brokerGroup: string, part: readonly Numbered[]) => {
+    const places = part.map(([at]) => at);
+    const store = () =>
+      storeAll(
+        context,
+        putBack,
+        part.map(([, message]) => message),
+        request,
+      );
+    const taken = await (brokerGroup === context.groupId
+      ? context.locks.withLock(`putBack:${request.topic}`, store).catch(withoutRedirect)
+      : passOn(context, brokerGroup, { ...request, records: itemsAt(request.records, places) }));
+    repeats.push(...itemsAt(places, taken.repeats ?? []));
+    conflicts.push(...itemsAt(places, taken.conflicts ?? []));
+  };
+  await allEnded([...byGroup].map(([brokerGroup, part]) => take(brokerGroup, part)));
+  return { ...(repeats.length > 0 && { repeats }), ...(conflicts.length > 0 && { conflicts }) };
 }
 
 async function storeAll(
@@ -88,9 +117,25 @@ async function storeAll(
   putBack: PutBack,
   messages: readonly StoredMessage[],
   request: PutBackRequest,
-): Promise<void> {
+): Promise<KeysTaken> {
   const { counters, gate, proposer, standbys, state } = context;
   const term = proposer.requireTerm();
+  const [repeats, conflicts]: [number[], number[]] = [[], []];
+  const begin = async (message: StoredMessage, store: OldKeyed['store']) => {
+    const replacesPurged = request.replacesPurged === true;
+    const result = await storeUnlessTaken(context, putBack.keys, {
+      message,
+      replacesPurged,
+      store,
+    });
+    if ('stored' in result) return result;
+    (result.isEqual ? repeats : conflicts).push(messages.indexOf(message));
+    return null;
+  };
+  if (request.isDryRun) {
+    for (const message of messages) await begin(message, storeNothing);
+    return { repeats, conflicts };
+  }
   const fresh: StoredMessage[] = [];
   for (const message of messages) {
     if (await hasCopy(context, message, request)) continue;
@@ -108,8 +153,11 @@ async function storeAll(
       const failures: unknown[] = [];
       try {
         for (const message of some) {
-          const { stored } = await putBack.begin({ term, message, notes: [], keepsOrder: true });
-          open.push(stored.catch((error: unknown) => failures.push(error)));
+          const begun = await begin(message, (each) =>
+            putBack.begin({ term, message: each, notes: [], keepsOrder: true }),
+          );
+          if (begun !== null)
+            open.push(begun.stored.catch((error: unknown) => failures.push(error)));
           // Later messages would overtake the one that failed.
           if (failures.length > 0) break;
         }
@@ -117,9 +165,10 @@ async function storeAll(
         await Promise.all(open);
       }
       for (const failure of failures) throw failure;
+      counters.sent += open.length;
     });
-    counters.sent += some.length;
   }
+  return { repeats, conflicts };
 }
 
 /** The caller does not follow a redirect. It repeats the request, which then finds the broker group. */

@@ -31,6 +31,7 @@ import type { LiteTopics } from '../lite/lite-topics.ts';
 import { deliveredAt, heldAt, holdRecordsOf, queueOfHeld } from '../messages/hold-records.ts';
 import { chosenQueueOf, nearQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import type { KeyRegister } from '../once/key-register.ts';
 
 export interface OldMessages {
   readonly term: Term;
@@ -51,10 +52,13 @@ export interface OldMessage extends OldMessages {
 }
 
 export class PutBack {
+  /** A caller that must store no second copy asks this first (once/old-keys.ts). */
+  readonly keys: KeyRegister;
   readonly #context: GroupContext;
   readonly #lite: LiteTopics;
 
-  constructor(context: GroupContext, lite: LiteTopics) {
+  constructor(context: GroupContext, lite: LiteTopics, keys: KeyRegister) {
+    this.keys = keys;
     this.#context = context;
     this.#lite = lite;
   }

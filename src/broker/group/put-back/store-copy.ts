@@ -13,7 +13,7 @@ import {
   type DeadLetterCopiedCommand,
   loneMarkOf,
 } from '../../../store/state/features/dead-letters/commands.ts';
-import { BrokerError } from '../../common/broker-api.ts';
+import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { checkWritable } from '../produce/send-message.ts';
@@ -55,10 +55,10 @@ export async function passOn(
   { brokerGroups, groupId }: GroupContext,
   brokerGroup: string,
   request: PutBackRequest,
-): Promise<void> {
+): Promise<AnswerTo<PutBackRequest>> {
   const passedBy = [...request.passedBy, groupId];
   if (passedBy.includes(brokerGroup)) throw new BrokerError('busy', 'The topic is changing.');
-  await brokerGroups().ask(brokerGroup, { ...request, passedBy }, LIMITS.passMs);
+  return brokerGroups().ask(brokerGroup, { ...request, passedBy }, LIMITS.passMs);
 }
 
 /** Creates the topic as a send would. A read-only topic takes back only its own messages. @throws BrokerError */

@@ -10,6 +10,7 @@ import { brokerGroups as listedGroups } from '../../../store/state/features/plac
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
+import { needsKey } from '../once/old-keys.ts';
 import { fixedQueueOfOld, sendingGroupOf, sentContentsOf } from './put-back.ts';
 
 export class StoringGroups {
@@ -26,6 +27,8 @@ export class StoringGroups {
     const { groupId, state } = this.#context;
     if (sendingGroupOf(message) !== null) return this.#rowOf(groupId)?.heir || groupId;
     const { liteTopic, messageGroup, topic } = sentContentsOf(message);
+    if (needsKey(state, message))
+      return this.#context.fence.ownerElsewhere(topic, 0)?.brokerGroup || groupId;
     const liteGroup = liteTopic === undefined ? null : await this.#orderHomeOf(topic);
     if (liteGroup !== null) return liteGroup;
     const { heir = '', isLeaving = false } = this.#rowOf(groupId) ?? {};

@@ -7,6 +7,7 @@
  */
 
 import { PhysicalOffset, type Term } from '../../../base/units.ts';
+import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { isHeld } from '../../../protocol/message/message-record.ts';
 import {
@@ -19,11 +20,12 @@ import { isPassedOn } from '../../../store/state/features/holds/outbound.ts';
 import { isResent, resentRanges } from '../../../store/state/features/reconcile/resent-ranges.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
-import { isLiteHome } from '../../common/names.ts';
+import { isLiteHome, quoted } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { recallHold } from '../holds/recall-message.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
+import { storeNothing, storeUnlessTaken } from '../once/old-keys.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import {
   checkOldMessage,
@@ -128,11 +130,21 @@ class Resend {
     const isDue = form === 'plain' || form === 'committed';
     const storing = await this.#storing.of(message, !isDue);
     if (storing !== groupId) return record(await this.#passOn(storing, lost));
+    const old = { term: this.#term, notes: lost.notes, keepsOrder: false, ...this.#holdOf(lost) };
+    const result = await storeUnlessTaken(this.#context, this.#putBack.keys, {
+      message,
+      replacesPurged: false,
+      store: isDryRun ? storeNothing : (each) => this.#putBack.begin({ ...old, message: each }),
+    });
+    if ('holder' in result) {
+      if (result.isEqual) return record('present');
+      throw brokerError('onceKeyConflict', {
+        key: quoted(result.key),
+        messageId: result.holder.messageId,
+      });
+    }
     end(isDryRun ? 'lacking' : 'resent');
-    if (isDryRun) return;
-    const old = { term: this.#term, message, notes: lost.notes, keepsOrder: false };
-    const { stored } = await this.#putBack.begin({ ...old, ...this.#holdOf(lost) });
-    this.#watch(at, stored);
+    this.#watch(at, result.stored);
   }
 
   #holdOf({ dueMs, form }: Lost): Pick<OldMessage, 'hold'> {
@@ -216,7 +228,8 @@ class Resend {
   /** @throws the error if the whole request should be repeated */
   #refuse(at: number, error: unknown): void {
     if (!(error instanceof BrokerError)) throw error;
-    if (error.code === 'busy' && !hasOtherOrderHome(error)) throw error;
+    const isLasting = hasOtherOrderHome(error) || error.reason?.code === 'onceUndecided';
+    if (error.code === 'busy' && !isLasting) throw error;
     this.#outcomes[at] = { outcome: 'refused', reason: error.message };
   }
 

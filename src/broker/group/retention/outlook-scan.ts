@@ -10,6 +10,7 @@ import type { Topic } from '../../../store/state/tables/topics/topic-table.ts';
 import { DEAD_LETTERS } from '../../common/limits/consume.ts';
 import { RETENTION } from '../../common/limits/retention.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
+import { periodMsOf } from '../once/period.ts';
 import { type LogExtent, type RetentionLimits, wantedStarts } from './retention-decision.ts';
 
 export interface OutlookSources {
@@ -86,7 +87,7 @@ function isBeingConsumed(
 /** By age, a message is removed with its segment, once the first message of the next segment is old. */
 function expiryIn({ state, extent, limits }: OutlookSources, topic: string): Expiry {
   const parent = topicOfLiteHome(topic) ?? topic;
-  const minMs = state.topic(parent)?.minRetentionMs ?? 0;
+  const minMs = Math.max(state.topic(parent)?.minRetentionMs ?? 0, periodMsOf(state, parent));
   const own = state.rows(maxRetentions).get({ topicNumber: state.topicNumber(parent) });
   const { segments } = extent;
   const byAge = ({ physicalOffset }: QueueUnit): number => {

@@ -22,6 +22,7 @@ import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RETENTION } from '../../common/limits/retention.ts';
 import { liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
+import { keysKeptMs, periodMsOf } from '../once/period.ts';
 import type { Step } from './pace.ts';
 import { offsetsIn, unconsumedOffsets, unconsumedOffsetsOf } from './unconsumed.ts';
 
@@ -195,6 +196,9 @@ function* protectedOffsets(
   const newestMs = state.storeTimeFrom(start.physicalOffset) ?? 0;
   const retentionMsOf = (topic: string | null) => state.topic(topic ?? '')?.minRetentionMs ?? 0;
   for (const topic of topics) {
+    // The record of a once key may be in no queue, so the whole log is kept for the period.
+    if (keysKeptMs(state, topic, nowMs) > 0)
+      yield state.offsetStoredAfter(nowMs - periodMsOf(state, topic)) ?? Number.POSITIVE_INFINITY;
     // Lite topics follow the settings of their parent topic.
     const minRetentionMs = Math.max(retentionMsOf(topic), retentionMsOf(topicOfLiteHome(topic)));
     const youngAfterMs = nowMs - minRetentionMs;

@@ -9,6 +9,7 @@ import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { PURGED } from '../../../store/state/features/holds/commands.ts';
 import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
@@ -32,6 +33,7 @@ import { raiseFloors } from '../leader/stepwise.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 import { fenced } from '../metadata/item-ids.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import { periodMsOf } from '../once/period.ts';
 import { type Cut, CutBatches } from './cuts.ts';
 import type { Pace } from './pace.ts';
 
@@ -177,7 +179,7 @@ export class TopicPurger {
     holdIds: readonly PhysicalOffset[],
     reason: Reason,
   ): Promise<void> {
-    const { locks, proposer, state } = this.#context;
+    const { locks, proposer, state, time } = this.#context;
     const releases: ReleaseLock[] = [];
     try {
       for (const holdId of holdIds) releases.push(await locks.lock(holdKey({ topic, holdId })));
@@ -185,7 +187,10 @@ export class TopicPurger {
         .filter((holdId) => state.holds.get(topic, holdId)?.holdKind === HOLD_KIND.delivery)
         .map((holdId) => ({ holdId }));
       if (holds.length === 0) return;
-      const end = { kind: 'holdEnd', topic, holds, outcome: 'purged', knownUntilMs: 0 } as const;
+      // The outcome keeps the messages' once keys occupied.
+      const periodMs = periodMsOf(state, topic);
+      const knownUntilMs = periodMs && time.nowMs() + periodMs;
+      const end = { kind: 'holdEnd', topic, holds, outcome: PURGED, knownUntilMs } as const;
       await proposer.proposeCommand(proposer.requireTerm(), {
         ...end,
         ...reasonFields(this.#context, reason),

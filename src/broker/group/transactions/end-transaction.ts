@@ -14,22 +14,28 @@ import {
 } from '../../../protocol/message/message-properties.ts';
 import {
   encodeMessageRecord,
+  isHeld,
+  messageIdOf,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
+import { onceKeyOf } from '../../../protocol/message/once-key.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { ROLLED_BACK } from '../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
+import { keyOfHoldId } from '../../../store/state/tables/messages/index-terms.ts';
 import type { BrokerError, Decision, TransactionEndRequest } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { accountTime } from '../leader/reasons.ts';
-import { decodeHoldHandle } from '../messages/hold-handle.ts';
+import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
 import { queueOfHeld, releasedRecordOf } from '../messages/hold-records.ts';
-import { readMessageAt } from '../messages/message-reader.ts';
+import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
 import { nearQueueOf } from '../messages/queue-choice.ts';
+import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
+import { periodMsOf } from '../once/period.ts';
 
 /** These values are stored in the log, so they must never change. */
 export const OUTCOMES: Readonly<Record<Decision, string>> = {
@@ -61,11 +67,12 @@ export class EndTransaction {
       const config = replica.state.topic(topic);
       if (config === null) throw topicNotFound(topic);
       const held = replica.state.holds.get(topic, name.holdId);
-      if (held === null || NO_TRANSACTIONS.includes(held.holdKind)) throw unknown(request);
       const outcome =
-        held.holdKind === HOLD_KIND.ended
-          ? held.outcome
-          : await this.#decide(config, held, request);
+        held === null || NO_TRANSACTIONS.includes(held.holdKind)
+          ? await this.#outcomeForRepeat(name, held !== null, request)
+          : held.holdKind === HOLD_KIND.ended
+            ? held.outcome
+            : await this.#decide(config, held, request);
       if (outcome === null) return { repeated: false };
       if (outcome === OUTCOMES[decision]) return { repeated: true };
       const first = decision === 'commit' ? 'rollback' : 'commit';
@@ -77,6 +84,26 @@ export class EndTransaction {
         decision: worded(decision),
       });
     });
+  }
+
+  /**
+   * A half message that repeats a once key is told the first message, however long ago that was committed, and even if
+   * it had no transaction.
+   * @throws BrokerError unless the name is that of such a message
+   */
+  async #outcomeForRepeat(
+    { holdId, messageId, topic }: HoldName,
+    isWaiting: boolean,
+    request: TransactionEndRequest,
+  ): Promise<string> {
+    const { replica, state } = this.#context;
+    if (periodMsOf(state, topic) === 0) throw unknown(request);
+    const [released = holdId] = state.findByKey(topic, keyOfHoldId(holdId), 1);
+    const first = await findMessageAt(replica, shownPhysicalOf(state, released));
+    const isNamed =
+      first?.topic === topic && messageIdOf(first) === messageId && onceKeyOf(first) !== null;
+    if (!isNamed || (isHeld(first) && released === holdId && !isWaiting)) throw unknown(request);
+    return OUTCOMES.commit;
   }
 
   /** @returns null if this decision took effect, otherwise the earlier one */

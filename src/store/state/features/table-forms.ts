@@ -30,6 +30,7 @@ import {
   liteTopics,
 } from '../tables/lite/lite-topics.ts';
 import { hashedFrom, hashRuns } from '../tables/messages/hash-runs.ts';
+import { oncePrints } from '../tables/messages/once-keys.ts';
 import { quotaRows } from '../tables/quotas/quota-table.ts';
 import { priorityQueues, topicTypes } from '../tables/topics/topic-table.ts';
 import { inheritedAccounts } from './account/inherited.ts';
@@ -55,6 +56,7 @@ import { groupIds } from './ids/local-ids.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { deadOriginals, keepingTopics } from './keeping/tables.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
+import { onceTimes } from './messages/once-times.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
 import { histories } from './placement/histories.ts';
 import { inheritedNames } from './placement/inherited-names.ts';
@@ -309,6 +311,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   liteExpiries,
   hashedFrom,
   hashRuns,
+  oncePrints,
+  onceTimes,
   formerQueues,
   subscribedTopics,
   placements,

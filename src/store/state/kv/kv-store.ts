@@ -56,6 +56,11 @@ export interface KvStore {
    * durable in order. One commit runs at a time, and its values must not change until it resolves.
    */
   commit(changes: KvChanges): Promise<void>;
+  /**
+   * Reads the pages of these rows on another thread, so that `get` does not wait for the disk. Only stores on a disk
+   * implement this. @throws ViewRevoked if the store is closed by then
+   */
+  warm?(keys: readonly KvKey[]): Promise<void>;
   /** The last finished commit. */
   view(): KvView;
   /** Condemns a database that has lost a row. Only stores on a disk implement this. @returns the error to throw */

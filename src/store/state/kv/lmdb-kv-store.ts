@@ -113,6 +113,12 @@ export class LmdbKvStore implements KvStore {
     return rowsOf(this.#database, { from, to, within: {} }, this.#failures, this.#cursors);
   }
 
+  async warm(keys: readonly KvKey[]): Promise<void> {
+    this.#failures.requireNone();
+    if (this.#closing === null) await this.#database.prefetch([...keys]);
+    if (this.#closing !== null) throw new ViewRevoked();
+  }
+
   async commit(changes: KvChanges): Promise<void> {
     assert(this.#closing === null, 'a closed database takes no commit');
     this.#revokeOldViews();

@@ -49,6 +49,11 @@ export class Overlay {
     return pending === undefined ? this.#store.get(key) : pending;
   }
 
+  /** Afterwards, `get` finds these rows without waiting for the disk. @throws ViewRevoked */
+  async warm(keys: readonly KvKey[]): Promise<void> {
+    await this.#store.warm?.(keys);
+  }
+
   /** Call this when a row that other rows imply is absent or has the wrong size. LMDB reports no error for some damaged pages. */
   failOnLostRow(what: string): never {
     const details = `${what} is missing or incomplete`;

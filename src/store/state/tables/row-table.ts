@@ -51,6 +51,10 @@ export class RowTable<Key extends Columns, Value extends Columns>
     return value === null ? null : this.#valueOf(value, {});
   }
 
+  warm(key: RowOf<Key>): Promise<void> {
+    return this.#overlay.warm([this.#keyOf(key)]);
+  }
+
   put(row: RowOf<Key> & RowOf<Value>): void {
     this.#overlay.put(this.#keyOf(row), this.#encode(row));
   }

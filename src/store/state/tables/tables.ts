@@ -24,6 +24,7 @@ import { HashIndex } from './messages/hash-index.ts';
 import { KeyIndex } from './messages/key-index.ts';
 import { MessageList } from './messages/message-list.ts';
 import { MessageOrder } from './messages/message-order.ts';
+import { OnceKeys } from './messages/once-keys.ts';
 import { RecentIds } from './messages/recent-ids.ts';
 import { RowTrim } from './messages/row-trim.ts';
 import { QuotaTable } from './quotas/quota-table.ts';
@@ -39,6 +40,7 @@ export interface Tables {
   readonly order: MessageOrder;
   readonly keys: KeyIndex;
   readonly hashes: HashIndex;
+  readonly onceKeys: OnceKeys;
   readonly recentIds: RecentIds;
   readonly window: DedupWindow;
   readonly consumerOffsets: ConsumerOffsetTable;
@@ -102,6 +104,7 @@ export function openTables(
     order,
     keys,
     hashes,
+    onceKeys: new OnceKeys(overlay, messageList, hashes),
     recentIds: new RecentIds(messageList, window),
     messageList,
     window,

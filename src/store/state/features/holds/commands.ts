@@ -142,6 +142,7 @@ export const holdPark = defineCommand(holdParkFormat, {
 /** Outcomes that the account counts. They are stored in the log, and never change. */
 export const ROLLED_BACK = 'rolled back';
 export const RECALLED = 'recalled';
+export const PURGED = 'purged';
 
 const holdEndFormat = commandFormat(
   'holdEnd',

@@ -12,6 +12,7 @@ import { hashRuns } from '../../tables/messages/hash-runs.ts';
 import { IndexTerms } from '../../tables/messages/index-terms.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { DigestWords } from '../define-command.ts';
+import { noteKey, noteUncheckedKey } from './once-times.ts';
 
 export interface MessageStoredResult {
   readonly kind: 'messageStored';
@@ -63,6 +64,10 @@ export function applyMessage(
   tables.recentIds.follow(topic.number, terms);
   tables.hashes.follow(topic.number, terms);
   tables.keys.add(topic.number, terms, message, tables.window, tables.logStart.offset);
+  if (terms.onceAt >= 0) {
+    tables.onceKeys.follow(topic.number, terms);
+    noteKey(tables, topic.number, storeTimestampMs);
+  } else if (message.uncheckedMs > 0) noteUncheckedKey(tables, topic.number, message.uncheckedMs);
   const name = topic.config.topic;
   if (message.isHeld) {
     const messageId = textAt(bytes, message.id);

@@ -86,6 +86,25 @@ export class HashIndex {
     for (const number of this.#numbersNear(hash, before)) if (number < before) yield number;
   }
 
+  /** Brings the rows that `numbersOf` will read into memory, level by level, on another thread. */
+  async warm(hash: number): Promise<void> {
+    const shape = this.#shape;
+    let ranges = [{ from: this.#floor, to: this.#messageList.next }];
+    for (let level = shape.topLevel; level >= 0; level--) {
+      const size = runSizeOf(shape, level);
+      const runs = ranges.flatMap(({ from, to }) => {
+        const first = Math.floor(from / size);
+        return Array.from({ length: Math.ceil(to / size) - first }, (_, at) => ({
+          key: runRowKey(level, first + at, bucketOf(shape, level, hash)),
+          from: Math.max(from, (first + at) * size),
+          to: Math.min(to, (first + at + 1) * size),
+        }));
+      });
+      await this.#overlay.warm(runs.map(({ key }) => key));
+      if (level > 0) ranges = runs.filter(({ key }) => this.#overlay.get(key) === null);
+    }
+  }
+
   /** Skips the runs that begin at or after `before`. */
   *#numbersNear(hash: number, before: number): Generator<number> {
     const { next } = this.#messageList;

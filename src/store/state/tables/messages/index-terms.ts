@@ -2,6 +2,8 @@
  * The id and the keys under which one message is indexed, one after the other as `indexedKey` (key-codec.ts) encodes
  * them. One object is reused for all messages.
  */
+
+import { isBinaryAt } from '../../../../base/binary-string.ts';
 import { ByteBuilder, commonSizeBytes } from '../../../../base/byte-builder.ts';
 import { indexOfByte } from '../../../../base/byte-scan.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
@@ -10,6 +12,7 @@ import type {
   MessageIndexFields,
 } from '../../../../protocol/message/message-index-fields.ts';
 import { splitKeys } from '../../../../protocol/message/message-properties.ts';
+import { ONCE_KEY_SIZE_BYTES_MAX, ONCE_TERM_MARK } from '../../../../protocol/message/once-key.ts';
 import { binaryOf, indexedKey } from '../../kv/key-codec.ts';
 import { keyHash } from '../../kv/key-hash.ts';
 import { HASHED_KEYS_MAX, INDEX_KEY_SIZE_BYTES_MAX } from '../../limits.ts';
@@ -35,6 +38,8 @@ export class IndexTerms {
   /** Size of the id's term; 0 without an id. The keys follow the id. */
   idSizeBytes = 0;
   keyCount = 0;
+  /** Where `read` has put the term of the once key; -1 without one. */
+  onceAt = -1;
 
   /** @param bytes the buffer that holds the message's record */
   read(bytes: Buffer, view: DataView, message: MessageIndexFields): this {
@@ -45,6 +50,8 @@ export class IndexTerms {
     this.idSizeBytes = this.encoded.length;
     if (keys !== null && keys.to > keys.from) this.#addKeys(bytes, view, keys);
     if (message.holdId !== 0) this.#addEncodedKey(indexedKey(keyOfHoldId(message.holdId)));
+    this.onceAt = -1;
+    if (message.onceKey !== null) this.#addOnceKey(view, message.onceKey);
     if (orderKey !== NO_ORDER) {
       writeOrderKey(this.encoded, message);
       this.keyCount++;
@@ -65,7 +72,7 @@ export class IndexTerms {
   isHashed(at: number): boolean {
     if (at < this.idSizeBytes) return true;
     const isOrderKey = this.encoded.bytes[at + HEADER_SIZE_BYTES] === ORDER_MARK_BYTE;
-    return this.keyCount <= HASHED_KEYS_MAX && !isOrderKey;
+    return (this.keyCount <= HASHED_KEYS_MAX && !isOrderKey) || this.#isOnceKey(at);
   }
 
   has(term: ByteBuilder): boolean {
@@ -84,6 +91,21 @@ export class IndexTerms {
     let to = from + this.idSizeBytes;
     for (let i = 0; i < keyCount; i++) to += termSizeBytesAt(view, to);
     this.encoded.clear().copy(view, from, to - from);
+  }
+
+  #isOnceKey(at: number): boolean {
+    const { bytes, view } = this.encoded;
+    const from = at + HEADER_SIZE_BYTES;
+    const to = Math.min(from + ONCE_TERM_MARK.length, at + termSizeBytesAt(view, at));
+    return bytes[at] === EXACT_KIND && isBinaryAt(bytes, from, to, ONCE_TERM_MARK);
+  }
+
+  #addOnceKey(view: DataView, { from, to }: ByteRange): void {
+    // An operator's request can hold a record that no leader has admitted.
+    if (to - from > ONCE_KEY_SIZE_BYTES_MAX) return;
+    this.onceAt = this.encoded.length;
+    beginOnceTerm(this.encoded, to - from).copy(view, from, to - from);
+    this.keyCount++;
   }
 
   #addKeys(bytes: Buffer, view: DataView, keys: ByteRange): void {
@@ -121,4 +143,19 @@ const lookedUp = new IndexTerms();
 export function idTermOf(messageId: string): IndexTerms {
   lookedUp.idSizeBytes = lookedUp.encoded.clear().binary(indexedKey(binaryOf(messageId))).length;
   return lookedUp;
+}
+
+const onceTerm = new ByteBuilder();
+
+/** The term under which a once key is looked up. Valid until the next call. */
+export function onceTermOf(key: string): ByteBuilder {
+  const binary = binaryOf(key);
+  return beginOnceTerm(onceTerm.clear(), binary.length).binary(binary);
+}
+
+function beginOnceTerm(target: ByteBuilder, keySizeBytes: number): ByteBuilder {
+  return target
+    .u8(EXACT_KIND)
+    .u8(ONCE_TERM_MARK.length + keySizeBytes)
+    .binary(ONCE_TERM_MARK);
 }

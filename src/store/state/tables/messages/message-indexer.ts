@@ -28,6 +28,7 @@ import { HashIndex } from './hash-index.ts';
 import { IndexTerms } from './index-terms.ts';
 import { KeyIndex } from './key-index.ts';
 import { MessageList } from './message-list.ts';
+import { OnceKeys } from './once-keys.ts';
 import { RowTrim } from './row-trim.ts';
 
 /** A topic number that is never assigned, so no lookup finds a lost message. */
@@ -62,6 +63,7 @@ export class MessageIndexer {
   readonly #queues: ConsumeQueues;
   readonly #keys: KeyIndex;
   readonly #hashes: HashIndex;
+  readonly #onceKeys: OnceKeys;
   readonly #messageList: MessageList;
   readonly #shortages: () => readonly QueueShortage[];
   readonly #wanted: { readonly next: number; readonly newestStoreTimestampMs: number };
@@ -82,6 +84,7 @@ export class MessageIndexer {
     this.#messageList = new MessageList(overlay, this.#rows);
     this.#hashes = new HashIndex(overlay, this.#rows, this.#messageList);
     this.#keys = new KeyIndex(overlay, this.#rows, this.#messageList, this.#hashes);
+    this.#onceKeys = new OnceKeys(overlay, this.#messageList, this.#hashes);
     this.#shortages = this.#queues.rewind();
     this.#wanted = this.#messageList.rewind();
   }
@@ -129,6 +132,7 @@ export class MessageIndexer {
   writeDirty(): void {
     this.#queues.writeDirty();
     this.#messageList.writeDirty();
+    this.#onceKeys.writeDirty();
   }
 
   /** @param nextOffset where the payload of the next entry lies, or would */
@@ -177,6 +181,7 @@ export class MessageIndexer {
     const terms = this.#terms.read(bytes, view, message);
     this.#messageList.append(found.number, message, terms);
     this.#hashes.follow(found.number, terms);
+    if (terms.onceAt >= 0) this.#onceKeys.follow(found.number, terms);
     if (!found.isLive) return;
     if (!message.isHeld) this.#addToQueue(found.number, message);
     this.#keys.add(found.number, terms, message, null, this.#logStart);

@@ -1,0 +1,180 @@
+/**
+ * Finds the records of a once key (ADR-33). The hash index has them, but a miss there reads dozens of rows, and nearly
+ * every key is new. So each key's fingerprint is also appended to a row, and a filter in memory is made from those rows.
+ *
+ * A start reads none of them. Each look-up loads a part of the filter, and uses the hash index until it is whole.
+ */
+import { ByteBuilder } from '../../../../base/byte-builder.ts';
+import { viewOf } from '../../../../base/bytes.ts';
+import type { PhysicalOffset } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { numberedTable, readU64Key, u64Key } from '../../kv/key-codec.ts';
+import type { KvKey } from '../../kv/kv-store.ts';
+import type { Overlay } from '../../kv/overlay.ts';
+import { HASH_COLLISIONS_MAX, PRINT_ROWS } from '../../limits.ts';
+import type { TableForm } from '../define-table.ts';
+import type { HashIndex } from './hash-index.ts';
+import { termHash } from './hash-runs.ts';
+import { IndexTerms, onceTermOf, termSizeBytesAt } from './index-terms.ts';
+import {
+  MESSAGE_LIST_UNITS_PER_CHUNK,
+  type MessageList,
+  messageListChunkKey,
+} from './message-list.ts';
+import { PrintFilter } from './print-filter.ts';
+
+export const oncePrints: TableForm = {
+  prefix: numberedTable(1),
+  name: 'once key fingerprints',
+  since: LEVEL_OF.once,
+  snapshot: 'derived',
+  isCompared: false,
+  topicAt: null,
+  key: 'first of 4,096 message numbers u64',
+  value: 'for each keyed message: two hashes of its key, u32 each',
+};
+
+const MESSAGES_PER_ROW = 4096;
+const PRINT_SIZE_BYTES = 8;
+
+/** A row that begins before the log has more fingerprints on a replica that has applied those messages. */
+export function isWholePrintRow(key: KvKey, firstNumber: number): boolean {
+  return readU64Key(key, oncePrints.prefix.length) >= firstNumber;
+}
+
+export class OnceKeys {
+  readonly #overlay: Overlay;
+  readonly #messageList: MessageList;
+  readonly #hashes: HashIndex;
+  readonly #filter = new PrintFilter();
+  /** The filter has the rows before this one; infinite once it has all and follows new messages. */
+  #loadedRows = 0;
+  #loading: Promise<void> = Promise.resolve();
+  readonly #tail = new ByteBuilder();
+  #tailRow = -1;
+  #isDirty = false;
+  #trimmedRows = 0;
+
+  constructor(overlay: Overlay, messageList: MessageList, hashes: HashIndex) {
+    this.#overlay = overlay;
+    this.#messageList = messageList;
+    this.#hashes = hashes;
+  }
+
+  /** Call this after a message with a once key is appended to the message list. */
+  follow(topicNumber: number, { encoded: { view }, onceAt }: IndexTerms): void {
+    const number = this.#messageList.next - 1;
+    if (rowOf(number) !== this.#tailRow) {
+      this.writeDirty();
+      this.#tailRow = rowOf(number);
+      const stored = this.#overlay.get(rowKey(this.#tailRow));
+      this.#tail.clear().append(stored ?? new Uint8Array(0));
+    }
+    const sizeBytes = termSizeBytesAt(view, onceAt);
+    const high = termHash(topicNumber, view, onceAt, sizeBytes);
+    const low = termHash(~topicNumber, view, onceAt, sizeBytes);
+    this.#tail.u32(high).u32(low);
+    this.#isDirty = true;
+    if (this.#isLoaded) this.#filter.add(high | 0, low | 0, number);
+  }
+
+  /** If false, no record of the topic has the key. Reads nothing from the database. */
+  mayHave(topicNumber: number, key: string): boolean {
+    if (!this.#isLoaded) return true;
+    const { view, length } = onceTermOf(key);
+    const high = termHash(topicNumber, view, 0, length);
+    return this.#filter.mayHave(high | 0, termHash(~topicNumber, view, 0, length) | 0);
+  }
+
+  /** Brings the pages that `offsetsOf` will read into memory, on another thread. */
+  async warm(topicNumber: number, key: string): Promise<void> {
+    if (!this.#isLoaded) {
+      this.#loading = this.#loading.then(() => this.#loadSome());
+      await this.#loading;
+    }
+    if (!this.mayHave(topicNumber, key)) return;
+    const hash = hashOf(topicNumber, key);
+    await this.#hashes.warm(hash);
+    const chunkOf = (number: number) => Math.floor(number / MESSAGE_LIST_UNITS_PER_CHUNK);
+    await this.#overlay.warm((this.#numbersOf(hash) ?? []).map(chunkOf).map(messageListChunkKey));
+  }
+
+  /** @returns the records with the key, newest first; null if too many have its hash to tell */
+  offsetsOf(topicNumber: number, key: string): readonly PhysicalOffset[] | null {
+    if (!this.mayHave(topicNumber, key)) return [];
+    const terms = new IndexTerms();
+    const offsets = this.#numbersOf(hashOf(topicNumber, key))?.flatMap((number) => {
+      const unit = this.#messageList.read(number, terms);
+      const hasKey = unit.topicNumber === topicNumber && terms.has(onceTermOf(key));
+      return hasKey ? [unit.physicalOffset] : [];
+    });
+    return offsets ?? null;
+  }
+
+  /** Puts what is only in memory into the overlay. Called before every flush. */
+  writeDirty(): void {
+    if (!this.#isDirty) return;
+    this.#isDirty = false;
+    const { bytes, length } = this.#tail;
+    this.#overlay.put(rowKey(this.#tailRow), new Uint8Array(bytes.subarray(0, length)));
+  }
+
+  /** Removes one row whose messages are all before the start of the log. */
+  trim(): void {
+    const { first } = this.#messageList;
+    if (this.#trimmedRows === rowOf(first)) return;
+    this.writeDirty();
+    this.#filter.forgetBefore(first);
+    const [dead] = this.#overlay.range(rowKey(this.#trimmedRows), rowKey(rowOf(first)));
+    this.#trimmedRows = rowOf(dead ? readU64Key(dead.key, oncePrints.prefix.length) : first);
+    if (dead !== undefined) this.#overlay.delete(dead.key);
+  }
+
+  get #isLoaded(): boolean {
+    return this.#loadedRows === Number.POSITIVE_INFINITY;
+  }
+
+  #numbersOf(hash: number): readonly number[] | null {
+    const numbers: number[] = [];
+    for (const number of this.#hashes.numbersOf(hash)) {
+      if (numbers.push(number) > HASH_COLLISIONS_MAX) return null;
+    }
+    return numbers;
+  }
+
+  async #loadSome(): Promise<void> {
+    if (this.#isLoaded) return;
+    let row = Math.max(this.#loadedRows, rowOf(this.#messageList.first));
+    const end = Math.min(row + PRINT_ROWS.warmedMax, rowOf(this.#messageList.next) + 1);
+    await this.#overlay.warm(Array.from({ length: end - row }, (_, at) => rowKey(row + at)));
+    for (let count = 0; row < end && count < PRINT_ROWS.loadedKeysMax; row++)
+      count += this.#load(row);
+    this.#loadedRows = row > rowOf(this.#messageList.next) ? Number.POSITIVE_INFINITY : row;
+  }
+
+  /** @returns the number of fingerprints in the row */
+  #load(row: number): number {
+    const { bytes, length } = this.#tail;
+    const prints =
+      row === this.#tailRow ? bytes.subarray(0, length) : this.#overlay.get(rowKey(row));
+    if (prints === null) return 0;
+    const [view, lastNumber] = [viewOf(prints), (row + 1) * MESSAGES_PER_ROW - 1];
+    for (let at = 0; at < prints.length; at += PRINT_SIZE_BYTES) {
+      this.#filter.add(view.getInt32(at), view.getInt32(at + 4), lastNumber);
+    }
+    return prints.length / PRINT_SIZE_BYTES;
+  }
+}
+
+function hashOf(topicNumber: number, key: string): number {
+  const { view, length } = onceTermOf(key);
+  return termHash(topicNumber, view, 0, length);
+}
+
+function rowOf(number: number): number {
+  return Math.floor(number / MESSAGES_PER_ROW);
+}
+
+function rowKey(row: number): KvKey {
+  return oncePrints.prefix + u64Key(row * MESSAGES_PER_ROW);
+}
