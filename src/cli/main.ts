@@ -201,8 +201,8 @@ Short forms: status, members, check, add, catchup, promote, remove, replace,
 transfer, drain, undrain, rolling-restart, snapshot, scrub, repair, events,
 features, unlock, init.
 
-With several broker groups, a command is about all of them unless --group names
-one. If a group does not answer, it is named after the results of the others.
+With several broker groups, a command covers all unless --broker-group names
+one. Those that do not answer are listed after the results of the others.
 
 Examples:
   mq-raft status

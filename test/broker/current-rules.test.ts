@@ -17,6 +17,7 @@ import { onTopic } from '../../src/protocol/security/access.ts';
 import { signatureOfSecret } from '../../src/protocol/security/signature.ts';
 import { bootstrapMembership } from '../../src/raft/membership.ts';
 import { pauseOperation } from '../../src/store/state/tables/admin/admin-table.ts';
+import { ManualClock } from '../memory/manual-clock.ts';
 import {
   CLUSTER_KEYS,
   type Fixture,
@@ -457,4 +458,11 @@ suite('a broker group that follows the catalogue', () => {
       'a wrong secret is denied',
     );
   });
+});
+
+test('a broker group that has no users yet says so, and does not call the user disabled', () => {
+  const options = { state: new StateCopy(), clock: new ManualClock(), keys: CLUSTER_KEYS };
+  const gate = new AccessGate({ ...options, mode: 'enforce', onEvent: () => {} });
+  const admin = gate.principalOf(null, '10.0.0.1:1', { role: 'user', name: 'admin' });
+  throws(() => gate.require(admin, 'operator', STATUS, 'diagnosis'), /has no users yet/);
 });

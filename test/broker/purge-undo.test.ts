@@ -106,7 +106,7 @@ test('a second run sends nothing, even after the copies have expired', async (t)
   const { min, next } = scene.a.replica.state.queueRange(TOPIC, 0);
   deepEqual([min, next], [4, 4]);
   const { notes, out } = await scene.cli(...command);
-  match(notes + out, /made good before.*sent 0 messages/s);
+  match(notes + out, /already replayed.*sent 0 messages/s);
   match(await scene.ok(...command, '--again'), /sent 2 messages/);
 });
 
@@ -303,7 +303,7 @@ test('a delayed message comes back if it had fallen due, and is named otherwise'
   await run(2_000);
   const { exit, notes } = await cli(...(await purge())[0]!);
   deepEqual([exit, await drain()], [0, ['due']]);
-  match(notes, /only a restore has the 1 delayed message/);
+  match(notes, /only a restore can recover the 1 delayed message/);
 });
 
 test('a dead letter of a copy is for every reader of dead letters', async (t) => {

@@ -96,7 +96,10 @@ test('a shorter retention says what it deletes, asks, deletes just that, and is 
   const run = (words: string) => runAt(scene, 'cluster', 'settings', ...words.split(' '));
   const plan = (await run('set retention-hours 3d --dry-run')).stdout;
   match(plan, /^retention-hours: 2160 -> 72\n.*deletes 3 messages at once/);
-  match(plan, new RegExp(`topic ${TOPIC}: 2 messages that group billing has not consumed`));
+  match(
+    plan,
+    new RegExp(`topic ${TOPIC}: 2 messages that consumer group billing has not consumed`),
+  );
   equal((await run('set retention-hours 3d')).exit, 2);
   equal(hoursIn(scene), 2_160);
   equal((await run('set retention-hours 3d --yes')).exit, 0);

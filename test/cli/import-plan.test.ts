@@ -133,8 +133,8 @@ const AT_REST: MigrationState = {
   groups: [],
 };
 const STEPS: readonly (readonly [string, Partial<GroupState>, readonly number[], RegExp])[] = [
-  ['there', { memberCount: 2 }, [5, 5, 5], /^stop the consumers of one group there \(billing\)/],
-  ['both', { memberCount: 2, isAhead: true }, [0, 0, 0], /^stop the consumers/],
+  ['there', { memberCount: 2 }, [5, 5, 5], /^stop one consumer group there \(billing\)/],
+  ['both', { memberCount: 2, isAhead: true }, [0, 0, 0], /^stop one consumer group/],
   ['following', { missingCount: 3 }, [0, 0, 0], /^wait/],
   ['here', { isAhead: true, missingCount: 1 }, [0, 0, 0], /^wait for the last messages of billing/],
   ['ready', {}, [9, 1, 0], /^wait: 9 messages/],

@@ -18,6 +18,7 @@ export class StateCopy implements LocalView {
 
   readonly access: views.UsersView = {
     user: (name) => this.#users.get(name) ?? null,
+    isEmpty: () => this.#users.size === 0,
     watch: (listener) => void this.#userListeners.push(listener),
   };
   readonly topic = (name: string) => this.#topics.get(name) ?? null;

@@ -90,15 +90,14 @@ const GROUP_DAY_ROWS: readonly Row<GroupCounts>[] = [
 ];
 
 const TOPIC_NOTES: Readonly<Record<TopicNote, string>> = {
-  upgrade: 'The topic is older than the counting, which began with an upgrade.',
-  failOver:
-    'The log has been through a failover. What that lost is in no count: see `mq-raft site reconcile`.',
+  upgrade: 'Counting began with an upgrade, after the topic was created.',
+  failOver: 'Messages lost in a site failover are not counted: see `mq-raft site reconcile`.',
   dayOpen: 'The day has not ended, so its closing balance can still change.',
 };
 
 const GROUP_NOTES: Readonly<Record<GroupNote, string>> = {
   pulls:
-    'pull consumers tell only an offset. What it passed counts as acknowledged, also if it was filtered out or sent back.',
+    'pull consumers report only an offset. Messages before it count as acknowledged, even if filtered out or sent back.',
   broadcasts: 'broadcasting members keep their own offsets, so nothing is counted.',
   upgrade: 'consumed before the counting began with an upgrade. Those messages are not counted.',
   notBegun: 'has not subscribed to this topic, and is shown as if it began now.',
@@ -205,10 +204,10 @@ function notesOf({ groups, lost = [], notes, retired }: ClusterAccount): readonl
     ...notes.map((note) => TOPIC_NOTES[note]),
     ...(retired.length === 0
       ? []
-      : [`What retired broker groups counted is missing: ${retired.join(', ')}.`]),
+      : [`The counts of retired broker groups are missing: ${retired.join(', ')}.`]),
     ...lost.map(
       (name) =>
-        `${name} was declared lost. Its counts are the last known ones, and what it still had counts as purged.`,
+        `${name} was declared lost. Its counts are the last known ones, and its remaining messages count as purged.`,
     ),
     ...ofGroups,
   ];

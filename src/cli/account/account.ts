@@ -54,7 +54,7 @@ export function addAccountCommand(program: Command, run: Run): Command {
       '--day <date>',
       'opening balance, movements and closing balance of a business day: 2026-11-20, today, yesterday',
     )
-    .option('--losses', 'list what expired, was purged or was skipped before a group had it')
+    .option('--losses', 'list messages that expired, or were purged or skipped, unconsumed')
     .option('--broker-group <id>', 'only this broker group, where the cluster has several')
     .option('--archive <url>', 'read the day from this archive')
     .option(...KEY_FILE_OPTION)
@@ -119,7 +119,7 @@ async function account(
       exit: CLI_EXIT.refused,
       what:
         topic === undefined
-          ? `account: all topics are closed from feature level ${LEVEL_OF.businessDay} on`
+          ? `account: closing all topics requires feature level ${LEVEL_OF.businessDay}`
           : `account ${topic}: messages are counted from feature level ${LEVEL_OF.account} on`,
       why: error.message,
       todo: `upgrade every node; \`${environment.program} cluster features${targetFlags}\` shows the level`,
@@ -161,7 +161,7 @@ async function archiveOf(
   if (options.archive !== undefined) {
     if (day === null || options.brokerGroup !== undefined)
       throw usageError(
-        'An archive has whole days of the whole cluster',
+        'An archived account covers one day of the whole cluster',
         'give --day, and no --broker-group',
       );
     return archiveUrlOf(options.archive);
@@ -222,7 +222,7 @@ function showAccount(invocation: Invocation, found: ClusterAccount, form: Output
     noteAbsence(invocation, 'no consumer group has read this topic yet');
   if (found.balanced) return CLI_EXIT.ok;
   note(
-    `The account does not balance, which is a fault of mq-raft. Compare the replicas with \`${environment.program} verify${invocation.targetFlags}\`, and report it.`,
+    `The account does not balance, which is a bug in mq-raft. Compare the replicas with \`${environment.program} verify${invocation.targetFlags}\`, and report it.`,
   );
   return CLI_EXIT.unhealthy;
 }

@@ -76,7 +76,7 @@ export async function showWholeDay(
   if (isOpen) note('The day has not ended, so its closing balances can still change.');
   if (!isBalanced)
     note(
-      'An account does not balance, which is a fault of mq-raft. Run `mq-raft verify`, and report it.',
+      'An account does not balance, which is a bug in mq-raft. Run `mq-raft verify`, and report it.',
     );
   return isBalanced ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }

@@ -118,7 +118,9 @@ export async function beginWriter(
     const publicPath = `${path.replace(/\.key$/, '')}.pub`;
     files.write(publicPath, publicKey, PUBLIC_MODE);
     files.write(path, privateKey, SECRET_MODE);
-    invocation.note(`made the signing key ${path}: back it up. Auditors need only ${publicPath}`);
+    invocation.note(
+      `created the signing key ${path}: back it up. Auditors need only ${publicPath}`,
+    );
   }
   return ArchiveWriter.open(
     store,
@@ -149,7 +151,7 @@ function pemKeyIn(
   const todo =
     parse === createPublicKey
       ? 'give the .pub file of the archive'
-      : 'give the --signing-key with which the archive was begun';
+      : 'give the --signing-key that the archive was created with';
   const text = textIn(invocation, path, todo);
   try {
     const key = parse(text);
@@ -196,7 +198,7 @@ export function explainArchiveError(error: unknown, url: string): unknown {
       options,
     );
   if (error instanceof CorruptionError) {
-    const todo = 'mq-raft archive verify names all that is damaged';
+    const todo = 'mq-raft archive verify lists all damaged objects';
     return new CliError(
       { exit: CLI_EXIT.unhealthy, what: `${name} is damaged`, why: printable(error.message), todo },
       options,

@@ -314,7 +314,7 @@ test('a replay begins again if its destination was created again', async () => {
   const storedCount = () => target.replica.state.queueRange('x', 0).next;
   await target.serve({ kind: 'topicPut', topic: 'x', queueCount: 1 }, 'topicPut');
   await replay();
-  match(await replay(), /has ended before/);
+  match(await replay(), /is already complete/);
   equal(storedCount(), 4);
   await target.serve({ kind: 'topicDelete', topic: 'x' }, 'topicDeleted');
   await target.serve({ kind: 'topicPut', topic: 'x', queueCount: 1 }, 'topicPut');

@@ -44,11 +44,11 @@ export function addArchiveCommand(program: Command, run: Run): Command {
   const verb = verbsOf(archive, run);
   verb(
     'run',
-    'copy what is committed, until it is stopped',
+    'archive committed entries continuously',
     '/archive --once',
     (invocation, url, command) => runArchiver(invocation, url, command.opts()),
   )
-    .option('--once', 'catch up and end: an incremental backup')
+    .option('--once', 'catch up and exit: an incremental backup')
     .option(...SIGNING_KEY_OPTION);
   addReadingVerbs(verb);
   addUpkeepVerbs(verb);
@@ -92,7 +92,7 @@ function addReadingVerbs(verb: ReturnType<typeof verbsOf>): void {
   reading(
     verb(
       'find',
-      'show a message and what became of it',
+      'show a message and its history',
       '/archive A-1042 --from 2026-11-20',
       (invocation, url, command) => find(invocation, url, command.args[1] ?? '', command.opts()),
     ),
@@ -117,7 +117,7 @@ function addReadingVerbs(verb: ReturnType<typeof verbsOf>): void {
   reading(
     verb(
       'replay',
-      'send the messages of a topic again; repeated, it resumes',
+      'send the messages of a topic again; rerun to resume',
       '/archive orders --from 2026-11-20 --into orders-again',
       (invocation, url, command) =>
         replayAny(invocation, url, command.args[1] ?? '', command.opts()),
@@ -125,13 +125,16 @@ function addReadingVerbs(verb: ReturnType<typeof verbsOf>): void {
     ),
   )
     .argument('<topic>', 'name of the archived topic')
-    .option('--into <topic>', 'the topic that gets them; their own skips what it still has')
+    .option('--into <topic>', 'target topic; the original topic skips messages that it still has')
     .option(
       '--purged',
-      'put back what purges took from consumer groups; --from and --to choose the purges',
+      'restore purged messages to consumer groups; --from and --to choose the purges',
     )
-    .option('--consumer-group <name>', 'with --purged: only to this group, and only what it lacks')
-    .option('--again', 'begin anew, also after a replay that has ended')
+    .option(
+      '--consumer-group <name>',
+      'with --purged: only the messages that this consumer group lost',
+    )
+    .option('--again', 'start over, even after a completed replay')
     .option('--dry-run', 'count the messages, and send none');
 }
 
@@ -156,8 +159,8 @@ function addUpkeepVerbs(verb: ReturnType<typeof verbsOf>): void {
     (invocation, url, command) => verifyArchive(invocation, url, command.opts()),
   )
     .option(...PUBLIC_KEY_OPTION)
-    .option('--cluster', 'it must have all that the cluster has recorded as archived')
-    .option('--since <report>', 'it must have all that an earlier -o json has reported');
+    .option('--cluster', 'require everything that the cluster has recorded as archived')
+    .option('--since <report>', 'require everything in an earlier -o json report');
   verb(
     'cold',
     'list the objects that must be thawed',
@@ -166,7 +169,7 @@ function addUpkeepVerbs(verb: ReturnType<typeof verbsOf>): void {
   );
   verb(
     'prune',
-    'remove what no later moment needs',
+    'delete history older than --keep',
     '/archive --keep 7y --dry-run',
     (invocation, url, command) => pruneArchive(invocation, url, command.opts()),
     'write',
@@ -182,6 +185,6 @@ function addUpkeepVerbs(verb: ReturnType<typeof verbsOf>): void {
     (invocation, url, command) => rotateKey(invocation, url, command.opts()),
     'write',
   )
-    .requiredOption('--new-key-file <path>', 'the key from now on')
+    .requiredOption('--new-key-file <path>', 'file with the new key')
     .option(...SIGNING_KEY_OPTION);
 }

@@ -47,7 +47,7 @@ export async function runArchiver(
     if (options.once) return await archiver.once();
     const command = `${environment.program} cluster settings set archive ${shellWord(url)}${targetFlags}`;
     if (standing.requiredUrl !== url)
-      note(`Retention does not wait for this archive until: ${command}`);
+      note(`Entries can expire before they are archived. To prevent that, run: ${command}`);
     return await archiver.forEver();
   } finally {
     archiver.close();
@@ -132,7 +132,7 @@ class Archiver {
         throw new BackupNodeFailure('lost', 'the log has changed while it was read');
       } catch (error) {
         if (!(error instanceof BackupNodeFailure)) throw error;
-        const what = `${follower.standing?.brokerGroup}: no node gives its log`;
+        const what = `${follower.standing?.brokerGroup}: cannot read the log from any node`;
         const todo = 'rerun the command to resume';
         if (count === FAILED_ROUNDS_MAX)
           throw new CliError({ exit: CLI_EXIT.pending, what, why: error.message, todo });
@@ -208,7 +208,7 @@ class Archiver {
         if (this.#signal.aborted) return;
         const problem = errorReportOf(explainArchiveError(error, this.#url), doing());
         if (error instanceof BackupNodeFailure)
-          this.#say(subject, `no node gives its log: ${error.message}`);
+          this.#say(subject, `cannot read the log from any node: ${error.message}`);
         else if (problem === null) this.#failed.abort(error);
         else
           this.#say(
@@ -288,7 +288,7 @@ class Archiver {
         );
         return;
       case 'forked':
-        this.#say(group, `it has failed over, and goes on after entry ${event.afterIndex}`);
+        this.#say(group, `it has failed over, and continues after entry ${event.afterIndex}`);
         return;
       case 'nodeFailed':
         this.#say(`${group}/${event.node}`, event.why);

@@ -20,7 +20,7 @@ export interface FindOptions extends KeyOptions, RangeOptions {
 
 const BODY_LENGTH_MAX = 1_000;
 const ENDS: Readonly<Record<NonNullable<Found['end']>['why'], string>> = {
-  expired: 'it left the brokers by retention',
+  expired: 'retention deleted it from the brokers',
   topicDeleted: 'its topic was deleted',
   lost: 'a failover lost it',
   tooLong: 'later events are left out',

@@ -49,7 +49,7 @@ export async function momentOf(
   const wanted = await cutsAt(archive, extent, atMs, isAlone ? group : null);
   if ((wanted.size > 1 || options.nodeId !== undefined) && parseTime(until ?? '') === null)
     throw usageError(
-      'Parts that are restored separately need one time',
+      'Parts that are restored separately require the same time',
       `give each --until ${isoOf(atMs)}`,
     );
   const cuts = wanted.size > 1 ? await agreedCuts(archive, wanted, atMs) : wanted;
@@ -83,7 +83,7 @@ async function momentOfIndex(
   const last = isOneOfSeveral ? groups.get((rejoin && group) || '') : [...groups.values()][0];
   if (last === undefined)
     throw usageError(
-      'An index is a place in one broker group of several',
+      'A log index is ambiguous with several broker groups',
       'give a time, or --group with --rejoin',
     );
   const cut = index > last.to.index ? null : await cutAtIndex(archive, last, index);

@@ -110,7 +110,9 @@ async function openLossesOf(invocation: Invocation, topic: string, options: Purg
     });
   const heldCount = leftCountOf(chosen.filter(({ queueId }) => queueId === null));
   if (heldCount > 0)
-    note(`only a restore has the ${plural(heldCount, 'delayed message')} that had not fallen due`);
+    note(
+      `only a restore can recover the ${plural(heldCount, 'delayed message')} that were not yet due`,
+    );
   const unplacedCount =
     leftCountOf(chosen.filter(({ places }) => places === undefined)) - heldCount;
   if (unplacedCount > 0)
@@ -124,7 +126,7 @@ async function openLossesOf(invocation: Invocation, topic: string, options: Purg
     return [{ ...loss, places: { ...places, doneOffset }, madeGoodCount, doneOffset }];
   });
   if (losses.length === 0 && chosen.some(({ places }) => places !== undefined))
-    note('this loss was made good before; --again repeats it');
+    note('these messages were already replayed; --again repeats it');
   return { losses, unplacedCount };
 }
 
@@ -160,7 +162,10 @@ async function termsOf({ client, signal }: Invocation, { head }: Archive) {
   for (const name of await client().directory.names()) {
     const history = await client().askGroup(name, { kind: 'termHistory' }, { signal });
     if (clusterNameOf(history.clusterId) !== head.cluster)
-      throw new ArchiveRefusal('it is the archive of another cluster', 'give that of this one');
+      throw new ArchiveRefusal(
+        'it is the archive of another cluster',
+        'use the archive of this cluster',
+      );
     terms.set(history.groupId, history.runs);
   }
   return terms;

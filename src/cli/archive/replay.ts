@@ -75,7 +75,7 @@ export async function replay(
   if (before !== null)
     note(
       before.isDone
-        ? 'this replay has ended before; --again repeats it'
+        ? 'this replay is already complete; --again repeats it'
         : `resuming after ${plural(before.sentCount, 'message')}`,
     );
   if (!dryRun && before === null) await isSameTopic(invocation, into, saved);
@@ -160,7 +160,7 @@ function savedIn(text: string | null, path: string): Saved | null {
   const { data } = progressForm.safeParse(parsedJson(text));
   if (data === undefined)
     throw usageError(
-      `${path} no longer says how far this replay has come`,
+      `${path} no longer records the progress of this replay`,
       'begin anew with --again',
     );
   return data;

@@ -44,7 +44,7 @@ export async function rangeOf(
       `it ends at ${isoOf(extent.untilMs)}`,
       'leave --to out, or wait for the archiver',
     );
-  if (toMs <= fromMs) throw usageError('--to is not after --from');
+  if (toMs <= fromMs) throw usageError('--to must be later than --from');
   const lacks = new Set<string>();
   const lack = (what: string): void => {
     if (!lacks.has(what)) note(`warning: the archive lacks ${what}`);

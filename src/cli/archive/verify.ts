@@ -60,10 +60,10 @@ export async function verifyArchive(
       : reportText(invocation, url, found),
   );
   if (options.publicKey === undefined && options.since === undefined)
-    note('Without --public-key this shows damage, but not a forgery of the whole.');
+    note('Without --public-key this detects damage, but not a forged archive.');
   if (found.unprovenCount > 0) note(unprovenText(found.unprovenCount));
   if (options.since === undefined && !options.cluster)
-    note('An end that was cut off shows only with --cluster or --since.');
+    note('Truncation is detected only with --cluster or --since.');
   return found.problemCount > 0 ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
 }
 
@@ -80,7 +80,7 @@ function endsOfReport(
   if (data === undefined)
     throw usageError(
       `${printable(path)} is no report`,
-      'give what archive verify -o json has printed',
+      'give the output of archive verify -o json',
     );
   if (data.publicKey === head.publicKey) return data.ends;
   throw usageError(
@@ -182,7 +182,9 @@ function reportText({ paint }: Invocation, url: string, found: Verification): st
     ),
     '',
     ...[...problems].map((problem) => paint(printable(problem), 'bad')),
-    ...unnamed.map((name) => `${printable(name)} is in no manifest, as after an interrupted write`),
+    ...unnamed.map(
+      (name) => `${printable(name)} is not in any manifest, probably after an interrupted write`,
+    ),
     problemCount > 0
       ? `${paint('damaged', 'bad')}: ${printable(url)} has ${plural(problemCount, 'problem')}`
       : `${paint('intact', 'good')}: ${sizeText(sizeBytes)} in ${plural(objectCount, 'object')}, and ${plural(dayCount, 'closed day')}`,

@@ -56,7 +56,7 @@ Examples:
   build: (command, run) =>
     void command
       .argument('<directory>', 'data directory of a node')
-      .option('--has <hash>', 'a record with this hash must be there')
+      .option('--has <hash>', 'require a record with this hash')
       .action((directory: string, options: VerifyOptions, self: Command) =>
         run(self, (invocation) => verifyTrail(invocation, directory, options)),
       ),

@@ -165,7 +165,7 @@ function noLeader(why: readonly string[]): CliError {
   return new CliError({
     exit: CLI_EXIT.unavailable,
     what: 'backup: no leader reported what has been acknowledged',
-    why: why.length === 0 ? 'no node is known' : why.join('; '),
+    why: why.length === 0 ? 'no node is known' : why.join('\n'),
     todo: 'look at `mq-raft status`; --wait waits for an election',
   });
 }

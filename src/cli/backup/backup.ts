@@ -43,7 +43,7 @@ interface BackupOptions extends KeyOptions {
 
 const HELP = `
 Everything that was acknowledged before the command began is in the backup; the
-group keeps serving. Data is read from a follower if possible, and from another
+cluster keeps serving. Data comes from a follower if possible, and from another
 node if that one fails. Afterwards every byte is verified.
 
 After Ctrl-C or a disk failure, rerun the command to resume. A backup is
@@ -66,9 +66,7 @@ Example:
 export function addBackupCommand(program: Command, run: Run): Command {
   const backup = program
     .command('backup')
-    .description(
-      'copy the committed log and its state, while the group serves, and verify the copy',
-    )
+    .description('copy the committed log and its state, online, and verify the copy')
     .argument('<directory>', 'an empty directory, or that of an interrupted backup')
     .option('--node <id>', 'from this node only, by its id or host:port')
     .option(
@@ -114,7 +112,7 @@ async function takeAll(
   if (options.keyFile !== undefined) {
     if ((options.node ?? options.rate ?? options.group ?? options.wait) !== undefined)
       throw usageError(
-        'An encrypted backup is of the whole cluster, from any node',
+        'An encrypted backup always covers the whole cluster',
         'leave out --node, --rate, --group and --wait',
       );
     const url = archiveUrlOf(directory);

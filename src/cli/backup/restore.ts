@@ -65,7 +65,7 @@ interface RestoreOptions extends ProductionFlags, KeyOptions {
 
 const DRILL_NOTE = 'For a drill, use separate name servers: the live ones refuse a restored copy.';
 
-const SECURED_NOTE = `The backup is of a secured cluster. Commands to the new one, also mq-raft resume, need
+const SECURED_NOTE = `The backup is of a secured cluster. Commands to the new one, including those below, need
 its --credentials, and with TLS its --ca. If the old nodes were stricter than these lines, add their settings.`;
 
 const HELP = `
@@ -112,7 +112,7 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .option('--paused', 'also hold delayed messages and transaction checks')
     .option(
       '--until <time>',
-      'of an archive: the moment, or the index of the last entry (default: its end)',
+      'for an archive: the time, or the index of the last entry (default: its end)',
     )
     .option(...KEY_FILE_OPTION)
     .option(...PUBLIC_KEY_OPTION)
@@ -350,7 +350,7 @@ function idAmongGroups(chosen: string | null, oldId: string): string {
   if (chosen === null) {
     const todo =
       'give --rejoin for the cluster that it came from, or the same --cluster-id for every group of a new one';
-    throw usageError('Into which cluster is this broker group restored?', todo);
+    throw usageError('The target cluster of this broker group is not specified', todo);
   }
   return hasSuffix(chosen) || chosen === oldId ? chosen : `${chosen}.restored`;
 }
@@ -368,6 +368,6 @@ async function groupDirectory(
   if (names.includes(group)) return `${backup}/${group}`;
   throw usageError(
     `${backup} holds the broker groups ${names.join(', ')}`,
-    'name one with --group',
+    'name one with --broker-group',
   );
 }

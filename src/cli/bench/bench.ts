@@ -225,6 +225,6 @@ async function cleanUp(
 const HELP = `
 The load is real: messages are replicated and synced like any other, and use
 disk space until retention removes them. The temporary topic and consumer group
-are deleted afterwards, also after Ctrl-C. Other groups keep their offsets.
+are deleted afterwards, even after Ctrl-C. Other consumer groups are unaffected.
 
 Examples:`;

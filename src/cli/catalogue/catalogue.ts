@@ -13,7 +13,7 @@ type Standing = AnswerTo<CatalogueStandingRequest> & { readonly brokerGroup: str
 
 const SETTLE_HELP = `
 Name an item as \`mq-raft catalogue show\` does. Every broker group then gets the
-catalogue's form of it. A user, a quota or the settings of a consumer group that
+catalogue's version. A user, a quota or the settings of a consumer group that
 the catalogue lacks are removed. A topic is never deleted.
 
 Examples:
@@ -26,14 +26,14 @@ export function addCatalogueCommand(program: Command, run: Run): Command {
     .description('the topics, users and settings that all broker groups share');
   catalogue
     .command('show')
-    .description('which group has the catalogue, and where the others differ')
+    .description('show which broker group has the catalogue, and where the others differ')
     .addHelpText('after', '\nExamples:\n  mq-raft catalogue show')
     .action((_options, command: Command) => run(command, show));
   catalogue
     .command('settle')
     .description('make one item the same in all broker groups')
     .argument('<item...>', 'its kind and name, such as: topic orders')
-    .option('--from <broker-group>', "the catalogue first takes this group's form")
+    .option('--from <broker-group>', "use this broker group's version of the item")
     .addHelpText('after', SETTLE_HELP)
     .action((words: string[], { from }: { from?: string }, command: Command) =>
       run(command, (invocation) => settle(invocation, words.join(' '), from), 'write'),

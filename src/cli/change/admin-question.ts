@@ -17,13 +17,17 @@ export async function askGroup<Q extends AdminQuestion>(
   stale = false,
 ): Promise<AdminAnswerTo<Q>> {
   const { environment, signal } = invocation;
-  const asking = new Progress(environment.stderr, environment.clock, () => 'asking the group ...');
+  const asking = new Progress(
+    environment.stderr,
+    environment.clock,
+    () => 'asking the broker group ...',
+  );
   const answer = await invocation
     .admin()
     .question(question, { signal, stale })
     .finally(() => asking.stop());
   if (isAdminAnswerTo(question, answer)) return answer;
-  throw new AdminError('internal', `The group answered ${answer.kind} to ${question.kind}`);
+  throw new AdminError('internal', `The broker group answered ${answer.kind} to ${question.kind}`);
 }
 
 export interface StaleFlag {

@@ -183,7 +183,7 @@ async function plannedFirst(
         exit: CLI_EXIT.unavailable,
         what: `${change.kind}: no leader answers; nothing was changed`,
         why: error.message,
-        todo: '`mq-raft status` shows which nodes are up; a group without its majority cannot be changed',
+        todo: '`mq-raft status` shows which nodes are up; a change requires a majority of the broker group',
       },
       { cause: error },
     );
@@ -196,7 +196,11 @@ async function ask(
   options: ChangeOptions,
 ): Promise<AdminResponse> {
   const { signal, environment } = invocation;
-  const asking = new Progress(environment.stderr, environment.clock, () => 'asking the group ...');
+  const asking = new Progress(
+    environment.stderr,
+    environment.clock,
+    () => 'asking the broker group ...',
+  );
   return invocation
     .admin()
     .change(change, options, { signal })
@@ -205,7 +209,10 @@ async function ask(
 
 function changedOnly(response: AdminResponse): ChangedResponse {
   if (response.kind === 'changed') return response;
-  throw new AdminError('internal', `The group answered ${response.kind} to a change request`);
+  throw new AdminError(
+    'internal',
+    `The broker group answered ${response.kind} to a change request`,
+  );
 }
 
 /** Prints the plan of a dry run to stdout. */
@@ -227,7 +234,9 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
   const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}${groupFlag(invocation)}${invocation.targetFlags}`;
   print(`Nothing was changed.${kind.isPlanOnly === true ? '' : `  Run:\n  ${command}`}\n`);
   if (isDeadly)
-    invocation.note('Do not follow it now: a step would leave the group without a quorum.');
+    invocation.note(
+      'Do not run this plan now: a step would leave the broker group without a quorum.',
+    );
   return exit;
 }
 
@@ -270,7 +279,7 @@ function refused(invocation: Invocation, outcome: PlanOutcome): CliExit {
     // The text form has already printed the checks; in JSON form this is the only explanation.
     why: failed
       .map(({ id, observed }) => (output === 'json' ? `${id}: ${observed}` : id))
-      .join(output === 'json' ? '; ' : ', '),
+      .join(output === 'json' ? '\n' : ', '),
     todo: inPlaceHint(plan, failed) ?? failed.find(({ remedy }) => remedy !== '')?.remedy ?? null,
     isTransient: isPassing,
   });
@@ -309,7 +318,7 @@ function finished(
   const { state, sentence, configIndex, checks, ticket } = response;
   // While the change is pending, these checks are what it waits for, not warnings.
   const warnings = state === 'pending' ? [] : checks.filter(({ verdict }) => verdict === 'warning');
-  for (const { id, observed } of warnings) note(`mind ${id}: ${observed}`);
+  for (const { id, observed } of warnings) note(`review ${id}: ${observed}`);
   const machine = ticket === null ? undefined : writeFolder?.(ticket);
   if (output === 'json') print(changedJsonLine(response, machine));
   else {
@@ -431,7 +440,7 @@ class Waiting {
     const waitedFor = failed.map(({ id }) => id).join();
     if (waitedFor === this.#waitedFor) return;
     this.#waitedFor = waitedFor;
-    progress.say(`waits: ${failed.map(({ observed }) => observed).join('; ')}`);
+    for (const { observed } of failed) progress.say(`waiting: ${observed}`);
   }
 
   #late(latest: ChangedResponse): CliExit {

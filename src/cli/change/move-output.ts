@@ -69,7 +69,7 @@ export function movePlanText(wish: Wish, plan: MovePlan, paint: Paint): string {
       : tableLines(leftColumns('TOPIC', 'FROM', 'TO', 'QUEUES'), moveRows, paint)),
     ...(unlistedCount === 0 ? [] : [`  and ${plural(unlistedCount, 'more topic')}`]),
     ...[...fixed].map(
-      (topic) => `  ${topic} becomes fixed for good: no more queues, priorities or lite topics`,
+      (topic) => `  ${topic} becomes fixed permanently: no more queues, priorities or lite topics`,
     ),
     ...(plan.warnings ?? []).map((warning) => `  warning: ${printable(warning)}`),
     ...(loads.length === 0 ? [] : ['', ...tableLines(loadColumns, loadRows, paint)]),
@@ -128,7 +128,7 @@ export function moveJson(
 export function progressText(wish: Wish, { topicCount, waits }: MoveProgress): string {
   if (topicCount > 0) return `${plural(topicCount, 'topic')} still moving`;
   return waits[0] === undefined
-    ? `looking at what is left in ${wish.brokerGroup}`
+    ? `checking what remains in ${wish.brokerGroup}`
     : `waiting for ${printable(waits[0].what)}`;
 }
 

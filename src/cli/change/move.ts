@@ -82,7 +82,7 @@ export async function runMove(
   if (plan.state === 'new' && (flags.ifPlan ?? planHash) !== planHash) {
     const why = `it is ${planHash} now, not ${flags.ifPlan}`;
     const what = `${actionOf(wish)}: the plan has changed, nothing was changed`;
-    throw new CliError({ exit: CLI_EXIT.conflict, what, why, todo: 'look at it with --dry-run' });
+    throw new CliError({ exit: CLI_EXIT.conflict, what, why, todo: 'review it with --dry-run' });
   }
   if (flags.dryRun === true) {
     const end = plan.state === 'underWay' ? 'It is under way already.' : 'Nothing was changed.';
@@ -137,7 +137,7 @@ async function planOf(invocation: Invocation, wish: Wish): Promise<MovePlan> {
     if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
     const what = `${actionOf(wish)}: no leader answers; nothing was changed`;
     const todo =
-      "`mq-raft status` shows whether the catalogue's group has a leader; if it is gone for good, see `mq-raft cluster declare-lost`";
+      "`mq-raft status` shows whether the catalogue's broker group has a leader; if it is permanently lost, see `mq-raft cluster declare-lost`";
     throw new CliError(
       { exit: CLI_EXIT.unavailable, what, why: error.message, todo },
       { cause: error },
@@ -249,7 +249,9 @@ function finished(
     print(`${word}: ${doneText(wish, progress?.heir ?? '')}\n`);
   }
   if (state === 'pending')
-    note('It goes on by itself. Rerun the command to watch it, or add --cancel to end it.');
+    note(
+      'It continues in the background. Rerun the command to watch it, or add --cancel to stop it.',
+    );
   else if (wish.action === 'retire') note(afterRetirementText(wish.brokerGroup));
   return CLI_EXIT.ok;
 }

@@ -139,7 +139,7 @@ export function checksText(checks: readonly Check[], columns: number, paint: Pai
 /** The observed value, the required value and the remedy. */
 export function checkLines(check: Check, columns: number, paint: Paint): string[] {
   const { id, verdict, subject, observed, limit, remedy } = check;
-  const word = { ok: 'ok', warning: 'mind', failed: 'FAILED' }[verdict];
+  const word = { ok: 'ok', warning: 'review', failed: 'FAILED' }[verdict];
   const style = { ok: 'good', warning: 'accent', failed: 'bad' } as const;
   const about = subject === null ? id : `${id} of ${subject}`;
   const title = `  ${paint(word.padEnd(6), style[verdict])}  ${paint(about, 'bold')}`;

@@ -154,7 +154,7 @@ test('a rolling restart that would leave the group undecided ends with 4', async
   const steps = [aStep({ kind: 'restart', sentence: 'restart n1', quorums })];
   const group = new MemoryGroup({ plan: aPlan({ action: 'rolling-restart', steps }) });
   equal(await group.run('rolling-restart', '--plan'), 4);
-  match(group.terminal.stderr.text, /Do not follow it now/);
+  match(group.terminal.stderr.text, /Do not run this plan now/);
 });
 
 for (const name of ['drain', 'undrain', 'snapshot', 'scrub'] as const) {

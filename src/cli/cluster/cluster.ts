@@ -88,7 +88,7 @@ interface FeaturesOptions extends StaleFlag, ChangeFlags {
 const features: Verb = {
   name: 'features',
   short: 'features',
-  description: 'the feature level in force, and what each node supports; raise it',
+  description: 'show or raise the feature level, and list what each node supports',
   help: `A level is raised when every member runs a program that supports it, and never
 goes back.
 
@@ -142,10 +142,10 @@ interface ResumeOptions extends ChangeFlags {
 const resume: Verb = {
   name: 'resume',
   short: 'resume',
-  description: 'end the pause of a restored group: retention and timers run again',
+  description: 'end the pause of a restored broker group: restart retention and timers',
   help: `Messages that are past their retention are deleted at once, so check the
-retention settings first. A group that was restored or recovered into its
-cluster first compares its queues with the other groups, and reports its loss.
+retention settings first. A broker group that was restored or recovered into its
+cluster first compares its queues with the others, and reports its loss.
 
 New pull consumers start at the first message after the restore. Once all former
 consumers are back, end that with --consumers-back.
@@ -156,7 +156,7 @@ Examples:
   build: (command, run) =>
     void addChangeOptions(command)
       .option('--keep-messages', 'resume only delayed messages and transaction checks')
-      .option('--consumers-back', 'stop sending back pull consumers that the backup lacks')
+      .option('--consumers-back', 'stop rewinding pull consumers that are not in the backup')
       .action((options: ResumeOptions, self: Command) => {
         const { consumersBack, keepMessages: keepsMessages = false } = options;
         const change = { kind: 'resume', keepsMessages, acceptsSkips: consumersBack } as const;

@@ -38,7 +38,7 @@ interface Options extends DryRunFlag {
 export const declareLostVerb: Verb = {
   name: 'declare-lost',
   short: null,
-  description: 'go on without a broker group that is gone for good; loses its messages',
+  description: 'continue without a broker group that is permanently lost; loses its messages',
   help: `Every other broker group must answer, so name all lost ones together. It cannot
 be undone: first try \`site fail-over\`, \`unsafe-recover\` or \`restore\`.
 
@@ -107,7 +107,7 @@ async function declareLost(
     isDone
       ? `Give another address to clients whose endpoint was a lost node, and restart Node.js producers.
 If directories of the lost nodes turn up, \`${program} site reconcile\` sends their messages again.`
-      : 'It goes on by itself. Rerun the command to watch it.',
+      : 'It continues in the background. Rerun the command to watch it.',
   );
   return isDone ? CLI_EXIT.ok : CLI_EXIT.pending;
 }
@@ -148,7 +148,7 @@ function planText(plan: LossPlan, paint: Paint): string {
         ? `  no counts of ${brokerGroup} are known`
         : `  the counts of ${brokerGroup} are from ${timeText(countedAtMs)} UTC; it may have stored more since`,
     ),
-    '  its messages, dead letters and consumer offsets are given up, and its nodes are fenced',
+    '  its messages, dead letters and consumer offsets are abandoned, and its nodes are fenced',
     `  its fixed queues begin again in ${heir}, empty and at higher offsets`,
     ...(movesCatalogue
       ? [`  ${heir} takes over the catalogue; changes that it has not copied are lost`]
@@ -156,7 +156,7 @@ function planText(plan: LossPlan, paint: Paint): string {
     ...(differenceCount === 0
       ? []
       : [
-          `  warning: ${heir} differs in ${plural(differenceCount, 'item')}, and its form then counts everywhere; see \`catalogue show\``,
+          `  warning: ${heir} differs in ${plural(differenceCount, 'item')}, and its version will apply everywhere; see \`catalogue show\``,
         ]),
     '',
   ].join('\n');

@@ -27,9 +27,9 @@ interface RetireOptions extends MoveFlags {
 export const retireVerb: Verb = {
   name: 'retire',
   short: null,
-  description: 'empty a broker group, so that its nodes can be stopped for good',
-  help: `It moves the group's topics, then waits until nothing is left there, and names
-what it waits for. The catalogue's group cannot retire.
+  description: 'empty a broker group, so that its nodes can be shut down',
+  help: `Moves its topics, then waits until the broker group is empty, and reports
+what it waits for. The broker group that has the catalogue cannot be retired.
 
 Examples:
   mq-raft cluster retire broker-b --dry-run
@@ -42,7 +42,10 @@ Examples:
         '--allow-duplicates',
         'skip the 10-minute wait for retries; a late one is stored twice',
       )
-      .option('--without-reconcile', 'give up what a failover of the group has lost')
+      .option(
+        '--without-reconcile',
+        'abandon the messages that the broker group lost in a failover',
+      )
       .action((brokerGroup: string, options: RetireOptions, self: Command) => {
         const allowsDuplicates = options.allowDuplicates === true;
         const wish = { ...NO_WISH, action: 'retire', brokerGroup, allowsDuplicates } as const;

@@ -69,7 +69,7 @@ export class RollingRestart {
   #hasBegun = false;
   #groupId = '';
   /** What is being waited for. */
-  #doing = 'asking the group';
+  #doing = 'asking the broker group';
 
   constructor(
     invocation: Invocation,
@@ -139,7 +139,7 @@ export class RollingRestart {
     const { sentence } = await this.#change({ kind: 'drain', nodeId }, `draining ${nodeId}`);
     this.#progress.say(`drained: ${sentence}`);
     // Draining takes time, and another node may have failed meanwhile.
-    const quorum = `the group to have a quorum without ${nodeId}`;
+    const quorum = `the broker group to have a quorum without ${nodeId}`;
     await this.#until(quorum, GATE_MS_MAX, null, async () =>
       missingWithout(await this.#members(), nodeId),
     );
@@ -197,12 +197,17 @@ export class RollingRestart {
   /** Waits until the checks of a rolling restart pass, so that any voter can be stopped next. */
   async #untilWhole(member: MemberReport): Promise<void> {
     const { nodeId } = member;
-    await this.#until(`the group to be healthy with ${nodeId}`, GATE_MS_MAX, member, async () => {
-      const failed = await this.#failedChecks();
-      return failed[0] === undefined
-        ? null
-        : `${nodeId} is not caught up yet: ${failed[0].observed}`;
-    });
+    await this.#until(
+      `the broker group to be healthy with ${nodeId}`,
+      GATE_MS_MAX,
+      member,
+      async () => {
+        const failed = await this.#failedChecks();
+        return failed[0] === undefined
+          ? null
+          : `${nodeId} is not caught up yet: ${failed[0].observed}`;
+      },
+    );
   }
 
   /**
@@ -250,7 +255,7 @@ export class RollingRestart {
       );
       if (response.kind === 'refused') throw refusal(`${change.kind}`, response.checks);
       if (response.kind !== 'changed') {
-        throw new AdminError('internal', `The group answered ${response.kind} to a change`);
+        throw new AdminError('internal', `The broker group answered ${response.kind} to a change`);
       }
       if (response.state !== 'pending') return response;
       this.#doing = response.sentence;
@@ -290,7 +295,10 @@ export class RollingRestart {
       this.#invocation.admin().question({ kind: 'members' }, { signal }),
     );
     if (answer.kind === 'members') return answer.report;
-    throw new AdminError('internal', `The group answered ${answer.kind} to a members request`);
+    throw new AdminError(
+      'internal',
+      `The broker group answered ${answer.kind} to a members request`,
+    );
   }
 
   /** Process start times on the local clock, so that clock skew between machines does not matter. */
@@ -356,7 +364,7 @@ function nodeOf({ nodeId, raftAddress }: MemberReport): KnownNode {
 function memberOf({ members }: MembersReport, nodeId: NodeId): MemberReport {
   const member = members.find((each) => each.nodeId === nodeId);
   if (member !== undefined) return member;
-  throw new AdminError('internal', `The group has a voter ${nodeId} and no member of that name`);
+  throw new AdminError('internal', `Voter ${nodeId} is missing from the member list`);
 }
 
 function refusal(what: string, checks: readonly Check[]): CliError {
@@ -364,7 +372,7 @@ function refusal(what: string, checks: readonly Check[]): CliError {
   return new CliError({
     exit: CLI_EXIT.refused,
     what: `${what}: refused`,
-    why: failed.map(({ id, observed }) => `${id}: ${observed}`).join('; '),
+    why: failed.map(({ id, observed }) => `${id}: ${observed}`).join('\n'),
     todo: failed.find(({ remedy }) => remedy !== '')?.remedy ?? null,
   });
 }

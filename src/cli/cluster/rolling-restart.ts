@@ -20,7 +20,7 @@ export const rollingRestart: Verb = {
   short: 'rolling-restart',
   description: 'restart all nodes, one after another, without a failed send',
   help: `For each node: drain it, wait until its clients are elsewhere (about 35 s),
-restart its process, wait until the group is healthy, undrain it. Standbys
+restart its process, wait for a healthy broker group, undrain it. Standbys
 come first, the leader last. Broker groups take turns; a failure ends the run.
 
 Without --command, you are prompted to restart each process yourself.

@@ -22,7 +22,7 @@ export function standbyLines(
   }));
   if (lagMaxMessages !== undefined) {
     const isBad = isRefusingSends(report);
-    const bound = `the best one may lack ${plural(lagMaxMessages, 'message')}`;
+    const bound = `the most current one may lag by ${plural(lagMaxMessages, 'message')}`;
     rows.push({ text: isBad ? `sends are refused: ${bound}` : bound, isBad });
   }
   const lines = rows.flatMap(({ text, isBad }, at) =>

@@ -19,7 +19,7 @@ export const statusVerb: Verb = {
   short: 'status',
   description: 'show the nodes: roles, log positions, lag, disk',
   help: `lag: entries of the leader that are not yet on the disk of this node.
-Exit code 8 while a group has no leader, 6 when no node answers at all.
+Exit code 8 while a broker group has no leader, 6 when no node answers.
 
 Examples:
   mq-raft status

@@ -226,7 +226,7 @@ function notValid(path: string, problems: readonly Problem[]): CliError {
     exit: CLI_EXIT.refused,
     what: `${path} is not valid, ${count}`,
     why: problems.map(problemText).join('\n'),
-    todo: 'mq-raft config explain KEY tells more',
+    todo: 'mq-raft config explain KEY describes a setting',
   });
 }
 

@@ -165,7 +165,7 @@ function givenContext(name: string, command: Command): Omit<Context, 'isProtecte
   if (endpoints !== undefined && namesrv === undefined) {
     return { name, kind: 'endpoints', addresses: parseAddresses('--endpoints', endpoints), ...how };
   }
-  throw usageError('A context has either --namesrv or --endpoints', 'give one of them');
+  throw usageError('A context requires either --namesrv or --endpoints', 'give one of them');
 }
 
 function removeContext({ environment, output, print }: Local, name: string): CliExit {

@@ -35,10 +35,10 @@ interface ApplyOptions {
 export function addDefinitionsCommand(program: Command, run: Run): Command {
   const noun = program
     .command('definitions')
-    .description('topics, groups, users and quotas as a file: export, apply');
+    .description('topics, consumer groups, users and quotas as a file: export, apply');
   noun
     .command('export')
-    .description('print topics, groups, users, rules and quotas as YAML, without secrets')
+    .description('print topics, consumer groups, users, rules and quotas as YAML, without secrets')
     .option('--only <sections>', 'some of topics,groups,users,quotas', parseSections)
     .option(...MATCH_OPTION)
     .addHelpText(

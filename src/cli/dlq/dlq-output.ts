@@ -126,12 +126,12 @@ export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): s
   const again = copyTo === null ? 'again ' : '';
   const notes: readonly (readonly [number, string])[] = [
     [tally.before, 'replayed before; --again repeats it'],
-    [tally.held, 'already delivered to the group, or waiting for delivery'],
+    [tally.held, 'already delivered to the consumer group, or waiting for delivery'],
     [
       tally.originalGone,
-      'no longer in the log; --copy-to TOPIC sends the stored copy to every group',
+      'no longer in the log; --copy-to TOPIC sends the stored copy to every consumer group',
     ],
-    [tally.gone, 'not a dead letter of this group, or deleted meanwhile'],
+    [tally.gone, 'not a dead letter of this consumer group, or deleted meanwhile'],
   ];
   const lines = notes.flatMap(([count, why]) => (count === 0 ? [] : [`  ${count} ${why}`]));
   return `${[`${plural(tally.replayed, 'message')} ${verb} ${again}${to}`, ...lines].join('\n')}\n`;

@@ -187,7 +187,7 @@ test('a letter that is named twice is replayed once', async () => {
 test('a letter that is named and not there is told, and is a failure', async () => {
   const { terminal } = new Letters(3);
   equal(await terminal.run('dlq', 'replay', 'billing', '1', '7', 'frog', '2-9'), 1);
-  match(terminal.stdout.text, /^2 messages[\s\S]*^ {2}2 not a dead letter of this group/m);
+  match(terminal.stdout.text, /^2 messages[\s\S]*^ {2}2 not a dead letter of this consumer group/m);
 });
 
 test('a dry run shows the letters and asks for nothing', async () => {

@@ -32,7 +32,7 @@ export function addDlqCommand(program: Command, run: Run): Command {
     .description('dead letters: messages that a consumer group could not consume');
   dlq
     .command('list')
-    .description('list the groups that have dead letters, or the latest ones of a group')
+    .description('list consumer groups with dead letters, or the latest dead letters of one')
     .argument('[group]', 'consumer group')
     .option(
       '--limit <n>',
@@ -75,7 +75,7 @@ function addReplay(dlq: Command, run: Run): void {
     .argument('[letter...]', LETTERS)
     .option('--all', 'all that were not replayed yet')
     .option('--again', 'also those that were replayed before')
-    .option('--copy-to <topic>', 'send copies to a topic instead, where every group gets them')
+    .option('--copy-to <topic>', 'send copies to a topic instead, for all its consumer groups')
     .option(
       '--rate <n>',
       'maximum messages per second',
@@ -118,7 +118,7 @@ interface ExportOptions {
 const LETTERS = 'numbers as in the list, 3-7 for several, or message ids';
 
 const LIST_HELP = `
-Dead letters are numbered within their group, and each broker group has its own
+Dead letters are numbered per consumer group, and each broker group has its own
 numbers. A message is shown by position: orders/2@7 is topic orders, queue 2,
 offset 7.
 
@@ -132,8 +132,8 @@ Examples:
   mq-raft dlq show billing 01AB23CD45EF`;
 
 const REPLAY_HELP = `
-The group gets the original message again, with its id and position, as a first
-attempt; other groups do not see it. Replays are recorded: after Ctrl-C, rerun
+The consumer group gets the original message, with id and position, as a first
+attempt; others do not see it. Replays are recorded: after Ctrl-C, rerun
 the command to replay the rest.
 
 Examples:
@@ -156,7 +156,7 @@ async function listGroups(invocation: Invocation): Promise<CliExit> {
   if (output === 'json') invocation.print(groupListJson(consumerGroups));
   else if (consumerGroups.length > 0)
     invocation.print(groupListText(consumerGroups, invocation.environment.stdout.columns, paint));
-  else noteAbsence(invocation, 'no group has dead letters');
+  else noteAbsence(invocation, 'no consumer group has dead letters');
   return CLI_EXIT.ok;
 }
 
@@ -208,7 +208,7 @@ async function show(
   requireConfirmed(invocation, 'Cannot tell whether there is such a dead letter');
   throw new CliError({
     exit: CLI_EXIT.notFound,
-    what: `Group ${consumerGroup} has no such dead letter`,
+    what: `Consumer group ${consumerGroup} has no such dead letter`,
     why: 'retention has deleted it, or it never existed',
     todo: `${environment.program} dlq list ${consumerGroup} lists them`,
   });

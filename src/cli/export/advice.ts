@@ -69,7 +69,7 @@ export function phaseText(state: GroupState): string {
     both: `${here}, and some at RocketMQ: it gets messages twice`,
     unknown: 'unknown: a node that may have consumers of it does not answer',
     following: 'has stopped here; wait until its offsets are set',
-    partial: `must first consume ${state.unfinishedTopics.join(', ')} here: messages for this group alone are not exported`,
+    partial: `must first consume ${state.unfinishedTopics.join(', ')} here: messages for this consumer group alone are not exported`,
     ready: `may start at RocketMQ${repeatedCount > 0 ? again : ''}`,
   };
   return texts[phaseOf(state)];
@@ -91,7 +91,7 @@ export function nextStep({ groups, waiting, ...counts }: ExportState): string {
     groups.flatMap((each) => (phases.includes(phaseOf(each)) ? each.group : [])).join(', ');
   const here = inPhase('here', 'both');
   if (here !== '')
-    return `stop the consumers of one group here (${here}), and start them at RocketMQ when it may start`;
+    return `stop one consumer group here (${here}), and start them at RocketMQ when it may start`;
   const unset = inPhase('unknown', 'following');
   if (unset !== '') return `wait for ${unset}`;
   const ready = inPhase('ready');

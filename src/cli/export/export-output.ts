@@ -35,7 +35,7 @@ export function showState(
   const line = (label: string, text: string) => labelled(label, text, LABEL_WIDTH, columns);
   const width = Math.max(0, ...groups.map(({ group }) => group.length)) + 4;
   const repeated = repeatedCount === 0 ? '' : `; ${repeatedCount} may be at RocketMQ twice`;
-  const lost = `${plural(lostCount, 'message')} left this cluster by retention or a purge before the export came`;
+  const lost = `${plural(lostCount, 'message')} expired or were purged before the export`;
   const local = `broadcasting consumers of ${broadcasting.join(', ')} keep their own offsets: start them without their offset files`;
   const rekeyed = `keys of ${state.rekeyedTopics.join(', ')} get other queues at RocketMQ: where order matters, let the consumers finish before a producer moves`;
   const lines = [

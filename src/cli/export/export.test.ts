@@ -102,7 +102,7 @@ test('a group may start at RocketMQ only when it has stopped here, and is told w
   await scene.here.ack(first?.handle ?? '', third?.handle ?? '');
   const running = scene.start(['export', THERE]);
   await scene.until(() => running.stdout.includes('next'), running);
-  match(running.flat, /billing 1 consumer here next stop the consumers of one group here/);
+  match(running.flat, /billing 1 consumer here next stop one consumer group here/);
   await scene.stopConsumers();
   match(running.flat, /billing may start at RocketMQ; it gets 1 message again/);
   deepEqual(scene.dueThere(), [['m2', 'm3', 'm4']]);
@@ -232,7 +232,7 @@ test('messages that leave this cluster before they are exported are a loss, with
   await send('m3');
   for (const _ of ['when it happens', 'at every later run']) {
     const { flat } = await scene.ends(8, ...ONCE);
-    match(flat, /lost 3 messages left this cluster/);
+    match(flat, /lost 3 messages expired or were purged/);
     doesNotMatch(flat, /nothing is left/);
   }
   deepEqual(scene.idsThere(), [['m3']]);

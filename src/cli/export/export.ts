@@ -50,9 +50,9 @@ interface Flags extends SourceFlags {
 }
 
 const HELP = `Copies the messages that were first stored here, keeps copying new ones, and
-sets the offsets of each group at RocketMQ. It prints what to do next:
+sets the consumer offsets at RocketMQ. It prints what to do next:
 
-  1. stop the consumers of a group here, start them there; group by group
+  1. stop each consumer group here and start it there, one at a time
   2. move the producers, one by one
   3. end the export when nothing is left here
 
@@ -75,12 +75,12 @@ export function addExportCommand(program: Command, run: RunCommand): Command {
     .option('--rate <number>', 'messages per second at most', parseCount('--rate', 1, RATE_MAX))
     .option('--once', 'copy the existing messages, set the offsets and exit')
     .addOption(
-      new Option('--end', 'forget the progress, so that nothing waits for it').conflicts([
+      new Option('--end', 'end the export, so that retention no longer waits for it').conflicts([
         'rate',
         'once',
       ]),
     )
-    .option('--force', 'with --end: although messages are not exported')
+    .option('--force', 'with --end: even if some messages are not exported')
     .option('--dry-run', 'show what would be exported, and change nothing');
   return withSourceFlags(command)
     .addHelpText('after', `\n${HELP}`)
@@ -190,7 +190,7 @@ async function endExport(invocation: Invocation, { force, dryRun }: Flags): Prom
   const behindCount = isRunning ? countsOf(surveys, isExportable).behindCount : 0;
   if (behindCount > 0 && !force) {
     const what = `export: ${plural(behindCount, 'message')} here may not be at RocketMQ`;
-    const todo = 'export them with --once, or give them up with --end --force';
+    const todo = 'export them with --once, or abandon them with --end --force';
     throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
   }
   const copies =
@@ -198,7 +198,7 @@ async function endExport(invocation: Invocation, { force, dryRun }: Flags): Prom
   const owed = [...(copies?.unfinished.keys() ?? [])];
   if (owed.length > 0) {
     const what = `export: messages that are only for ${owed.join(', ')} are not at RocketMQ`;
-    const todo = 'consume them here, or give them up with --end --force';
+    const todo = 'consume them here, or abandon them with --end --force';
     throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
   }
   if (dryRun) return printDryRun(invocation, isRunning ? 'end the export' : null);

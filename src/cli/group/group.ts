@@ -52,7 +52,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .command('group')
     .description('consumer groups: lag, members, retries and offsets');
   withPolicy(groupCommand.command('create'))
-    .description('create a consumer group; the first poll of one creates it as well')
+    .description('create a consumer group; its first poll also creates it')
     .addHelpText('after', CREATE_HELP)
     .action((name: string, options: PolicyOptions, command: Command) =>
       run(command, (invocation) => change(invocation, name, options, true), 'write'),
@@ -112,7 +112,7 @@ function addListCommand(groupCommand: Command, run: Run): void {
     .addOption(brokerGroupOption())
     .option(...MATCH_OPTION)
     .addOption(
-      new Option('--sort <order>', 'order of the groups')
+      new Option('--sort <order>', 'sort order of the consumer groups')
         .choices(Object.keys(ORDERS))
         .default('name'),
     )
@@ -282,7 +282,7 @@ async function list(invocation: Invocation, { match, sort }: ListOptions): Promi
   else if (consumerGroups.length > 0)
     print(lagListText(consumerGroups, environment.stdout.columns, paint));
   else if (all.length > 0) noteAbsence(invocation, `no consumer group matches '${match}'`);
-  else noteAbsence(invocation, 'no consumer group yet; the first poll of one creates it');
+  else noteAbsence(invocation, 'no consumer group yet; the first poll creates one');
   return CLI_EXIT.ok;
 }
 
@@ -312,7 +312,7 @@ interface DeleteOptions {
 }
 
 const DELETE_HELP = `
-It is refused while the group has consumers. A new group with the same name
+Refused while consumers are connected. A new consumer group with the same name
 starts at the first message of each topic.
 
 Examples:
@@ -343,7 +343,7 @@ const HELP = `
 Messages from there on are delivered as if for the first time, also those that
 were acknowledged. A reset forward, or to latest, also skips earlier messages
 that are in flight or wait for a retry. A reset back leaves them alone.
-If several broker groups have the topic, --queue also needs --group.
+If several broker groups have the topic, --queue also needs --broker-group.
 
 Examples:
   mq-raft group reset-offset billing --topic orders --to earliest --dry-run

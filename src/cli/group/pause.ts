@@ -8,7 +8,7 @@ import { groupJson } from './group-policy-output.ts';
 const PAUSE_HELP = `
 Its consumers stay connected, and can acknowledge what they already have. They
 log an error for each refused poll, and continue by themselves after a resume.
-Retention does not wait for a paused group, unless the topic keeps unconsumed
+Retention continues during a pause, unless the topic keeps unconsumed
 messages.
 
 Examples:

@@ -27,7 +27,7 @@ interface PruneOptions extends UnusedOptions {
 }
 
 export function unusedForOption(): Option {
-  const help = 'only automatically created groups unused for this long';
+  const help = 'only automatically created consumer groups unused for this long';
   return new Option('--unused-for <duration>', help).argParser(parseUnusedMs);
 }
 
@@ -43,9 +43,9 @@ function parseUnusedMs(text: string): number {
 }
 
 const PRUNE_HELP = `
-A group is kept if it is connected, was created or configured by hand, or has
+A consumer group stays if it is connected, was created or set by hand, or has
 messages in flight or dead letters that were not replayed. Its unconsumed
-messages are given up: a new group with the same name starts without offsets.
+messages are abandoned: a new one with the same name starts without offsets.
 
 Examples:
   mq-raft group prune --unused-for 30d --dry-run

@@ -127,7 +127,7 @@ export function nextStep(state: MigrationState): string {
     state.groups.filter((each) => phases.includes(phaseOf(each))).map(({ group }) => group);
   const there = inPhase('there', 'both');
   if (there.length > 0) {
-    return `stop the consumers of one group there (${namesText(there)}), and start them here when it may start`;
+    return `stop one consumer group there (${namesText(there)}), and start them here when it may start`;
   }
   // Messages that have only just arrived are not a backlog.
   if (state.behindCount > state.arrivedCount)
@@ -167,7 +167,7 @@ function producersStep(state: MigrationState): string {
   const left =
     state.abandonedCount === 0
       ? 'nothing is left at RocketMQ'
-      : `RocketMQ has given up on ${plural(state.abandonedCount, 'undecided transaction')}: settle what lies in its topic TRANS_CHECK_MAX_TIME_TOPIC. Nothing else is left there`;
+      : `RocketMQ has given up on ${plural(state.abandonedCount, 'undecided transaction')}: resolve the messages in its topic TRANS_CHECK_MAX_TIME_TOPIC. Nothing else is left there`;
   return `${left}. When its producers have stopped, switch it off`;
 }
 

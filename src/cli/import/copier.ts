@@ -155,7 +155,7 @@ export class Copier {
       note(`${place}: RocketMQ ${what} messages before they were imported; continuing at ${next}`);
       await this.skipTo(follower, next);
     } else if (end > before) {
-      throw new SourceError(`${place}: RocketMQ does not give the message at ${before}`);
+      throw new SourceError(`${place}: RocketMQ does not return the message at ${before}`);
     }
     return follower.next >= end;
   }

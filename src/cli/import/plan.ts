@@ -250,7 +250,9 @@ export function progressOf(
 function doubtOf({ attributes }: SourceTopic, owners: readonly string[]): string | null {
   const unknown = unknownAttributes(attributes);
   if (unknown.length > 0) return `the import does not know its attribute ${unknown.join(', ')}`;
-  return owners.length > 1 ? `its retries can be those of the group ${owners.join(' or ')}` : null;
+  return owners.length > 1
+    ? `its retries may belong to consumer group ${owners.join(' or ')}`
+    : null;
 }
 
 /** Retry and dead-letter topics are imported along with the topics that their group consumes. */

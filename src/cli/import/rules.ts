@@ -85,7 +85,7 @@ function rulesOf(entry: Json, clusterNames: readonly string[]): readonly Rule[] 
   }
   if (!/^[%|\w-]{1,127}\*?$|^\*$/.test(pattern)) return `no ${resource} can have this name`;
   if (resource === 'topic' && /^%(DLQ|RETRY|LITE|LMQ)%/.test(pattern))
-    return 'such a topic follows the rules of its group or parent topic';
+    return 'such a topic follows the rules of its consumer group or parent topic';
   return [{ ...rule, resource, pattern }];
 }
 
@@ -112,7 +112,7 @@ function flattened({ rank, ...rule }: RankedRule, all: readonly RankedRule[]): I
     else if (rule.effect === 'deny' && (isEarlier || isAsClose)) {
       notes.push(`"${ruleText(rule)}" now wins over "${ruleText(other)}"`);
     } else if (isEarlier && !isAsClose) {
-      notes.push(`"${ruleText(rule)}" gives way to "${ruleText(other)}", from every address`);
+      notes.push(`"${ruleText(rule)}" is overridden by "${ruleText(other)}", from every address`);
       actions = rest;
     }
   }

@@ -99,7 +99,8 @@ export function hasNoUsersYet(error: unknown): boolean {
 }
 
 /** Follows the advice for a broker group that has not answered. */
-export const LOST_HINT = '; if a broker group is gone for good, see `mq-raft cluster declare-lost`';
+export const LOST_HINT =
+  '; if a broker group is permanently lost, see `mq-raft cluster declare-lost`';
 
 const EXIT_OF: Readonly<Partial<Record<BrokerErrorCode, CliExit>>> = {
   topicNotFound: CLI_EXIT.notFound,
@@ -147,7 +148,7 @@ function reportOfBrokerError(error: BrokerError, doing: Doing): ErrorReport {
     return { exit, what: `${doing.what}: refused for now`, why: message, todo, isTransient: true };
   }
   if (code === 'quotaExceeded') {
-    const todo = `slow down, or look at \`${program} quota list\``;
+    const todo = `reduce the rate, or see \`${program} quota list\``;
     return { exit, what: `${doing.what}: refused by a quota`, why: message, todo };
   }
   if (code === 'diskFull') {
@@ -185,7 +186,7 @@ function reportOfAdminError(error: unknown, doing: Doing): ErrorReport | null {
       exit: CLI_EXIT.usage,
       what: `${doing.what}: ${error.message}`,
       why: names === '' ? null : `there are ${names}`,
-      todo: 'name one with --group',
+      todo: 'name one with --broker-group',
     };
   }
   if (!(error instanceof AdminError)) return null;
@@ -231,11 +232,11 @@ const ADMIN_EXIT_OF: Readonly<Record<AdminFailureCode, CliExit>> = {
 const ADMIN_WHAT_OF: Readonly<Record<AdminFailureCode, string>> = {
   badRequest: 'invalid request',
   forbidden: 'permission denied',
-  unsupported: 'not supported by the group',
+  unsupported: 'not supported by the broker group',
   underRepair: 'the node is repairing its log',
   busy: 'refused for now',
   timeout: 'no answer in time',
-  joinRefused: 'the group refuses to admit the node',
+  joinRefused: 'the broker group refused the join',
   internal: 'internal error on the node',
 };
 

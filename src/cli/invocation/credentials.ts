@@ -46,7 +46,7 @@ export function chosenCredentials(
 function checkedUser(user: string, source: string): string {
   const odd = nonAsciiIn(user);
   if (odd === null) return user;
-  throw usageError(`${source} has ${odd}`, 'the name of a user has only A-Z a-z 0-9 _ - . @');
+  throw usageError(`${source} has ${odd}`, 'a user name may contain only A-Z a-z 0-9 _ - . @');
 }
 
 function checkedToken(token: string, source: string): Identity {
@@ -92,7 +92,7 @@ function readCredentials(
 }
 
 function whyNone(text: string, missing: string): string {
-  if (text === '') return 'it is empty, or not there';
+  if (text === '') return 'it is empty or missing';
   const odd = oddCharacterIn(text);
   return odd === null ? `no line gives ${missing} a value` : `it has ${odd}`;
 }

@@ -39,19 +39,20 @@ export const EXIT_MEANINGS: readonly (readonly [CliExit, string])[] = [
 ];
 
 const MEANINGS: Readonly<Record<keyof typeof EXIT_CODE, string>> = {
-  invariantBroken: 'a bug of mq-raft: an invariant did not hold',
+  invariantBroken: 'a bug in mq-raft: an invariant did not hold',
   diskFailed: 'the disk refused a write or a sync',
   badConfiguration: 'the configuration is not valid',
   directoryLocked: 'another process uses its directory',
   logDamaged: 'its log or state is damaged; the next start repairs it if possible',
-  identityRefused: 'the directory belongs to another node, group or cluster',
-  refusedByGroup: 'its group refuses it: wiped, an older image of its directory, or removed',
-  removedFromGroup: 'it was removed from its group: the id is never used again',
-  joinRefused: 'the group refused its join: the token, the address or the directory is wrong',
-  addressInUse: 'an address cannot be listened on',
+  identityRefused: 'the directory belongs to another node, broker group or cluster',
+  refusedByGroup: 'its broker group refuses it: wiped, an older image of its directory, or removed',
+  removedFromGroup: 'it was removed from its broker group: the id is never used again',
+  joinRefused:
+    'the broker group refused its join: the token, the address or the directory is wrong',
+  addressInUse: 'it cannot listen on one of its addresses',
   programTooOld: 'a newer mq-raft wrote its log or state: start that one, nothing is damaged',
   superseded:
-    'its group has failed over without it, or is lost: keep the directory for `site reconcile`',
+    'its broker group has failed over without it, or is lost: keep the directory for `site reconcile`',
   diskDistrusted:
     'its disk failed three times within an hour; it stays down until an operator has checked it',
 };

@@ -33,7 +33,7 @@ export function chosenClusterId(
   if (rejoins && !(staysInCluster && hasSuffix(asked))) {
     throw usageError(
       `With --rejoin, the cluster id cannot be ${asked}`,
-      `give ${name}. and a suffix that this group never had, such as ${name}.2`,
+      `give ${name}. and a suffix that this broker group has never used, such as ${name}.2`,
     );
   }
   // The old id itself is refused by the plan.

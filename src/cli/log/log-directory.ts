@@ -70,7 +70,7 @@ async function noStore(disk: StoreDisk, directory: string): Promise<CliError> {
   return new CliError({
     exit: CLI_EXIT.notFound,
     what: `${directory} holds no commit log`,
-    why: isEmpty ? 'it is empty, or not there' : 'neither superblock nor data/*.seg is in it',
+    why: isEmpty ? 'it is empty or missing' : 'neither superblock nor data/*.seg is in it',
     todo:
       stores.length > 0
         ? `give the directory of one node: ${stores.join(', ')}`

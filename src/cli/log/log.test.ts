@@ -304,7 +304,7 @@ test('what is no store ends with 3 and names the stores in it', async () => {
   equal(await terminal.run('log', 'info', '/nowhere'), 3);
   match(
     terminal.stderr.text,
-    /error: \/nowhere holds no commit log\n {2}why: {3}it is empty, or not there/,
+    /error: \/nowhere holds no commit log\n {2}why: {3}it is empty or missing/,
   );
   const cluster = new MemoryDisk();
   await cluster.writeFile('/dev/n1/superblock', new Uint8Array(1));

@@ -317,7 +317,7 @@ test('what passes by itself is waited for once it has begun, and said once', asy
   };
   const group = new MemoryGroup({ changes: [pending, behind, behind, aChanged()] });
   equal(await group.run(...REPLACE, '--yes'), 0);
-  equal(group.terminal.stderr.text.match(/waits: n4 lacks 9 bytes/g)?.length, 1);
+  equal(group.terminal.stderr.text.match(/waiting: n4 lacks 9 bytes/g)?.length, 1);
 });
 
 test('Ctrl-C says what stays and how to go on', async () => {

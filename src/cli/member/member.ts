@@ -49,7 +49,7 @@ const add: Verb = {
   short: 'add',
   description: 'add a learner; prints the line to run on the new machine',
   help: `A learner holds the log and does not vote. When it has caught up, promote it.
-A standby is a learner in another region, for the loss of this one.
+A standby is a learner in another region, for disaster recovery.
 
 Examples:
   mq-raft member add n4 --addr 10.0.0.4:10912 --dry-run
@@ -59,7 +59,10 @@ Examples:
     void addJoinOptions(
       nodeArgument(command, 'name of the new node, never used before')
         .requiredOption('--addr <host:port>', 'advertised raft address of the new node')
-        .option('--as-standby', 'keep it for the loss of a site: in no route; needs --region'),
+        .option(
+          '--as-standby',
+          'add it for disaster recovery: it serves no clients; needs --region',
+        ),
     ).action((name: string, options: AddOptions, self: Command) =>
       run(
         self,
@@ -77,7 +80,7 @@ Examples:
           const where = groupFlag(invocation) + invocation.targetFlags;
           const next = options.asStandby
             ? `\`mq-raft status${where}\` shows how far ${name} is behind`
-            : `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
+            : `when \`mq-raft catchup ${name}${where}\` exits with 0:  mq-raft promote ${name}${where}`;
           const writeFolder = await joinerFolder(invocation, options, change);
           return runChange(invocation, change, options, {
             confirm: null,
@@ -151,7 +154,7 @@ Examples:
     void addChangeOptions(
       nodesArgument(command, 'a member, or several')
         .option('--force-below-3', 'allow fewer than three voters')
-        .option('--allow-less-tolerance', 'allow the group to tolerate fewer failures')
+        .option('--allow-less-tolerance', 'allow the broker group to tolerate fewer failures')
         .option('--allow-even', 'allow an even number of voters'),
     ).action((names: readonly string[], options: RemoveOptions, self: Command) =>
       run(
@@ -167,8 +170,8 @@ Examples:
           const [whose, confirm] = [nodeIds.join(', '), nodeIds.join(' ')];
           const next =
             nodeIds.length === 1
-              ? `wipe the directory of ${whose} before the machine is used again, and give it a new name`
-              : `wipe the directories of ${whose} before the machines are used again, and give them new names`;
+              ? `wipe the directory of ${whose} before the machine is used again, and give it a new node id`
+              : `wipe the directories of ${whose} before the machines are used again, and give them new node ids`;
           return runChange(invocation, change, options, { confirm, allow, next });
         },
         'change',
@@ -229,7 +232,7 @@ Examples:
             const typed = `replace ${old} ${name} --in-place${typedFlags(options)}`;
             return replaceInPlace(invocation, { ...change, typed, flags: options, allow });
           }
-          const next = `wipe the directory of ${old} before its machine is used again, and give it a new name`;
+          const next = `wipe the directory of ${old} before its machine is used again, and give it a new node id`;
           const typed = `replace ${old} ${name}${options.addr === undefined ? '' : ` --addr ${options.addr}`}${typedFlags(options)}`;
           const writeFolder = await joinerFolder(invocation, options, {
             ...change,
@@ -288,7 +291,7 @@ Examples:
 };
 
 export function addMemberCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'manage group members: list, add, promote, remove, replace';
+  const description = 'manage broker group members: list, add, promote, remove, replace';
   const verbs = [list, add, promote, remove, replace, transfer, catchup];
   return addNoun(program, { name: 'member', description, verbs }, run);
 }

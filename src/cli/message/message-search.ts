@@ -48,7 +48,7 @@ Examples:
 
 const TRACE_HELP = `
 The history is read from the log; nothing has to be switched on beforehand.
-Without --scan, reading stops when the state of every group is explained, or
+Without --scan, reading stops once every consumer group is accounted for, or
 after 1 GiB.
 
 Examples:
@@ -212,6 +212,6 @@ async function search(
     why: /\s/.test(id)
       ? 'a space separates two keys: look for one of them'
       : 'it was never stored, is older than the log, or has another key',
-    todo: hints.length === 0 ? null : hints.join('; '),
+    todo: hints.length === 0 ? null : hints.join('\n'),
   });
 }

@@ -147,7 +147,7 @@ export async function wholeOf(input: UserInput, path: string | null): Promise<Ui
 
 function tooLarge(where: string) {
   return usageError(
-    `${where} has more than ${BODY_SIZE_BYTES_MAX} bytes, the most that a message may have`,
+    `${where} has more than ${BODY_SIZE_BYTES_MAX} bytes, the maximum message size`,
     'to send each line as a message: --each line',
   );
 }

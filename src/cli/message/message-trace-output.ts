@@ -60,7 +60,7 @@ export function traceText(trace: TracedMessage, paint: Paint): string {
   if (stoppedAtMs !== null) {
     notes.push(
       `Stopped after ${sizeText(trace.scannedBytes)} of log; later events may be missing.`,
-      `Read on with --scan SIZE, or --from ${isoOf(stoppedAtMs)}`,
+      `Continue with --scan SIZE, or --from ${isoOf(stoppedAtMs)}`,
     );
   }
   const lines = [

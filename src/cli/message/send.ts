@@ -230,8 +230,8 @@ const HELP = `
 SEND_OK means: on the disks of a majority, and applied. After exit code 6 the
 message may or may not be stored: look before sending it again as a new one.
 orders/2@7 is the place of a message: topic orders, queue 2, offset 7.
-Several broker groups share the messages, unless --group names one. Ordered
-messages and those of a fixed topic go to the group that has their queue.
+Several broker groups share the messages, unless one is named. Ordered
+messages and those of a fixed topic go to the owner of their queue.
 
 The lines of a file are sent one after the other; --in-flight sends more of them
 at once, in any order. A JSON object is what \`consume -o json\` and

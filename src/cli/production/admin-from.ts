@@ -26,6 +26,6 @@ export function adminSourcesOf(option: string | undefined): readonly string[] {
 
 export function adminSourcesNote(sources: readonly string[]): string {
   return sources.length === 0
-    ? 'Any machine that reaches a raft port can administer this group; --admin-from brokers prevents that.'
+    ? 'Any machine that reaches a raft port can administer this broker group; --admin-from brokers prevents that.'
     : `Administration is accepted only from: ${sources.join(', ')} (--admin-from adds networks)`;
 }

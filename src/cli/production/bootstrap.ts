@@ -112,7 +112,9 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
   );
   const inContext = `--context ${shellWord(context)}`;
   if (isAdded) {
-    print('The new group copies the users and topics of its cluster. See when it follows:\n');
+    print(
+      'The new broker group copies the users and topics of its cluster. To see its progress:\n',
+    );
     print(`  mq-raft catalogue show ${inContext}\n`);
     note('\nIt stores a topic once you repeat `mq-raft topic create` for it, or move it there.');
   } else {
@@ -138,7 +140,7 @@ function asAddedGroup(directory: ProductionDirectory, group: NewGroup): NewGroup
       exit: CLI_EXIT.refused,
       what: 'init: refused, nothing was written',
       why: `${directory.path} has a cluster already, and a further broker group needs its own name`,
-      todo: 'give --group-id broker-b, or --overwrite to found the first group anew',
+      todo: 'give --group-id broker-b, or --overwrite to create the first broker group again',
     });
   }
   const machines = group.machines.flatMap((machine) => {

@@ -32,7 +32,7 @@ export function machinesOf(
     const [address, another] = nameServers.filter((each) => machineHostOf(each) === host);
     if (second !== undefined || another !== undefined) {
       throw usageError(
-        `${host} is named for two ${second === undefined ? 'name servers' : 'brokers'}`,
+        `${host} is listed for two ${second === undefined ? 'name servers' : 'brokers'}`,
         'give each its own machine; to try things on one, use `mq-raft dev`',
       );
     }

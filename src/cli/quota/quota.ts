@@ -32,7 +32,7 @@ const NO_LIMIT: readonly string[] = ['none', 'off', 'unlimited'];
 
 const SET_HELP = `
 Rates apply in each broker group. The name '*' sets the default for each user,
-topic or group. The limit none removes one limit; those not given stay.
+topic or consumer group. The value none removes a limit; omitted limits stay.
 
 Examples:
   mq-raft quota set --topic orders --send-messages 500 --send-bytes 10MiB
@@ -42,7 +42,7 @@ Examples:
 export function addQuotaCommand(program: Command, run: Run): Command {
   const quota = program
     .command('quota')
-    .description('limit the rates and connections of users, topics and groups');
+    .description('limit the rates and connections of users, topics and consumer groups');
   const set = changing(quota.command('set'))
     .description('set limits')
     .addHelpText('after', SET_HELP);
@@ -64,7 +64,7 @@ export function addQuotaCommand(program: Command, run: Run): Command {
     .addHelpText('after', '\nExamples:\n  mq-raft quota list')
     .action((_options, command: Command) => run(command, list));
   changing(quota.command('delete'))
-    .description('remove all limits of a user, topic or group')
+    .description('remove all limits of a user, topic or consumer group')
     .addHelpText('after', '\nExamples:\n  mq-raft quota delete --topic orders')
     .action((options: QuotaOptions, command: Command) => {
       const limits = QUOTA_MEASURES.map((measure) => ({ measure, limit: 0 }));
@@ -108,7 +108,7 @@ async function change(
   });
   if (subject === undefined || others.length > 0) {
     throw usageError(
-      'A quota belongs to one user, topic or group',
+      'A quota requires exactly one user, topic or consumer group',
       'give exactly one of --user, --topic and --group',
     );
   }

@@ -57,7 +57,7 @@ test('a dry run says what is lost, given up and kept, and changes nothing', asyn
   match(text, /^continues +n1, alone, from \/n1$/m);
   match(
     text,
-    /^lost +2 entries, 9-10, with \d+ messages? that cannot be read; the\s+group\s+had\s+committed all of it/m,
+    /^lost +2 entries, 9-10, with \d+ messages? that cannot be read; the\s+broker\s+group\s+had\s+committed\s+all\s+of\s+it/m,
   );
   match(text, /^given up +\d+ messages that can be read, of entries 1 to \d+/m);
   match(text, /^kept +messages from entry \d+ to \d+; topics,/m);
@@ -111,7 +111,7 @@ test('--execute wants the group and the number, and leaves report, messages and 
 
   equal(await terminal.run('log', 'verify', '/n1'), 0, terminal.stdout.text);
   equal(await terminal.run(...RANGE, ...DIRECTORIES), 4);
-  match(terminal.stderr.text, /directories belong to several groups/);
+  match(terminal.stderr.text, /directories belong to several broker groups/);
 });
 
 test('interrupted behind the decision, it is finished by the same command, and nothing else is begun', async () => {

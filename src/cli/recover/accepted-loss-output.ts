@@ -60,7 +60,7 @@ export function lossPlanText(
     parts.push(...tableLines(QUEUE_COLUMNS, account.queues.map(queueRow), paint), '');
   }
   if (account.groups.length === 0) {
-    parts.push('unconsumed: none, in groups that have received from these topics', '');
+    parts.push('unconsumed: none, in consumer groups that have received from these topics', '');
   } else {
     const rows = account.groups.map((each) => [
       cell(printable(each.group)),
@@ -81,8 +81,8 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
   const count = lostCountOf(plan);
   const entries = count === 1 ? 'entry' : `${count} entries,`;
   const committed = lost.every(({ to }) => to <= provenIndex)
-    ? 'the group had committed all of it'
-    : `the group had committed entries up to ${provenIndex}`;
+    ? 'the broker group had committed all of it'
+    : `the broker group had committed entries up to ${provenIndex}`;
   const kept =
     keptFrom === null
       ? 'no message: the log starts empty'
@@ -93,7 +93,7 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
     [
       'lost',
       count === 0
-        ? 'nothing relevant: the group had already deleted these entries'
+        ? 'nothing relevant: the broker group had already deleted these entries'
         : `${entries} ${rangesText(lost)}, with ${plural(account.lostCount, 'message')} that cannot be read; ${committed}`,
       count > 0,
     ],

@@ -30,8 +30,8 @@ export function lossText(verdict: Extract<LossVerdict, { kind: 'lost' }>, column
   const count = ranges.reduce((sum, { from, to }) => sum + (to - from + 1), 0);
   const entries = plural(count, 'entry').replace('entrys', 'entries');
   const sure = ranges.every(({ to }) => to <= provenIndex)
-    ? 'the group had committed all of it: it was acknowledged'
-    : `the group had committed entries up to ${provenIndex}; the rest is unknown`;
+    ? 'the broker group had committed all of it: it was acknowledged'
+    : `the broker group had committed entries up to ${provenIndex}; the rest is unknown`;
   return [
     '',
     ...labelled('lost', `${rangesText(ranges)}, ${entries}; ${sure}`, LABEL_AT, columns),

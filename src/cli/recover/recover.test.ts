@@ -31,7 +31,7 @@ test('what nobody can read is told to the entry; --execute is refused with the w
   const files = await terminal.writable.list('/n1');
   equal(await terminal.run(...LOST, '/n1', '/n2', '/n3'), 0);
   match(terminal.stdout.text, /^ {2}n1 +\d+ +\d+ +10-11 +\/n1$/m);
-  match(terminal.stdout.text, /^lost +10, 1 entry; the group had committed all of it/m);
+  match(terminal.stdout.text, /^lost +10, 1 entry; the broker group had committed all of it/m);
   match(terminal.stderr.text, /Nothing was changed[\s\S]*mq-raft restore/);
   equal(await terminal.run(...LOST, '/n1', '/n2', '/n3', '--execute'), 4);
   match(terminal.stderr.text, /no directory holds an intact snapshot at or after entry 11/);

@@ -47,13 +47,13 @@ interface RecoverOptions {
 }
 
 const HELP = `
-For a group whose nodes all refuse to start because the same entries are damaged
+For a broker group whose nodes cannot start because the same entries are damaged
 on every one of them. Give the directory of every member that is left, and name
 with --lost those that will never come back. Without --execute nothing is
 changed: it reports whether the entries are lost, which messages would be
 dropped, and how many of those each consumer group has not consumed.
 
-With --execute, one directory becomes a group of one with a new cluster id, and
+With --execute, one directory becomes the only voter with a new cluster id, and
 its log starts after the loss. This needs an intact snapshot at or after the
 last lost entry. Readable dropped messages are first exported as JSON lines.
 Never start the other members again; add new ones under new ids.
@@ -85,7 +85,7 @@ export function addRecoverCommand(program: Command, run: Run): Command {
     )
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
     .option('--execute', 'carry out the plan')
-    .option('--confirm <words>', 'confirmation text: the group id and the message count')
+    .option('--confirm <words>', 'confirmation text: the broker group id and the message count')
     .addHelpText('after', HELP)
     .action((names: readonly string[], options: RecoverOptions, self: Command) => {
       const work = (invocation: Invocation) => recover(invocation, names, options);
@@ -174,7 +174,7 @@ function requireOneGroup(logs: readonly DirectoryLog[]): void {
   const nodes = logs.map(({ survivor }) => survivor.nodeId);
   if (new Set(groups).size > 1) {
     const names = [...new Set(groups)].join(', ');
-    throw refused(`The directories belong to several groups: ${names}`, null);
+    throw refused(`The directories belong to several broker groups: ${names}`, null);
   }
   if (new Set(nodes).size < nodes.length) {
     throw refused(`A node was given twice: ${nodes.join(', ')}`, 'give each directory once');
@@ -284,7 +284,7 @@ const WHY =
   'would be silently wrong';
 const WAY_ON =
   'Use `mq-raft restore` from a backup that holds the entries, or `mq-raft log dump` to export what ' +
-  'can be read and send it to a new group';
+  'can be read and send it to a new broker group';
 
 function notExecuted(why: string): CliError {
   return refused(why, WAY_ON);

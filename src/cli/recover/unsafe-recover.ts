@@ -64,7 +64,7 @@ export function addUnsafeRecoverCommand(program: Command, run: Run): Command {
     .option(...REJOIN_OPTION)
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
     .option('--execute', 'carry out the plan')
-    .option('--confirm <words>', 'confirmation text: the group id and the message count')
+    .option('--confirm <words>', 'confirmation text: the broker group id and the message count')
     .addHelpText('after', HELP)
     .action((names: readonly string[], options: RecoverOptions, self: Command) => {
       const work = (invocation: Invocation) => recover(invocation, names, options);

@@ -89,7 +89,7 @@ function requireAllAble(looks: readonly Look[], { what }: ClusterChange): void {
   throw new CliError({
     exit: CLI_EXIT.refused,
     what: `${what}: refused, nothing was changed`,
-    why: failed.map(({ name, id, observed }) => `${name}: ${id}: ${observed}`).join('; '),
+    why: failed.map(({ name, id, observed }) => `${name}: ${id}: ${observed}`).join('\n'),
     todo: failed[0]?.remedy ?? null,
   });
 }
@@ -108,7 +108,7 @@ async function confirmAll(
   const { columns } = invocation.environment.stderr;
   const textOf = (look: Look) =>
     look.kind === 'silent'
-      ? 'It gave no plan, and is asked again.\n'
+      ? 'No plan was returned; retrying.\n'
       : planText(look.plan, columns, plainPaint) + checksText(look.checks, columns, plainPaint);
   const details = () => open.map((look) => `== ${look.name}\n${textOf(look)}`).join('');
   await typedConfirmation(invocation, { what, word, isAgreed: yes === true, details });

@@ -15,10 +15,10 @@ const LIFT: ClusterChange = {
 export const liftVerb: Verb = {
   name: 'lift',
   short: null,
-  description: 'lift the rule of two sites, so that one site can write alone',
+  description: 'suspend the two-site commit rule, so that one site can write alone',
   help: `Needs a majority of the voters. The lift is recorded, and status, check and an
 alert report it until \`mq-raft site set --commit-in-two\` is run again. Applies
-to every broker group, unless --group names one.
+to every broker group, unless --broker-group names one.
 
 Examples:
   mq-raft site lift --dry-run

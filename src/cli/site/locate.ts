@@ -11,7 +11,7 @@ export const locateVerb: Verb = {
   name: 'locate',
   short: null,
   description: 'change the region or zone that is recorded for a member',
-  help: `Refused if the group would no longer survive what it has declared.
+  help: `Refused if the broker group would no longer survive its declared failure domain.
 
 Examples:
   mq-raft site locate n3 --zone east-2 --dry-run

@@ -23,8 +23,8 @@ interface SetOptions extends ChangeFlags {
 export const setVerb: Verb = {
   name: 'set',
   short: null,
-  description: 'declare what a group must survive, where it commits and leads',
-  help: `Applies to every broker group, unless --group names one. What is not given stays
+  description: 'declare what a broker group must survive, where it commits and leads',
+  help: `Applies to every broker group, unless one is named. What is not given stays
 unchanged, and off removes it.
 
 Examples:
@@ -36,7 +36,7 @@ Examples:
         .addOption(
           new Option(
             '--survives <what>',
-            'refuse changes after which its loss costs something',
+            'refuse changes that would leave it unable to survive this loss',
           ).choices([...FAILURE_DOMAINS, 'off']),
         )
         .option('--leader-zones <list>', 'zones for the leader, best first, or off', parseZones)
@@ -48,7 +48,7 @@ Examples:
         )
         .option(
           '--standby-lag-max <n>',
-          'refuse sends when the standby lacks n messages, or off',
+          'refuse sends when the standby is n messages behind, or off',
           parseLag,
         ),
     ).action((options: SetOptions, self: Command) =>

@@ -22,6 +22,6 @@ const VERBS: readonly Verb[] = [
 ];
 
 export function addSiteCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'manage zones and regions, and what a group survives';
+  const description = 'manage zones and regions, and what a broker group survives';
   return addNoun(program, { name: 'site', description, verbs: VERBS }, run);
 }

@@ -24,7 +24,7 @@ Examples:
   mq-raft site switch-over --to west --yes`,
   build: (command, run) =>
     void addChangeOptions(
-      command.requiredOption('--to <region>', 'the region that is to vote and lead'),
+      command.requiredOption('--to <region>', 'the region that takes over'),
     ).action((options: SwitchOverOptions, self: Command) =>
       run(self, (invocation) => switchOver(invocation, options), 'change'),
     ),

@@ -51,7 +51,11 @@ export function addTopCommand(program: Command, run: Run): Command {
     .option('--interval <duration>', 'time between updates (default: 2s)', parseInterval)
     .option('--once', 'measure for one interval, print, and exit')
     .option(...MATCH_OPTION)
-    .addOption(new Option('--sort <order>', 'order of the groups').choices(SORTS).default('lag'))
+    .addOption(
+      new Option('--sort <order>', 'sort order of the consumer groups')
+        .choices(SORTS)
+        .default('lag'),
+    )
     .addOption(brokerGroupOption())
     .addHelpText('after', HELP)
     .action((options: TopOptions, command: Command) =>
@@ -166,7 +170,7 @@ async function watch(
 }
 
 const HELP = `
-behind: log entries that the node lacks. lag: messages that the group has not
+behind: log entries that the node lacks. lag: messages that are not yet
 consumed. oldest: age of the oldest of them. Into a pipe, or with -o json, one
 frame is printed each interval. --once exits with 8 when there is no leader.
 

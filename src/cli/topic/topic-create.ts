@@ -21,7 +21,7 @@ import { settingsOf, settingsText } from './topic-settings.ts';
 const DEFAULT_QUEUE_COUNT = 8;
 
 const CREATE_HELP = `
-Without --type a new topic accepts every type of messages. An existing topic
+Without --type a new topic accepts every message type. An existing topic
 keeps every setting that is not given.
 
 Examples:

@@ -183,7 +183,7 @@ export function topicJson(topic: TopicDescription, created?: boolean): string {
 /** What is deleted with a topic. */
 export function contentText(topic: TopicDescription): string {
   const { delayedCount = 0 } = topic;
-  const waiting = delayedCount === 0 ? '' : `, and ${delayedCount} that wait for their time`;
+  const waiting = delayedCount === 0 ? '' : `, and ${delayedCount} that are not yet due`;
   return `${plural(messageCountOf(topic), 'message')} in ${plural(topic.queueCount, 'queue')}${waiting}`;
 }
 

@@ -57,7 +57,7 @@ function ruleVerb(name: string, isDenied: boolean, examples: string): Verb {
   return {
     name,
     short: null,
-    description: `${name} a user actions on a topic, a group or the cluster`,
+    description: `${name} a user actions on a topic, a consumer group or the cluster`,
     help: `${PATTERNS}\n\n${examples}`,
     build: (command, run) =>
       void onResource(command)

@@ -25,7 +25,10 @@ test('the drill works as its page says, also after a restart, and the bound stop
     match(drill, /done: region standby votes[\s\S]*s\d +LEADER[\s\S]*done: region main votes/);
     match(drill, /--max 2\n[\s\S]*before the switch/);
     match(drill, /--max 2\n[\s\S]*after the switch/);
-    match(await transcriptOf('docs/operations/standby.md'), /the best one may lack 10000 messages/);
+    match(
+      await transcriptOf('docs/operations/standby.md'),
+      /the most current one may lag by 10000 messages/,
+    );
 
     await shell('mq-raft site switch-over --to standby --yes');
     await regions.restart();

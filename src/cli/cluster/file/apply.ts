@@ -38,7 +38,7 @@ export function applyVerb(runCli: RunCli): Verb {
   return {
     name: 'apply',
     short: null,
-    description: 'create or change a cluster as one file describes it',
+    description: 'create or change a cluster to match a file',
     help: `Shows the plan, writes a folder for each new machine, prints the line that
 installs it, and continues as the machines come up. Rerun it to resume.
 Exit code 8 if a voter is down.
@@ -51,7 +51,7 @@ Examples:
       void addAllowOption(command)
         .argument('<file>', 'see docs/operations/cluster-file.md, or `cluster export`')
         .option('--dry-run', 'show the differences, and change nothing')
-        .option('--prune', 'replace, remove or retire what the file lacks')
+        .option('--prune', 'replace, remove or retire what is not in the file')
         .option('--yes', 'do not ask')
         .option('--wait [duration]', 'wait this long for the machines (default: 24h)', (text) =>
           parseDurationMs(text),
@@ -193,7 +193,7 @@ function requireFeasible(
       ? [
           {
             line: 1,
-            what: 'only a cluster with a --cluster-dir can get its archiver here; see docs/operations/archive.md',
+            what: 'adding an archiver requires --cluster-dir; see docs/operations/archive.md',
           },
         ]
       : []),
@@ -202,13 +202,13 @@ function requireFeasible(
       if (folders === null)
         return {
           line,
-          what: `${name} is new, and only a cluster with a --cluster-dir can get it here; use \`mq-raft init\``,
+          what: `adding broker group ${name} requires --cluster-dir; without one, use \`mq-raft init\``,
         };
       return count % 2 === 1
         ? []
         : {
             line,
-            what: `${name} has ${count} voters, which survive no more failures than ${count - 1}; name an odd number`,
+            what: `${name} has ${count} voters, which survive no more failures than ${count - 1}; use an odd number`,
           };
     }),
     ...(folders?.problemsOf([
@@ -222,10 +222,10 @@ function requireFeasible(
   if (down === undefined) return;
   const cause =
     seen.silent.get(down.name) ??
-    new NoNodesKnown('it has run before, and no name server knows it');
+    new NoNodesKnown('it has run before, but is not registered at any name server');
   if ('code' in cause && cause.code !== 'timeout') throw cause;
   const what = `cluster apply: broker group ${down.name} does not answer; nothing was changed`;
-  const todo = 'look at `mq-raft status`; take a retired group out of the file';
+  const todo = 'look at `mq-raft status`; remove a retired broker group from the file';
   throw new CliError({ exit: CLI_EXIT.unavailable, what, why: cause.message, todo }, { cause });
 }
 

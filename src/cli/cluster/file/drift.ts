@@ -40,7 +40,7 @@ export function driftOf(
     ({ report }) => clusterNameOf(report.clusterId) !== file.cluster,
   );
   if (other !== undefined) {
-    const what = `the name servers are those of cluster ${other.report.clusterId}, not ${file.cluster}`;
+    const what = `the name servers belong to cluster ${other.report.clusterId}, not ${file.cluster}`;
     return {
       ...changes,
       problems: [{ line: 1, what }],

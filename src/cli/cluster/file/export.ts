@@ -26,7 +26,7 @@ export const exportVerb: Verb = {
   build: (command, run) =>
     void command
       .argument('[file]', 'default: standard output')
-      .option('--overwrite', 'replace a file that says something else')
+      .option('--overwrite', 'replace an existing file that differs')
       .action((path: string | undefined, options: { readonly overwrite?: true }, self: Command) =>
         run(self, (invocation) => exportCluster(invocation, path, options.overwrite === true)),
       ),
@@ -62,7 +62,7 @@ async function exportCluster(
     throw new CliError({
       exit: CLI_EXIT.refused,
       what,
-      why: `${path} says something else`,
+      why: `${path} exists with different contents`,
       todo: 'give --overwrite',
     });
   }

@@ -72,7 +72,7 @@ export function compareGroup(
   for (const node of nodes) {
     const member = members.find(({ nodeId }) => nodeId === node.nodeId);
     const what = removed.some((id) => id === node.nodeId)
-      ? `${node.nodeId} was removed from ${name}, and an id is never used again; give the machine a new one, or take the present state with \`mq-raft cluster export\``
+      ? `${node.nodeId} was removed from ${name}, and an id is never used again; give the machine a new one, or update the file with \`mq-raft cluster export\``
       : member && contradiction(node, member, name);
     if (what) changes.problems.push({ line: node.line, what });
     else if (member === undefined) steps.push(addStep(name, node, awaitsRoom));
@@ -152,7 +152,7 @@ function contradiction(node: FileNode, member: MemberReport, group: string): str
   const role = member.isStandby ? 'a standby' : member.role === 'learner' ? 'a learner' : 'a voter';
   const back =
     isStandby || region === undefined ? '' : `, or run \`mq-raft site switch-over --to ${region}\``;
-  return `${nodeId} is ${role} of ${group}, and apply exchanges no roles; take the present state with \`mq-raft cluster export\`${back}`;
+  return `${nodeId} is ${role} of ${group}, and apply does not change roles; update the file with \`mq-raft cluster export\`${back}`;
 }
 
 /** Nobody gets or loses a vote before all new voters have the log. */

@@ -75,7 +75,7 @@ function deletionLines(plan: SettingPlan): readonly string[] {
   return [
     `${brokerGroup}: deletes ${plural(deletedCount, 'message')} at once, ${sizeText(deletedBytes)} of log`,
     ...deletions.map(({ topic, group, messageCount }) => {
-      const unconsumed = group === '' ? '' : ` that group ${group} has not consumed`;
+      const unconsumed = group === '' ? '' : ` that consumer group ${group} has not consumed`;
       return `  topic ${topic}: ${plural(messageCount, 'message')}${unconsumed}`;
     }),
     ...(moreCount > 0 ? [`  and ${moreCount} more`] : []),

@@ -35,7 +35,7 @@ export const settingsVerb: Verb = {
   name: 'settings',
   short: null,
   description: 'show or change retention, limits and the other settings of the cluster',
-  help: `A value that is set holds on every node of every broker group, without a
+  help: `A value that is set applies to every node of every broker group, without a
 restart, whatever their files say. A shorter retention shows what it deletes,
 and asks first. \`mq-raft config explain KEY\` describes a key.
 
@@ -47,7 +47,7 @@ Examples:
   build: (command, run) =>
     void command
       .argument('[words...]', 'get KEY, or set KEY VALUE; without them, all are listed')
-      .option('--topic <topic>', `only for this topic; the value ${INHERIT} ends that`)
+      .option('--topic <topic>', `only for this topic; the value ${INHERIT} removes the override`)
       .option(...DRY_RUN_OPTION)
       .option('--yes', 'do not ask before a shorter retention')
       .action((words: readonly string[], options: Options, self: Command) =>
@@ -61,10 +61,10 @@ function keyOf(word: string, topic: Word): SettingKey {
   if (!isSettingKey(word)) {
     const near = nearestWord(word, SETTING_KEYS);
     const todo = near === null ? 'see `mq-raft cluster settings`' : `did you mean ${near}?`;
-    throw usageError(`${printable(word)} is no setting of the cluster`, todo);
+    throw usageError(`${printable(word)} is not a cluster setting`, todo);
   }
   if (topic === undefined || declarationOf(word).isPerTopic === true) return word;
-  throw usageError(`${word} has one value for all topics`, 'leave --topic out');
+  throw usageError(`${word} cannot be set for a single topic`, 'leave --topic out');
 }
 
 async function show(

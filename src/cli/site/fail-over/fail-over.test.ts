@@ -65,7 +65,7 @@ test('the plan names the retention of the survivors, and settings in which they 
   await sites.kill(...MAIN);
   const { exit, text } = await sites.run(...COMMAND, '--dry-run');
   equal(exit, CLI_EXIT.ok, text);
-  const [note = ''] = /mind sameSettings.*/.exec(text) ?? [];
+  const [note = ''] = /review sameSettings.*/.exec(text) ?? [];
   match(note, /retention-hours: s1=72 s2=72 s3=72;.* topics-max: s1=10 s2=10 s3=20/);
   doesNotMatch(note, /auto-create-topics/);
 });

@@ -36,7 +36,7 @@ interface ClusterPlan {
 export const failOverVerb: Verb = {
   name: 'fail-over',
   short: null,
-  description: 'go on in one region after the main site is lost; can lose messages',
+  description: 'continue in one region after the main site is lost; can lose messages',
   help: `The members in the region become the only voters, and all others are removed for
 good. First make sure that the old site is fenced: stopped, or cut off from all
 clients. Needs no leader. If interrupted, rerun the command to resume.
@@ -47,7 +47,7 @@ Examples:
   build: (command, run) =>
     void command
       .requiredOption('--to <region>', 'the region that has survived')
-      .option('--without <ids>', 'go on without these members of the region')
+      .option('--without <ids>', 'continue without these members of the region')
       .addOption(brokerGroupOption())
       .option(...DRY_RUN_OPTION)
       .option('--confirm <word>', `'${CONFIRMATION}', instead of typing it`)
@@ -110,7 +110,7 @@ function noteOwnSettings({ note }: Invocation, group: ClusterPlan['groups'][numb
   });
   if (parts.length === 0) return;
   note(
-    `mind sameSettings: ${group.name} has not recorded these, so the new leader's own apply: ${parts.join('; ')}`,
+    `review sameSettings: ${group.name} has not recorded these, so the new leader's own apply: ${parts.join('; ')}`,
   );
 }
 
@@ -132,7 +132,7 @@ async function planNow(invocation: Invocation, options: Options): Promise<Cluste
   );
   if (refusals.length > 0) {
     const what = `site fail-over --to ${region}: refused, nothing was changed`;
-    throw new CliError({ exit: CLI_EXIT.refused, what, why: refusals.join('; '), todo: null });
+    throw new CliError({ exit: CLI_EXIT.refused, what, why: refusals.join('\n'), todo: null });
   }
   const numbers = all.flatMap(({ nodes }) => nodes.map(({ incarnationMax }) => incarnationMax));
   return { groups, incarnationMax: Math.max(0, ...numbers) };
@@ -146,7 +146,7 @@ async function planAgain(invocation: Invocation, options: Options, agreed: Clust
       groups.map((each) => (each.step === 'force' ? [each.removed, each.loss] : each.name)),
     );
   if (gist(plan) === gist(agreed)) return plan;
-  const what = 'site fail-over: other nodes answer than in the plan, and nothing was changed';
+  const what = 'site fail-over: the reachable nodes differ from the plan; nothing was changed';
   throw new CliError({ exit: CLI_EXIT.conflict, what, why: null, todo: 'run the command again' });
 }
 

@@ -38,7 +38,8 @@ function linesOf({ plan, outcome }: GroupResult): readonly string[] {
       ...(findings === '' ? [] : [`${findings}.`]),
     ];
   }
-  if (plan.step === 'finish') return ['It has failed over. What is left is finished.', loss];
+  if (plan.step === 'finish')
+    return ['It has already failed over. The remaining steps will be completed.', loss];
   const voters = plan.survivors.map(({ nodeId }) => nodeId).join(', ');
   const { removed } = plan;
   return [
@@ -61,7 +62,7 @@ Next:
   2. Point clients and DNS names at this region.
   3. When a disk of the old site is back, list what is lost:
      ${program} site reconcile DIR${flags}
-  4. The groups have no standby and no site rules now. Add new ones:
+  4. The broker groups have no standby and no site rules now. Add new ones:
      ${program} member add --help
      ${program} site set --help
 `;

@@ -80,8 +80,11 @@ export function planOf(
   const removed = sites.members.map(({ nodeId }) => nodeId).filter((id) => !has(id));
   const missing = removed.filter((id) => regionOf(sites, id) === region);
   if (missing.some((id) => !without.includes(id))) {
-    const todo = `Start them, or give them up with --without ${missing.join()}`;
-    return other('refused', `members in ${region} cannot take part, and may have more. ${todo}`);
+    const todo = `Start them, or abandon them with --without ${missing.join()}`;
+    return other(
+      'refused',
+      `members in ${region} cannot take part, and may have newer entries. ${todo}`,
+    );
   }
   return {
     step: 'force',

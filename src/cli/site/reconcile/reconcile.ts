@@ -53,7 +53,7 @@ interface ReconcileOptions {
 export const reconcileVerb: Verb = {
   name: 'reconcile',
   short: null,
-  description: 'list what a failover or a lost broker group has cost, from old directories',
+  description: 'list the messages lost in a failover or with a broker group, from old directories',
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
 
@@ -68,7 +68,10 @@ Examples:
       .option('--resend', 'store the messages that the survivors lack')
       .option('--into-new-topics', 'also in topics that were created after the failover')
       .option('--even-if-recalled', 'also delayed messages, though the list is incomplete')
-      .option('--even-if-consumed', 'also what was consumed in a group that is declared lost')
+      .option(
+        '--even-if-consumed',
+        'also what was consumed in a broker group that is declared lost',
+      )
       .action((names: string[], options: ReconcileOptions, self: Command) =>
         run(
           self,
@@ -139,7 +142,7 @@ async function reconcile(
   await noteOtherGroups(invocation, comparisons);
   const some = (has: (tally: Tally) => boolean) => comparisons.some(({ tally }) => has(tally));
   if (some(({ states }) => states.lacking > 0))
-    invocation.note('Add --resend to store the lacking messages.');
+    invocation.note('Add --resend to store the missing messages.');
   if (options.resend && some(({ states }) => states.refused > 0)) return CLI_EXIT.failure;
   return some(({ unreadableCount }) => unreadableCount > 0) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
 }
