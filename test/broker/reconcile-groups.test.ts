@@ -1,7 +1,7 @@
 /** `site reconcile --resend` in a cluster of several broker groups, where a lost message may be at another one. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { clientIdVia, nodeMarkOf } from '../../src/broker/common/message-identity.ts';
 import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
@@ -145,4 +145,21 @@ test('tries that another broker group has are not stored again, although the los
   deepEqual(await resend(), ['m present', 'm present']);
   await run();
   deepEqual(await idsAt('broker-b'), ['m', 'm']);
+});
+
+test('a held message that was passed on and has come back is resent once', async (t) => {
+  const { a, carryOut, groups, run, sendAt, idsAt, loseSite } = await openScene(t, true);
+  await sendAt(a, { messageId: 'back', delayMs: 5_000 });
+  equal(await carryOut(moveTo('broker-b')), null);
+  groups.intercept = ({ request }, pass) =>
+    request.kind === 'outboundPass' ? Promise.reject(new BrokerError('busy', 'Later.')) : pass();
+  await run(5_000);
+  equal(await carryOut(moveTo('broker-a')), null);
+  groups.intercept = (_, pass) => pass();
+  await run(10_000);
+  deepEqual(await idsAt('broker-a'), ['back']);
+  const resend = await loseSite();
+  deepEqual(await resend(), ['back resent']);
+  await run();
+  deepEqual(await idsAt('broker-a'), ['back']);
 });

@@ -18,11 +18,9 @@ import type { StoredMessage } from '../../../protocol/message/message-record.ts'
 import { isHeld } from '../../../protocol/message/message-record.ts';
 import { REGION_PROPERTY } from '../../../protocol/message-contents.ts';
 import { type LostResendRequest, RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
-import { isFixed } from '../../../protocol/topic-layout.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
-import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { recordsOf } from '../../../store/state/features/records.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
@@ -37,6 +35,7 @@ import {
 import { groupOfRetryTopic } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
+import { otherBrokerGroups } from '../pull/retry-hand-over.ts';
 import type { LostRecord } from './lost-records.ts';
 
 /** Searches the broker group that lost the message. Equal messages before the fork do not count: the lost leader knew them. */
@@ -132,15 +131,11 @@ export async function copiesElsewhere<Lost extends LostRecord>(
  * lost the move or the election that led a copy there.
  */
 function holdersOf(context: GroupContext, lost: LostRecord): readonly string[] {
-  const { groupId, state } = context;
+  const { state } = context;
   const { form, isUncommitted, message } = lost;
   if (hasTwin(lost) || form === 'withdrawn' || state.topic(message.topic) === null) return [];
   if (isSentBack(message) && !isUncommitted) return [];
-  const layout = state.layout(message.topic);
-  const owners = isFixed(layout) ? layout.placement.spans.map((span) => span.brokerGroup) : [];
-  const names = [...context.brokerGroups().groups, ...owners];
-  const isLive = (brokerGroup: string) => !state.rows(brokerGroups).get({ brokerGroup })?.heir;
-  return [...new Set(names)].filter((name) => name !== groupId && isLive(name));
+  return otherBrokerGroups(context);
 }
 
 /** Equal messages, newest first. */

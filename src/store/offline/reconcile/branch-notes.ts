@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import { binaryOf } from '../../state/kv/key-codec.ts';
 import type { KvStore } from '../../state/kv/kv-store.ts';
-import type { FoundMessage } from './record-roles.ts';
+import { type FoundMessage, RELEASING } from './record-roles.ts';
 
 const PENDING_SIZE_BYTES_MAX = 1 << 20;
 
@@ -65,9 +65,29 @@ export class BranchNotes {
     const key = this.#keyOf(nameOf(found));
     // A hold that was carried on keeps the time of its first record.
     if (this.#get(key) === null) this.#put(key, { facts: factsOf(found.message) });
-    if (found.role !== 'sent') return;
+    if (found.role !== 'sent' || this.#noteReturn(found)) return;
     for (const print of [printOf(found.message), tryPrintOf(found.message)])
       this.#put(print, this.#get(print) !== null);
+  }
+
+  /** @returns whether this is a held message of the branch that has come back from another broker group */
+  #noteReturn({ form, holdId, message }: FoundMessage): boolean {
+    const key = `w ${tryPrintOf(message)}`;
+    if (form !== 'plain' && holdId !== null) {
+      this.#put(key, holdId);
+      return false;
+    }
+    const held = this.#get<number>(key);
+    if (held === null || !RELEASING.includes(this.outcomeOf(held) ?? '')) return false;
+    // Nothing tells which of two equal messages of one try it is.
+    if (this.hasEqualsInTry(message)) return false;
+    this.#put(`c ${held}`, true);
+    return true;
+  }
+
+  /** Whether a later record stands for the held message. */
+  hasReturned({ holdId }: FoundMessage): boolean {
+    return holdId !== null && this.#get(`c ${holdId}`) !== null;
   }
 
   want(name: MessageName): void {
@@ -166,7 +186,7 @@ export class BranchNotes {
     return bytes === null ? null : JSON.parse(Buffer.from(bytes).toString());
   }
 
-  #put(key: string, value: Known | string | boolean): void {
+  #put(key: string, value: Known | string | number | boolean): void {
     const bytes = Buffer.from(JSON.stringify(value));
     this.#pending.set(key, bytes);
     this.#pendingSizeBytes += key.length + bytes.length;

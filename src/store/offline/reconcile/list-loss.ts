@@ -186,7 +186,7 @@ class Lister {
       const [subject, about] = [{ topic: message.topic }, factsOf(message)];
       return [{ kind: 'change', ...entry, change: role, subject, atMs: about.storedAtMs, about }];
     }
-    return isPassedOn(item.outcome) ? [] : [item];
+    return isPassedOn(item.outcome) || this.#notes.hasReturned(found) ? [] : [item];
   }
 
   /** Call this for the messages in their order. */

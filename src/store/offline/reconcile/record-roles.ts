@@ -14,7 +14,7 @@ import { type LogRecord, recordsOf } from '../../state/features/records.ts';
 import { HOLD_KIND } from '../../state/tables/holds/hold-table.ts';
 
 /** The outcomes of `holdEnd` that come with the message for the queue. */
-const RELEASING: readonly string[] = ['delivered', 'committed'];
+export const RELEASING: readonly string[] = ['delivered', 'committed'];
 const RETRY_PREFIX = '%RETRY%';
 
 /**
