@@ -64,3 +64,19 @@ for (const isKnown of [false, true]) {
     equal(await carryOut(retire('broker-c')), null);
   });
 }
+
+test('they are stored again for a consumer group whose subscription the failover has lost', async (t) => {
+  const scene = await aCluster(t);
+  const { a, c, groups } = scene;
+  await scene.create(1, false);
+  await a.send({ messageId: 'A0' }, { messageId: 'A1' });
+  await c.send({ messageId: 'dead' });
+  const backup = backUp(c);
+  const { handle, messageId } = (await c.receive())[0]!;
+  await c.call({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId });
+  await scene.consume(a);
+  equal(await scene.carryOut(moveTo('broker-a', { makesFixed: true })), null);
+  await finishAll(scene, [await restore(t, groups, 'broker-c', backup, 1)]);
+  await scene.run();
+  deepEqual(ids(await a.receive()), ['dead']);
+});

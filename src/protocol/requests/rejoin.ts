@@ -53,12 +53,14 @@ const topicSpans = {
   ),
   /** The asked broker group may have passed held messages on, and serves `outboundRepeat`. */
   mayRepeat: field(5, optional(flag)),
+  /** If asked for: the consumer groups that may have read the topic before it became fixed. */
+  earlyGroups: field(6, optional(listOf(text))),
 };
 
 export const spanList = defineRequest('spanList', 1051, {
   needs: 'operator',
   since: LEVEL_OF.placement,
-  fields: { topics: field(1, listOf(text)) },
+  fields: { topics: field(1, listOf(text)), withEarlyGroups: field(2, optional(flag)) },
   answer: answer('spanList', 1051, {
     /** The topics that are fixed here. */
     topics: field(1, list(topicSpans)),

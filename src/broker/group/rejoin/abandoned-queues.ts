@@ -6,6 +6,7 @@
 import { QueueOffset } from '../../../base/units.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Addressee } from '../../../store/state/features/holds/outbound.ts';
 import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
@@ -13,23 +14,27 @@ import { outboundJobOf } from '../leader/outbound-job.ts';
 import { accountTime } from '../leader/reasons.ts';
 import { readMessages } from '../messages/message-reader.ts';
 import { beganAfterFixing, groupsConsuming } from '../metadata/group-topics.ts';
+import { askOther } from './required-groups.ts';
 
 /**
  * A repetition after a failure may store the messages of one queue twice.
  * @returns how many messages are stored again
  */
-export async function passLeftBehind(context: GroupContext, topic: string): Promise<number> {
+export async function passLeftBehind(
+  context: GroupContext,
+  topic: string,
+  others: readonly string[],
+): Promise<number> {
   const { groupId, proposer, state } = context;
   const [term, layout] = [proposer.requireTerm(), state.layout(topic)];
   if (layout === null || state.featureLevel < LEVEL_OF.account) return 0;
-  const owed = groupsConsuming(state, topic).filter(
-    (group) => beganAfterFixing(state, group, topic) !== 'yes',
-  );
+  let owed: readonly string[] | undefined;
   let count = 0;
   for (const [queueId, { epoch, own, owner, spans }] of layout.queues.entries()) {
     const { min, next } = state.queueRange(topic, queueId);
     // A log with messages of the fixed queue has also kept all that came before the conversion.
     if (min === next || (own[0]?.localFirst ?? next) < next) continue;
+    owed ??= await owedGroupsOf(context, topic, others);
     const groups = owed.filter(
       (group) => state.progress(group, topic, queueId).consumerOffset < next,
     );
@@ -43,6 +48,32 @@ export async function passLeftBehind(context: GroupContext, topic: string): Prom
     );
   }
   return count;
+}
+
+export function earlyGroupsOf(state: DerivedState, topic: string): readonly string[] {
+  return groupsConsuming(state, topic).filter(
+    (group) => beganAfterFixing(state, group, topic) !== 'yes',
+  );
+}
+
+/** This log may have lost a subscription too, so the other broker groups are asked. */
+async function owedGroupsOf(
+  context: GroupContext,
+  topic: string,
+  others: readonly string[],
+): Promise<readonly string[]> {
+  const { metadata, state } = context;
+  const owed = new Set(earlyGroupsOf(state, topic));
+  const request = { kind: 'spanList', topics: [topic], withEarlyGroups: true } as const;
+  for (const brokerGroup of others) {
+    const { topics } = await askOther(context, brokerGroup, request);
+    for (const group of topics[0]?.earlyGroups ?? []) {
+      if (state.tables.subscribers.isBroadcasting(group, topic)) continue;
+      if (state.group(group) === null) await metadata.groupForReceive(group);
+      owed.add(group);
+    }
+  }
+  return [...owed];
 }
 
 async function passUnfinished(

@@ -14,6 +14,7 @@ import { placements } from '../../../store/state/features/placement/placements.t
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { earlyGroupsOf } from './abandoned-queues.ts';
 import { endedHoldsOf, inboundOf, passPageAgain } from './forwarded-holds.ts';
 
 export function rejoinHandlers(
@@ -47,7 +48,7 @@ export function rejoinHandlers(
       const receivers = new Map([[receiver, { inbound }]]);
       return { kind, ...(await passPageAgain(context, topic, receivers, { after })) };
     }),
-    spanList: read(({ topics }) => {
+    spanList: read(({ topics, withEarlyGroups }) => {
       if (topics.length > SPAN_LIST_TOPICS_MAX) {
         throw new BrokerError('badRequest', `Ask for ${SPAN_LIST_TOPICS_MAX} topics at most.`);
       }
@@ -62,6 +63,7 @@ export function rejoinHandlers(
           ...spans,
           ...(inbound.length > 0 && { inbound }),
           ...(mayRepeat && { mayRepeat }),
+          ...(withEarlyGroups && { earlyGroups: earlyGroupsOf(state, topic) }),
         };
       });
       return { kind: 'spanList', topics: found, awaitsRejoin: context.awaitsRejoin() };

@@ -139,7 +139,11 @@ export class Rejoin {
       const count = await passAgain(this.#context, topic, new Map(said));
       this.#passedCount += count;
     }
-    const leftCount = await passLeftBehind(this.#context, topic);
+    const leftCount = await passLeftBehind(
+      this.#context,
+      topic,
+      said.map(([group]) => group),
+    );
     this.#leftCount += leftCount;
     const spans = queues.flatMap(placedOf);
     if (!catalogue.isHere || spans.length === placement.spans.length) return;
