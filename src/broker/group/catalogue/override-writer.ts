@@ -10,6 +10,7 @@ import { commandRecord } from '../leader/proposer.ts';
 import type { Surroundings } from './head.ts';
 import { itemOf } from './items.ts';
 import {
+  checkTakesDeadLetters,
   differing,
   OVERRIDABLE,
   type Override,
@@ -39,8 +40,11 @@ export class OverrideWriter {
     const { brokerGroup, form, id, isDeleted, key, names } = request;
     const wanted = picked(picked(settingsIn(form), names), OVERRIDABLE);
     checkOverride(wanted);
-    return this.#exclusively(key, async () => {
-      const item = itemOf(this.#context.state, key);
+    const { locks, state } = this.#context;
+    const topics = wanted.deadLetterTopic ? [wanted.deadLetterTopic] : [];
+    const put = async () => {
+      for (const topic of topics) checkTakesDeadLetters(state, topic);
+      const item = itemOf(state, key);
       const isMeant = isDeleted ? item.group !== undefined : item.id === id;
       if (!isMeant || item.id === 0 || (item.topic ?? item.group) === undefined) return false;
       const given = picked(wanted, Object.keys(settingsIn(item)));
@@ -50,7 +54,8 @@ export class OverrideWriter {
         return names.length === 0 ? {} : { ...without(had, ['isDeleted']), ...given };
       });
       return true;
-    });
+    };
+    return this.#exclusively(key, () => locks.withLocks(topics, put));
   }
 
   /** A change of the named settings for all broker groups ends their overrides, and gives the item to those that lack it. */

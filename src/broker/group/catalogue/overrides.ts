@@ -5,13 +5,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   catalogueOverrides,
   overridesTextOf,
 } from '../../../store/state/features/catalogue/overrides.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import type { BrokerRequest } from '../../common/broker-api.ts';
+import { BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import { chosenTypes } from '../produce/message-type.ts';
 
@@ -43,6 +44,13 @@ export function isChosenForDeadLetters(state: DerivedState, topic: string): bool
   return [...state.rows(catalogueOverrides).rows()]
     .flatMap(({ json }) => [...overridesOf({ overrides: json }).values()])
     .some(({ deadLetterTopic }) => deadLetterTopic === topic);
+}
+
+/** Hold the topic's lock until the choice is recorded. @throws BrokerError if the topic is fixed */
+export function checkTakesDeadLetters(state: DerivedState, topic: string): void {
+  if (!isFixed(state.layout(topic))) return;
+  const why = 'each broker group writes dead letters to a queue of its own';
+  throw new BrokerError('badRequest', `Topic "${topic}" is fixed, and ${why}. Choose another.`);
 }
 
 /** No command if this log has them already, or cannot store them yet. */

@@ -52,6 +52,12 @@ export class MessageLocks {
     }
   }
 
+  /** Takes the locks in the order of their names, so that two callers do not wait for each other. */
+  withLocks<T>(keys: readonly string[], act: () => Promise<T>): Promise<T> {
+    const [first, ...others] = [...new Set(keys)].sort();
+    return first === undefined ? act() : this.withLock(first, () => this.withLocks(others, act));
+  }
+
   #releaseOf(key: string): ReleaseLock {
     let held = true;
     return () => {

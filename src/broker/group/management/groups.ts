@@ -8,7 +8,6 @@ import {
   levelOfGroup,
   retryOf,
 } from '../../../protocol/group-policy.ts';
-import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
@@ -27,6 +26,7 @@ import {
   groupOfRetryTopic,
 } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
+import { checkTakesDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
 import { timeAndActor } from '../leader/reasons.ts';
@@ -63,8 +63,8 @@ export class Groups {
   async change(change: GroupChangeRequest): Promise<boolean> {
     const { group } = change;
     checkChange(change);
-    // Changes are serialised, so that concurrent ones do not overwrite each other.
-    return this.#context.locks.withLock(group, async () => {
+    // Changes are serialised, so that concurrent ones do not overwrite each other. A topic becomes fixed under its own lock.
+    return this.#context.locks.withLocks([group, change.deadLetterTopic || group], async () => {
       const { capacity, gate, proposer, state } = this.#context;
       const term = proposer.requireTerm();
       const before = state.group(group);
@@ -158,10 +158,7 @@ export class Groups {
 
   #checkDeadLetterTopic(group: string, topic: string): void {
     checkTopicName(topic);
-    if (isFixed(this.#context.state.layout(topic))) {
-      const why = 'each broker group writes dead letters to a queue of its own';
-      throw new BrokerError('badRequest', `Topic "${topic}" is fixed, and ${why}. Choose another.`);
-    }
+    checkTakesDeadLetters(this.#context.state, topic);
     const reader = groupOfRetryTopic(topic) ?? group;
     const isRead = topicsConsumedBy(this.#context.state, group).includes(topic);
     if (!isRead && groupOfRetryTopic(topic) === null) return;
@@ -223,6 +220,8 @@ export class Groups {
 
 function checkChange(change: GroupChangeRequest): void {
   checkGroupName(change.group);
+  // With a blank, the topic's lock could be one that the caller holds.
+  if (change.deadLetterTopic?.includes(' ')) checkTopicName(change.deadLetterTopic);
   if (change.maxAttempts !== undefined) checkMaxAttempts(change.maxAttempts);
   const { firstDelayMs = 0, lastDelayMs = 0, delaysMs = [] } = change;
   const problem = delaysProblem({ firstDelayMs, lastDelayMs, delaysMs });

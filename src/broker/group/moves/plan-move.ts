@@ -6,6 +6,8 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { MOVES } from './limits.ts';
 import { orderHomeOf, type TopicFacts } from './survey.ts';
 
+export const TAKES_DEAD_LETTERS = 'it takes the dead letters of a consumer group';
+
 export interface Aim {
   /** Where a topic that stays spread is open. */
   readonly to: readonly string[];
@@ -39,7 +41,7 @@ export function obstacleOf(facts: TopicFacts): string | null {
   for (const [group, holding] of facts.held) {
     if (holding.hasLiteTopics)
       return `it has lite topics in ${group}, whose subscriptions cannot move`;
-    if (holding.takesDeadLetters) return 'it takes the dead letters of a consumer group';
+    if (holding.takesDeadLetters) return TAKES_DEAD_LETTERS;
     if (holding.hasPriorities) return `it has queues for priorities in ${group}`;
     if (holding.topicId !== '') return `it is fixed in ${group}, but not in the catalogue`;
     if (holding.queueCount !== queueCount) {

@@ -8,13 +8,14 @@ import {
 } from '../../../store/state/features/placement/planned-moves.ts';
 import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
 import { openPlacement } from '../catalogue/items.ts';
+import { isChosenForDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
 import { fixedPlacement } from './create-fixed.ts';
 import { type Outcome, placementWait } from './fixed-steps.ts';
 import { grpcPullersIn, unconsumedIn, word } from './holdings-text.ts';
 import { MOVES } from './limits.ts';
 import type { MoveLog } from './move-log.ts';
-import { homeOf, obstacleOf, queueCountOf } from './plan-move.ts';
+import { homeOf, obstacleOf, queueCountOf, TAKES_DEAD_LETTERS } from './plan-move.ts';
 import { askEach, factsOf, membersOf, orderHomeOf, type TopicFacts } from './survey.ts';
 
 export class SpreadSteps {
@@ -162,7 +163,7 @@ export class SpreadSteps {
       orderedCount: facts.held.get(home)?.orderedCount ?? 0,
       stopped: this.#stopped(before.placement, [home]),
     };
-    return this.#write(before, fixed, isCountKnown);
+    return this.#write(before, fixed, () => isCountKnown() && this.#obstacles(facts).length === 0);
   }
 
   /** A first priority or lite topic after the last look would end up in a fixed topic. */
@@ -172,7 +173,9 @@ export class SpreadSteps {
   }
 
   #obstacles(facts: TopicFacts): readonly Wait[] {
-    const obstacle = obstacleOf(facts);
+    // The choice may be newer than the answers of the broker groups.
+    const isChosen = isChosenForDeadLetters(this.#context.state, facts.topic);
+    const obstacle = isChosen ? TAKES_DEAD_LETTERS : obstacleOf(facts);
     if (obstacle === null) return [];
     const remedy = `mq-raft topic move ${word(facts.topic)} --cancel`;
     return [{ what: `${facts.topic}, which cannot become fixed: ${obstacle}`, remedy }];
