@@ -1,11 +1,14 @@
 /** A fixed queue moves on after a restore, so another broker group gives out the lost offsets. No new message is skipped. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { LogIndex } from '../../src/base/units.ts';
 import { recoveryNote } from '../../src/store/offline/disaster-recovery/membership-entries.ts';
+import { END_REWINDS_ACTION } from '../../src/store/state/features/consumers/restore-points.ts';
+import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import { openClassicAt } from './classic-client.ts';
 import { ClassicMember, type MemberOptions } from './classic-member.ts';
-import { moveTo } from './move-scene.ts';
+import { moveTo, retire } from './move-scene.ts';
 import { aRestorableCluster, backUp } from './restore-scene.ts';
 
 const NEW = ['one', 'two', 'three'];
@@ -104,4 +107,42 @@ test('a lost reset that another broker group repeats does not skip the new messa
   const first = restored.receive({ waitMs: 1_000 });
   await run();
   deepEqual(ids(await first), ['one']);
+});
+
+for (const end of ['retires', 'has nothing left of its span']) {
+  test(`a member that began after the backup goes back, although the restored group ${end}`, async (t) => {
+    const scene = await open(t);
+    const { carryOut, clock, join, move, newMember, placement, restoreB, run, store } = scene;
+    await move('broker-b');
+    const member = await newMember({ messageModel: 'BROADCASTING' });
+    await store('lost', 'lost too');
+    await member.consume();
+    const restored = await restoreB();
+    await move('broker-c');
+    const waits = end === 'retires' ? await carryOut(retire('broker-b')) : null;
+    await clock.advanceSettling(DEDUP_WINDOW_MS + 120_000);
+    await store(...NEW);
+    deepEqual(await (await join(member)).consume(), NEW);
+    if (end === 'retires') match(waits ?? '', /mq-raft resume --consumers-back/);
+    const words = { actor: 'ann', action: END_REWINDS_ACTION, phase: 'done', details: '' };
+    const line = { ...words, planHash: '', atMs: 1, configIndex: LogIndex(0) };
+    await restored.commit({ kind: 'admin', deed: { kind: 'note' }, line });
+    await run(120_000);
+    equal(placement()?.spans.length, 1);
+    if (end === 'retires') equal((await scene.progress(retire('broker-b'))).isDone, true);
+  });
+}
+
+test('a member that paused is fenced, although the cluster id does not show the restore', async (t) => {
+  const { b, move, newMember, store } = await open(t);
+  const paused = await newMember();
+  await move('broker-b');
+  await paused.consume();
+  // The lost part of the log had two messages.
+  await b.replica.propose({ records: recoveryNote(0).payload, messageRecordAt: [] });
+  paused.offset = 2;
+  await (await newMember({ clientId: 'other' })).consume();
+  await move('broker-c');
+  await store(...NEW);
+  deepEqual(await paused.consume(), NEW);
 });

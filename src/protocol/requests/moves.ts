@@ -221,6 +221,8 @@ const holdings = {
   awaitsArchive: field(8, optional(flag)),
   /** A failover of the broker group may have lost messages, and they are neither sent again nor given up. */
   awaitsReconcile: field(9, optional(flag)),
+  /** The broker group was restored, has spans of fixed queues, and still sends unknown pull consumers back. */
+  awaitsConsumers: field(10, optional(flag)),
 };
 
 const topicHoldings = defineRequest('topicHoldings', 1044, {

@@ -5,7 +5,7 @@
  * queue is a chain of spans, each stored by one broker group; a move ends one span and begins the next.
  */
 import { LEVEL_OF } from '../level-of.ts';
-import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
@@ -81,6 +81,8 @@ export const queueAdopt = defineRequest('queueAdopt', 1011, {
     from: field(4, text),
     /** The hand-over is refused once a restore has replaced this history of `from`. */
     history: field(5, optional(text)),
+    /** An earlier owner may have lost offsets that consumers still have. A cluster id need not show that. */
+    isAfterRestore: field(20, optional(flag)),
   },
   answer: answer('queuesAdopted', 1011, {}),
   routeBy: 'namedGroup',

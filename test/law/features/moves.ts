@@ -7,6 +7,7 @@ import { type Outcome, wishOf } from '../clients/mover.ts';
 import { queuedCopiesOf } from '../model/copies.ts';
 import type { Send } from '../model/facts.ts';
 import { KEYED_TOPIC } from '../model/once.ts';
+import { resume } from '../restores/resume.ts';
 import { GROUP_NAMES } from '../world/names.ts';
 import { patience } from '../world/patience.ts';
 import { TOPICS } from '../world/world.ts';
@@ -26,6 +27,8 @@ const LEAD_MS_MAX = 60;
 const PATIENCE_MS = [0, 10, 20, 30, 50, 4_000];
 /** What the command advises. */
 const STOP_AFTER_MS = 60_000;
+/** So long after the last fault, every consumer has pulled each of its queues again. */
+const CONSUMERS_BACK_MS = 120_000;
 const WAIT_MS = 500;
 
 interface EachGroupOptions {
@@ -65,6 +68,9 @@ async function follow(stage: Stage, { remedy, what }: Wait, stopped: ConsumerGro
   const [, topic, brokerGroup] = /topic purge (\S+) --group (\S+)/.exec(remedy) ?? [];
   if (topic !== undefined && /dead letter|no consumer group reads/.test(what))
     await giveUp(stage, topic, brokerGroup!);
+  const restored = stage.cluster.named(/before the restore of (\S+)/.exec(what)?.[1] ?? '');
+  if (restored !== undefined && stage.ledger.nowMs() > stage.calmMs + CONSUMERS_BACK_MS)
+    await resume(stage, restored, { acceptsSkips: true });
   return !/cannot (move|become fixed)/.test(what);
 }
 

@@ -24,7 +24,7 @@ const WITHOUT_EXCUSE: Readonly<Record<string, string>> = {
   'the first ordered message of a spread topic': `${IS_FAULT}, and sets no deadline for the rest`,
   '`--accept-skips`': 'The law allows no skip, also after this option',
   '`restore --accept-gap`': 'No run lasts a day',
-  '`resume --consumers-back`': 'No run gives this option',
+  '`resume --consumers-back`': 'A run gives this option only when all consumers are back',
 };
 
 interface Row {

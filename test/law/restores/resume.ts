@@ -11,10 +11,14 @@ const CALL_MS = 10_000;
 const RETYPE_MS = 1_000;
 
 /** It is typed again until the group has no pause. One whose retirement has ended meanwhile cannot rejoin, and need not. */
-export async function resume(stage: Stage, group: BrokerGroup): Promise<void> {
+export async function resume(
+  stage: Stage,
+  group: BrokerGroup,
+  flags: { readonly acceptsSkips?: true } = {},
+): Promise<void> {
   const { cluster, timeline } = stage;
   const { log, name } = group.options;
-  const request = { kind: 'resume', keepsMessages: false } as const;
+  const request = { kind: 'resume', keepsMessages: false, ...flags } as const;
   const options = { ...NO_OPTIONS, actor: 'operator' };
   const call = { remainingMs: CALL_MS, hops: 0, stale: false, request, options };
   let reply: AdminReply | null = null;

@@ -117,7 +117,17 @@ async function handOver(
   try {
     const seal = { kind: 'queueSeal', ...named, queues, to } as const;
     const { handOvers, history } = await groups().ask(from, seal, MOVES.callMs);
-    const adopt = { kind: 'queueAdopt', ...named, handOvers, from, history } as const;
+    const isAfterRestore = [...facts.survey.heard].some(
+      ([name, { awaitsConsumers }]) => awaitsConsumers && facts.held.get(name)?.spans.length,
+    );
+    const adopt = {
+      kind: 'queueAdopt',
+      ...named,
+      handOvers,
+      from,
+      history,
+      isAfterRestore,
+    } as const;
     await groups().ask(to, adopt, MOVES.callMs);
     await log.change(facts, () => {
       const now = placementOf(state.tables, facts.topic);
@@ -153,6 +163,7 @@ export async function dropExpired(
   if (survey.silences.length > 0 || [...held.values()].some(({ hasNewSpan }) => hasNewSpan)) return;
   const hasExpired = ({ queueId, epoch, brokerGroup }: Span): boolean => {
     if (state.rows(brokerGroups).get({ brokerGroup })?.heir) return true;
+    if (survey.heard.get(brokerGroup)?.awaitsConsumers) return false;
     const holding = held.get(brokerGroup);
     return holding?.topicId === placement.topicId && epoch < (holding.keptEpochs[queueId] ?? 0);
   };

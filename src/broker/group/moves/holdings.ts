@@ -23,6 +23,7 @@ import { beganAfterFixing, groupsConsuming, groupsReading } from '../metadata/gr
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { keysKeptMs, periodMsOf } from '../once/period.ts';
 import { pendingRetryCount } from '../pull/pending-retries.ts';
+import { awaitsConsumers } from '../pull/reused-offsets.ts';
 import { unreconciledOf } from '../reconcile/unreconciled.ts';
 import { spansIn } from '../rejoin/handlers.ts';
 import { MOVES } from './limits.ts';
@@ -94,6 +95,7 @@ function standingOf(context: GroupContext): Omit<Holdings, 'holdings'> {
     owedTo: outboundTargets(state),
     ...(awaitsArchive(context) && { awaitsArchive: true }),
     ...(unreconciledOf(context).length > 0 && { awaitsReconcile: true }),
+    ...(awaitsConsumers(state) && { awaitsConsumers: true }),
     windowLeftMs: Math.max(0, Math.ceil(windowEndMs - time.nowMs())),
   };
 }

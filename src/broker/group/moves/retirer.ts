@@ -251,6 +251,11 @@ export class Retirer {
         what: `the messages that a failover of ${leaving} has lost`,
         remedy: `mq-raft site reconcile DIRECTORY... --resend, or give them up: mq-raft cluster retire ${leaving} --without-reconcile`,
       });
+    if (heard.get(leaving)?.awaitsConsumers)
+      waits.push({
+        what: `the pull consumers from before the restore of ${leaving}`,
+        remedy: 'once all of them have run again: mq-raft resume --consumers-back',
+      });
     const windowLeftMs = heard.get(leaving)?.windowLeftMs ?? 0;
     if (windowLeftMs === 0 || allowsDuplicates) return { waits, warnings };
     const what = `the de-duplication window of ${leaving}, ${minutesText(windowLeftMs)} more`;

@@ -19,6 +19,7 @@ import {
   restorePoints,
 } from '../../../store/state/features/consumers/restore-points.ts';
 import { histories, partsOf } from '../../../store/state/features/placement/histories.ts';
+import { ownSpans } from '../../../store/state/features/placement/own-spans.ts';
 import type { PullRequest } from '../../common/broker-api.ts';
 import { ORDER_GATE } from '../../common/limits/cluster.ts';
 import { TOOLS_GROUP } from '../../common/names.ts';
@@ -70,7 +71,7 @@ export async function rewindPassedSpans(
  */
 export async function rewindBeforeAdoption(
   { proposer, state }: Pick<GroupContext, 'proposer' | 'state'>,
-  { handOvers, history = '', topic }: QueueAdoptRequest,
+  { handOvers, history = '', isAfterRestore, topic }: QueueAdoptRequest,
 ): Promise<void> {
   const isOfRestore = (each: string) => hasSuffix(partsOf(each).id);
   const restored = [...state.rows(histories).rows()].flatMap(({ brokerGroup, clusterId }) =>
@@ -79,7 +80,8 @@ export async function rewindBeforeAdoption(
   const reusing = handOvers.filter(({ epoch, queueId }) => {
     const { own = [], spans = [] } = state.layout(topic)?.queues[queueId] ?? {};
     if (own.some((span) => span.epoch >= epoch)) return false;
-    return isOfRestore(history) || spans.some(({ brokerGroup }) => restored.includes(brokerGroup));
+    if (isAfterRestore === true || isOfRestore(history)) return true;
+    return spans.some(({ brokerGroup }) => restored.includes(brokerGroup));
   });
   if (reusing.length === 0) return;
   await mapBounded(groupsConsuming(state, topic), ORDER_GATE.subscriptionsAtOnce, async (group) => {
@@ -188,6 +190,13 @@ function firstOwed(state: DerivedState, queue: GroupQueue): LocalOffset {
 function firstReused(state: DerivedState, { queueId, topic }: GroupQueue): LocalOffset {
   const point = state.rows(restorePoints).get(keyOfQueue(state.topicNumber(topic), queueId));
   return QueueOffset(Math.max(point?.offset ?? 0, state.queueRange(topic, queueId).min));
+}
+
+/** Whether a consumer may still come with an offset of a fixed queue that only this broker group knows to be lost. */
+export function awaitsConsumers(state: DerivedState): boolean {
+  if (!rewindsUnknown(state)) return false;
+  const [span] = state.rows(ownSpans).rows();
+  return span !== undefined;
 }
 
 function rewindsUnknown(state: DerivedState): boolean {
