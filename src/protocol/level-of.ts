@@ -48,6 +48,8 @@ export const LEVEL_OF = {
   delayLevels: 5,
   /** A consumer group has a list of retry delays, or gets all lite topics. */
   groupOptions: 5,
+  /** A consumer's own copy of a failed message is stored in the broker group that delivered the message. */
+  copySources: 5,
   /** Consumer groups have ids, and the log refuses a command that was meant for an earlier topic or group. */
   itemIds: 5,
   /** The log says which dead letters are older than the last reset of their consumer group. */

@@ -95,7 +95,7 @@ import { quotaList, quotaPut } from './quotas.ts';
 import { lostCopies, lostReconciled, lostResend, termHistory } from './reconcile.ts';
 import { historyPut, outboundRepeat, spanList } from './rejoin.ts';
 import type { RequestTraits } from './request-traits.ts';
-import { retryReaders, retryRedeliver } from './retries.ts';
+import { copySource, retryReaders, retryRedeliver } from './retries.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
 import { settingList, settingPut } from './settings.ts';
@@ -193,6 +193,7 @@ const REQUESTS = [
   outboundPass,
   retryReaders,
   retryRedeliver,
+  copySource,
   groupProducers,
   groupTransactionCheck,
   pull,

@@ -5,6 +5,7 @@ import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { hasEvent, keptCopiesOf, queuedCopiesOf, removalOf } from '../model/copies.ts';
 import type { Copy, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
+import { storedEqualsOf } from '../model/repeats.ts';
 import type { Saved } from './saved.ts';
 
 export interface Comparison {
@@ -69,7 +70,7 @@ export function noteLost(ledger: Ledger, lostMs: number): void {
   }
 }
 
-/** A consumer sends its own copy to any broker group. The one that has delivered the message does not give it again. */
+/** A consumer's own copy may have gone to a broker group with an equal message, and not to the one that delivered it. */
 function noteLostRetries(ledger: Ledger, send: Send, lostMs: number): void {
   for (const reader of ledger.readers) {
     const own = send.copies.filter(({ group }) => (group ?? reader.group) === reader.group);
@@ -78,11 +79,21 @@ function noteLostRetries(ledger: Ledger, send: Send, lostMs: number): void {
       const source = before.findLast((each) => !hasEvent(each, 'siteLoss'));
       const isOfConsumer =
         copy.group !== null && before.every(({ bornMs }) => bornMs !== copy.bornMs);
-      return isOfConsumer && source !== undefined && source.brokerGroup !== copy.brokerGroup;
+      const isElsewhere = source !== undefined && source.brokerGroup !== copy.brokerGroup;
+      return isOfConsumer && isElsewhere && hasEqualBeside(ledger, send, copy);
     };
     if (own.some((copy, at) => isLostAt(copy, lostMs) && isPassedOn(copy, at)))
       ledger.accountOf(reader, send).lostBy = 'passedAfterBackup';
   }
+}
+
+function hasEqualBeside(ledger: Ledger, send: Send, copy: Copy): boolean {
+  return storedEqualsOf(ledger, send)
+    .flatMap(({ copies }) => copies)
+    .some(
+      ({ brokerGroup, role, storedMs }) =>
+        role === 'original' && brokerGroup === copy.brokerGroup && storedMs <= copy.storedMs,
+    );
 }
 
 function isLostAt({ events }: Copy, lostMs: number): boolean {

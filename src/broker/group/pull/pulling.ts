@@ -18,6 +18,7 @@ import { firstStoredFrom, queueOf } from '../messages/queues.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { ClusterStarts } from './cluster-starts.ts';
+import { matchOfCopy } from './copy-source.ts';
 import { expectReset, formerQueueIdsOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
@@ -29,7 +30,7 @@ import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
-import { RetryHandOver, type StoreAsOriginal } from './retry-hand-over.ts';
+import { copyIn, RetryHandOver, type StoreAsOriginal } from './retry-hand-over.ts';
 import { rewindPassedSpans, rewindPassingBroadcaster } from './reused-offsets.ts';
 import { SendBack } from './send-back.ts';
 import { expectMembers, putAtSpans } from './span-offsets.ts';
@@ -210,13 +211,17 @@ export class Pulling {
     return this.#starts.knownAnywhere(request).then((start) => ({ ...saved, ...start }));
   }
 
-  retryHandlers(): Handlers<'retryReaders' | 'retryRedeliver'> {
+  retryHandlers(): Handlers<'retryReaders' | 'retryRedeliver' | 'copySource'> {
     return {
       retryReaders: read(({ group }) => ({
         kind: 'retryReaders',
         ...this.retries.readersOf(group),
       })),
       retryRedeliver: read((request) => this.#handOver.redeliver(request)),
+      copySource: read(async ({ group, record }) => ({
+        kind: 'copySource',
+        match: await matchOfCopy(this.#context, group, copyIn(record)),
+      })),
     };
   }
 

@@ -340,7 +340,7 @@ export function otherBrokerGroups({ brokerGroups, groupId, state }: GroupContext
   return brokerGroups().groups.filter((name) => name !== groupId && isServing(name));
 }
 
-function copyIn(record: Uint8Array): StoredMessage {
+export function copyIn(record: Uint8Array): StoredMessage {
   try {
     return decodeMessageRecord(record);
   } catch (error) {

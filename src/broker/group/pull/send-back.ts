@@ -42,7 +42,9 @@ import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { holdRecordsOf, unqueuedAt } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
+import { sourceOfCopy } from './copy-source.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
+import { UNREAD_RETRIES } from './retry-limits.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 
 /** A record keeps the count as a signed 32-bit number. */
@@ -64,15 +66,21 @@ export class SendBack {
 
   /** @returns whether the message is a dead letter now */
   async sendBack(request: SendBackRequest): Promise<boolean> {
-    const { gate, locks, metadata, replica } = this.#context;
     checkGroupName(request.group);
     requireOwnLog(request);
-    if (request.copy !== null) {
-      checkTopicName(request.copy.topic);
-      checkMessage(request.copy);
-    }
+    if (request.copy === null) return this.#store(request, true);
+    checkTopicName(request.copy.topic);
+    checkMessage(request.copy);
+    const context = this.#context;
+    const source = await sourceOfCopy(context, request.group, await this.#messageOf(request));
+    if (source === null || source === context.groupId) return this.#store(request, source !== null);
+    return (await context.brokerGroups().ask(source, request, UNREAD_RETRIES.callMs)).isDead;
+  }
+
+  async #store(request: SendBackRequest, isDeliveredHere: boolean): Promise<boolean> {
+    const { gate, locks, metadata, replica } = this.#context;
     gate.requireRoomForCopy(0);
-    this.#requireStaying(request);
+    this.#requireStaying(isDeliveredHere);
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
     // The member was processing this retry when a reset skipped it.
@@ -94,13 +102,13 @@ export class SendBack {
   }
 
   /**
-   * What a retired broker group stores is lost. A member sends its own copy to any group of its route, so a leaving group
-   * refuses the copy at once, before the retirement checks what is left. The client then takes the next group.
+   * What a retired broker group stores is lost. A retirement waits only for the group's own unfinished messages, so a
+   * leaving group refuses any other copy. The client then takes the next group.
    */
-  #requireStaying({ copy }: SendBackRequest): void {
+  #requireStaying(isDeliveredHere: boolean): void {
     const { groupId, state } = this.#context;
     const row = state.rows(brokerGroups).get({ brokerGroup: groupId });
-    if (row === null || (row.heir === '' && (copy === null || !row.isLeaving))) return;
+    if (row === null || (row.heir === '' && (isDeliveredHere || !row.isLeaving))) return;
     throw new BrokerError('busy', `Broker group ${groupId} is leaving. Send it to another one.`);
   }
 

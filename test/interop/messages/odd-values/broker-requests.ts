@@ -68,6 +68,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
     places: [{ isLite: false, queueId: 0, queueOffset: 0, physicalOffset: 1, storeTimestampMs: 1 }],
   },
   lossesMend: { origin: 'broker-a', losses: [{ number: 1, madeGoodCount: 1, doneOffset: 1 }] },
+  copySource: { record: Buffer.from('r') },
   retryRedeliver: { record: Buffer.from('r') },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   outboundRepeat: {

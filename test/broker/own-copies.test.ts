@@ -1,0 +1,104 @@
+/** A member sends its own copy of a failed message to any broker group. A restore of one of them must not lose the message. */
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { LEVEL_OF } from '../../src/protocol/level-of.ts';
+import { ids, outgoing, TOPIC } from './broker-fixture.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
+import { aCluster, retire } from './move-scene.ts';
+import { finished } from './moved-scene.ts';
+import { PullingMember, RETRY_MS } from './pulling-member.ts';
+import { backUp, rejoin, restore } from './restore-scene.ts';
+
+/** A member holds the message `failing` of `broker-b`. */
+async function open(t: TestContext, settings: Parameters<typeof aCluster>[1] = {}) {
+  const scene = await aCluster(t, settings);
+  const { b, groups } = scene;
+  await scene.create(1, false);
+  await b.send({ messageId: 'failing' });
+  const member = new PullingMember(b);
+  const message = await member.takeOne(TOPIC);
+  await member.save(TOPIC, 0);
+  return {
+    ...scene,
+    member,
+    sendCopy: (to: BrokerGroup, { isGivenUp = false, userProperties = {} } = {}) => {
+      const copy = outgoing({ messageId: 'failing', bornTimestampMs: 1, userProperties });
+      return finished(groups, new PullingMember(to).fail(message, { copy, isGivenUp }));
+    },
+    /** The broker groups that have a retry topic. */
+    storing: () =>
+      groups.all.flatMap(({ groupId, replica }) =>
+        replica.state.topic(member.retryTopic) === null ? [] : groupId,
+      ),
+  };
+}
+
+for (const isGivenUp of [false, true]) {
+  test(`a ${isGivenUp ? 'dead letter' : 'retry'} outlives a restore of the broker group that was asked`, async (t) => {
+    const { c, groups, member, run, sendCopy } = await open(t);
+    const backup = backUp(c);
+    equal(await sendCopy(c, { isGivenUp }), isGivenUp);
+    await member.save(TOPIC, 1);
+    await rejoin(groups, await restore(t, groups, 'broker-c', backup));
+    await run(RETRY_MS);
+    equal((await (isGivenUp ? member.letters() : member.take(member.retryTopic))).length, 1);
+  });
+}
+
+test('a retry that was handed to gRPC consumers comes again after a restore of its broker group', async (t) => {
+  const { b, c, clock, groups, member, sendCopy } = await open(t);
+  const awaitRetry = async (at: BrokerGroup) => {
+    for (let step = 0; step < 36; step++) {
+      await clock.advanceSettling(5_000);
+      await c.receive();
+      const messages = await at.receive();
+      if (messages.length > 0) return ids(messages);
+    }
+    return [];
+  };
+  await sendCopy(c);
+  await member.save(TOPIC, 1);
+  const backup = backUp(b);
+  deepEqual(await awaitRetry(b), ['failing']);
+  const restored = await restore(t, groups, 'broker-b', backup);
+  await rejoin(groups, restored);
+  deepEqual(await awaitRetry(restored), ['failing']);
+});
+
+test('a copy waits for the broker group of its message, and for no other', async (t) => {
+  const { a, b, c, sendCopy, storing } = await open(t);
+  b.isSilent = true;
+  await rejects(sendCopy(c), { code: 'busy', message: /broker-b/ });
+  [a.isSilent, b.isSilent] = [true, false];
+  await sendCopy(c);
+  deepEqual(storing(), ['broker-b']);
+});
+
+test('the copy of a retry, and one that the listener has changed, find their broker group too', async (t) => {
+  const { c, member, run, sendCopy, storing } = await open(t);
+  await sendCopy(c, { userProperties: { changed: 'yes' } });
+  await member.save(TOPIC, 1);
+  await run(RETRY_MS);
+  await sendCopy(c);
+  deepEqual(storing(), ['broker-b']);
+});
+
+test('another message with the same id does not attract the copy', async (t) => {
+  const { c, sendCopy, storing } = await open(t);
+  await c.send({ messageId: 'failing', userProperties: { lap: '2' } });
+  await sendCopy(c);
+  deepEqual(storing(), ['broker-b']);
+});
+
+test('a leaving broker group takes the copies of its own messages', async (t) => {
+  const { c, carryOut, sendCopy, storing } = await open(t);
+  await carryOut(retire('broker-b'));
+  await sendCopy(c);
+  deepEqual(storing(), ['broker-b']);
+});
+
+test('at the level before, the broker group that was asked stores the copy', async (t) => {
+  const { c, sendCopy, storing } = await open(t, { featureLevel: LEVEL_OF.copySources - 1 });
+  await sendCopy(c);
+  deepEqual(storing(), ['broker-c']);
+});
