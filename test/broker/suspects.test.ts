@@ -157,6 +157,29 @@ test('an invisible time that ends before the death is known makes no other dead 
   deepEqual(ids(consumed), GOOD.toSorted());
 });
 
+for (const [fate, laterCount] of [
+  ['has died silently', 3],
+  ['lives', 2],
+] as const) {
+  test(`after a short invisible time at a consumer that ${fate}, ${laterCount} of 3 attempts are left`, async () => {
+    const fixture = await open(3);
+    const { clock, receive, send } = fixture;
+    await send({ messageId: 'a' }, { messageId: 'b' });
+    await receive({ invisibleMs: 1_000, clientId: 'first' });
+    const failed: DeliveredMessage[] = [];
+    for (let round = 0; round < 30; round++) {
+      await clock.advanceSettling(2_000);
+      failed.push(...(await receive({ invisibleMs: 1_000 })));
+      if (fate === 'lives') await receive({ clientId: 'first', group: 'other' });
+    }
+    equal(failed.length, 2 * laterCount);
+    deepEqual((await deaths(fixture)).sort(), [
+      ['a', 3],
+      ['b', 3],
+    ]);
+  });
+}
+
 for (const [name, poll, laneOf] of [
   ['message groups', PUSH, (each: DeliveredMessage) => each.messageGroup],
   ['queues', { ...SIMPLE, isInQueueOrder: true }, (each: DeliveredMessage) => each.queueId],

@@ -107,7 +107,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     const due: Redelivery[] = [];
     for (const inFlight of progress.deliveries.dueUntil(nowMs)) {
       if (options.isLocked(queueId, inFlight.queueOffset)) continue;
-      const next = options.suspects.judge(inFlight, group, nowMs);
+      const next = options.suspects.judge({ group, topic, queueId, inFlight }, nowMs);
       if (next === null) hasUndecided = true;
       else if (isExhausted(next.attempt, group, options.isDeadLetterTopic)) {
         exhausted.push({ queueId, inFlight });

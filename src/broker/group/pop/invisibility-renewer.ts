@@ -123,7 +123,7 @@ export class InvisibilityRenewer implements LeaderTask {
         continue;
       }
       if (deadLetters >= DEAD_LETTERS_PER_SWEEP_MAX) continue;
-      const next = this.#suspects.judge(inFlight, group, nowMs);
+      const next = this.#suspects.judge(message, nowMs);
       const isOver = next !== null && isExhausted(next.attempt, group, false);
       const conditions = isOver ? undefined : this.#ifUnwanted(message, nowMs);
       if (conditions === null) continue;

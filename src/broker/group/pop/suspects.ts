@@ -11,6 +11,9 @@
  *
  * A suspect whose consumer vanishes again is delivered alone (trials.ts), which ends the doubt.
  *
+ * A client that is silent but still connected is taken to be alive, and the attempt is counted. If it proves to have
+ * vanished with others too, a later failure of the message is not counted instead.
+ *
  * Only the leader's memory proves that a message was held alone. Without that proof, a death makes no dead letter.
  */
 
@@ -21,6 +24,8 @@ import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.
 import { AUTO_RENEW, SUSPECTS } from '../../common/limits/consume.ts';
 import { firstIdOf, isFirstOfDelivery, isGivenBack, termOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
+import type { ExpiredDelivery } from '../dead-letters/dead-letter-mover.ts';
+import { messageKey } from '../leader/message-locks.ts';
 import { deliveriesTo } from '../messages/in-flight.ts';
 
 /** What follows an expired delivery. */
@@ -40,6 +45,14 @@ interface Remains {
   isCounted: boolean;
 }
 
+/** An attempt that was counted before its client had shown that it lives. */
+interface Doubt {
+  readonly expired: InFlight;
+  readonly remains: Remains;
+  /** The later delivery that uses no attempt instead. */
+  refundedId?: string;
+}
+
 export class Suspects {
   readonly #context: Pick<GroupContext, 'clients' | 'replica' | 'state' | 'time'>;
   /** Deliveries whose client was reported as gone. Another process may use that client id by now. */
@@ -47,6 +60,8 @@ export class Suspects {
   /** Deliveries that their client is known to have had alone. */
   readonly #alone = new LruCache<string, true>(SUSPECTS.rememberedMax);
   readonly #remains = new LruCache<string, Remains>(SUSPECTS.rememberedMax);
+  /** By message, then by delivery id. */
+  readonly #doubts = new LruCache<string, Map<string, Doubt>>(SUSPECTS.rememberedMax);
 
   constructor(context: GroupContext) {
     this.#context = context;
@@ -68,15 +83,44 @@ export class Suspects {
   }
 
   /** @returns null while that depends on a sign of life that may still come */
-  judge(expired: InFlight, { maxAttempts }: GroupConfig, nowMs: number): Redelivery | null {
-    const { clients, state } = this.#context;
+  judge({ group, inFlight, queueId, topic }: ExpiredDelivery, nowMs: number): Redelivery | null {
+    const { attempt, deliveryId, queueOffset } = inFlight;
+    const key = messageKey(group.group, topic.topic, queueId, queueOffset);
+    // A reset or a replay has begun the count again.
+    if (attempt === 1) this.#doubts.delete(key);
+    const doubts = this.#doubts.get(key);
+    // A delivery is judged again until it is replaced.
+    doubts?.delete(deliveryId);
+    const next = this.#judgeByClient(key, inFlight, group, nowMs);
+    if (doubts === undefined || next === null || next.attempt === attempt) return next;
+    const open = [...doubts.values()].filter(
+      ({ expired, refundedId = deliveryId, remains }) =>
+        expired !== inFlight &&
+        refundedId === deliveryId &&
+        remains.deliveryId === null &&
+        !this.#isOutlived(expired, nowMs),
+    );
+    const proven = open.find(({ expired }) => !this.#mayLive(expired.clientId));
+    if (proven === undefined) return open.length > 0 && attempt >= group.maxAttempts ? null : next;
+    for (const each of open) delete each.refundedId;
+    proven.refundedId = deliveryId;
+    return { ...next, attempt, isSuspect: true };
+  }
+
+  #judgeByClient(
+    key: string,
+    expired: InFlight,
+    { maxAttempts }: GroupConfig,
+    nowMs: number,
+  ): Redelivery | null {
+    const { state } = this.#context;
     const { attempt, autoRenew, clientId, deliveryId, isSuspect = false } = expired;
     const cleared = { expired, attempt: nextAttemptOf(expired), isSuspect: false, isTrial: false };
     const isAnswered = clientId === '' || isGivenBack(deliveryId);
     if (isAnswered || state.featureLevel < LEVEL_OF.suspects) return cleared;
 
     const isOrphan = this.#isOrphan(expired);
-    const mayLive = !isOrphan && clients.isAlive(clientId) && !clients.isDisconnected(clientId);
+    const mayLive = !isOrphan && this.#mayLive(clientId);
     if ((!isOrphan && this.#isOutlived(expired, nowMs)) || (autoRenew && mayLive)) {
       const isOverdue = nowMs - expired.firstDeliveredAtMs >= AUTO_RENEW.totalMsMax;
       if (!autoRenew || isOverdue) return cleared;
@@ -84,7 +128,8 @@ export class Suspects {
     }
     // A connected client is taken to be alive, since waiting for proof would delay every retry. Suspects and last attempts wait.
     if (mayLive && !isSuspect && attempt < maxAttempts) {
-      this.#remainsWith(expired);
+      const doubt = { expired, remains: this.#remainsWith(expired) };
+      this.#doubts.set(key, (this.#doubts.get(key) ?? new Map()).set(deliveryId, doubt));
       return cleared;
     }
     const isAlone =
@@ -103,6 +148,11 @@ export class Suspects {
   isLeftForRetry(delivery: InFlight): boolean {
     const { deliveryId } = delivery;
     return isGivenBack(deliveryId) || (!isFirstOfDelivery(deliveryId) && this.#isOrphan(delivery));
+  }
+
+  #mayLive(clientId: string): boolean {
+    const { clients } = this.#context;
+    return clients.isAlive(clientId) && !clients.isDisconnected(clientId);
   }
 
   #isOrphan({ deliveryId }: InFlight): boolean {
