@@ -13,6 +13,7 @@ import {
 import { extent } from '../extent.ts';
 import { GROUP, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { openClassic, openClassicAt } from './classic-client.ts';
+import { ClassicMember } from './classic-member.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { aCluster, moveTo } from './move-scene.ts';
 import { finished } from './moved-scene.ts';
@@ -432,53 +433,61 @@ test("a restored catalogue does not take one broker's deletion of a consumer gro
 const pauseAll = { kind: 'groupChange', group: GROUP, mayCreate: false, isPaused: true } as const;
 const BEFORE_DELETION = ['catalogueDetach', 'catalogueCatchUp'];
 
+/** `broker-c` neither answers nor copies while `act` runs. @returns the attempts of the consumer group afterwards */
+async function withoutC(
+  { each, groups, run }: Awaited<ReturnType<typeof openTools>>,
+  act: () => Promise<unknown>,
+) {
+  groups.intercept = ({ from, to }, pass) =>
+    [from, to].includes('broker-c')
+      ? Promise.reject(new BrokerError('timeout', 'No answer.'))
+      : pass();
+  await run();
+  await act();
+  groups.intercept = (_, pass) => pass();
+  await run();
+  return each((state) => state.group(GROUP)?.maxAttempts);
+}
+
 test("a consumer group still follows the catalogue after a failed deletion at the catalogue's group", async (t) => {
-  const { a, ask, askAt, each, groups, run } = await openTools(t);
+  const scene = await openTools(t);
+  const { a, ask, each, run } = scene;
   await ask(putAttempts);
-  await run(500);
-  let reachedCount = 0;
-  groups.intercept = async ({ request }, pass) => {
-    if (!BEFORE_DELETION.includes(request.kind)) return pass();
-    if (reachedCount++ === 0) await pass();
-    throw new BrokerError('timeout', 'No answer.');
-  };
-  equal((await finished(groups, askAt('a', DELETE_GROUP))).code, CODE.serviceNotAvailable);
+  const member = new ClassicMember(await (await openClassicAt(t, a))());
+  await member.heartbeat();
+  await rejects(ask(deleteHere, a), /has consumers/);
+  await member.client.ask(REQUEST.unregisterClient, { clientID: 'member', consumerGroup: GROUP });
   await ask(pauseAll, a);
   await run(500);
   deepEqual(
     each((state) => state.group(GROUP)?.isPaused),
     [true, true, true],
   );
-  groups.intercept = (_, pass) => pass();
-  await ask({ ...deleteHere, isForThisGroup: false }, a);
-  await run(500);
-  deepEqual(
-    each((state) => state.group(GROUP)),
-    [null, null, null],
-  );
+  const everywhere = () => ask({ ...deleteHere, isForThisGroup: false }, a);
+  deepEqual(await withoutC(scene, everywhere), Array(3).fill(undefined));
 });
 
-test('a deletion for the cluster waits for a broker group that may have missed the end of a failed one', async (t) => {
-  const { a, ask, each, groups, run } = await openTools(t);
-  await ask(putAttempts);
-  await run(500);
-  let isCut = false;
-  groups.intercept = async ({ request }, pass) => {
-    const answer = isCut ? null : await pass();
-    isCut ||= request.kind === 'catalogueCatchUp';
-    if (answer === null || isCut) throw new BrokerError('timeout', 'No answer.');
-    return answer;
-  };
-  const everywhere = () => ask({ ...deleteHere, isForThisGroup: false }, a);
-  await rejects(ask(deleteHere, a), { code: 'timeout' });
-  await rejects(everywhere(), /broker-b/);
-  groups.intercept = (_, pass) => pass();
-  await everywhere();
-  await run();
-  deepEqual(
-    each((state) => state.group(GROUP)),
-    [null, null, null],
-  );
+for (const [what, requests, attempts] of [
+  ['deleted', [DELETE_GROUP], undefined],
+  ['deleted twice', [DELETE_GROUP, DELETE_GROUP], undefined],
+  ['deleted and created again', [DELETE_GROUP, putGroup(4)], 5],
+] as const) {
+  test(`a broker group that was away keeps a consumer group that was ${what} at the catalogue's group`, async (t) => {
+    const scene = await openTools(t);
+    await scene.ask(putAttempts);
+    await scene.run(500);
+    const act = async () => {
+      for (const request of requests) await scene.tool('a', request);
+    };
+    deepEqual(await withoutC(scene, act), [attempts, 2, 2]);
+  });
+}
+
+test("a broker group that was away keeps its automatic consumer group when the catalogue's group creates one", async (t) => {
+  const scene = await openTools(t);
+  await scene.create(1, false);
+  await scene.c.receive();
+  deepEqual(await withoutC(scene, () => scene.tool('a', putGroup(4))), [5, 5, 17]);
 });
 
 test("a deletion at the catalogue's group spares the others, also if the consumer group is changed meanwhile", async (t) => {

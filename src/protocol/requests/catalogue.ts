@@ -94,6 +94,8 @@ const item = {
   loss: field(20, optional(message(declaredLoss))),
   /** Beside `topic` or `group`: JSON pairs of a broker group and the settings in which it differs. */
   overrides: field(21, optional(text)),
+  /** The broker groups that keep their consumer group, which the catalogue's group has created or deleted for itself. */
+  spared: field(22, optional(listOf(text))),
 };
 
 /** A place in the history of a catalogue. */

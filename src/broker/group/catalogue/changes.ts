@@ -105,7 +105,7 @@ export class Changes {
       requireCaller(call.signal);
       return this.#here(request, call);
     };
-    if (request.kind === 'groupDelete') return this.#scoped.deleteEverywhere(key, change);
+    if (request.kind === 'groupDelete') return overrides.sparing(key, [], change);
     const named = namedBy(request, {});
     const isOfSettings = Object.keys(named).length > 0 || request.kind === 'groupChange';
     const answer = await (isOfSettings ? overrides.everywhere(key, named, change) : change());

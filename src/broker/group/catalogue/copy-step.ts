@@ -72,11 +72,6 @@ export function isTheCatalogues(row: ItemRow | null): boolean {
   return row?.standing === STANDING.same || row?.standing === STANDING.kept;
 }
 
-/** Whether this group's item is to stay, outside the catalogue, if the catalogue's has been deleted. */
-export function isSpared(own: CatalogueItem, here: string): boolean {
-  return overridesOf(own).get(here)?.isSpared === true;
-}
-
 /** This group's override is part of what it takes. The note of the row says what then differs from the catalogue's group. */
 export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
   const { here, state } = copier;
@@ -107,8 +102,8 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
 function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
   const { here, state, sealKey } = copier;
   const own = itemOf(state, item.key);
-  const row =
-    own.id !== item.id && isSpared(own, here) ? null : state.rows(catalogueItems).get(item);
+  const isSpared = own.id !== item.id && item.spared?.includes(here) === true;
+  const row = isSpared ? null : state.rows(catalogueItems).get(item);
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
   const level = levelOfGroup(item.group ?? {});
@@ -138,7 +133,9 @@ function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Ste
   if (!exists(own))
     return occasion === 'first' && item.group === undefined ? step(STANDING.missing) : taken;
   const isUnset = occasion !== 'first' && isAutomaticGroup(state, own);
-  return isOrdered || isUnset || note === '' ? taken : step(STANDING.kept, [], note);
+  if (isOrdered || (isUnset && !isSpared) || note === '') return taken;
+  // The commands make an automatic consumer group a configured one.
+  return step(STANDING.kept, isUnset ? settingCommands(state, own) : [], note);
 }
 
 /** A group that serves takes a requirement only with the checks of `cluster require` (requirement-reconciler.ts). */

@@ -28,7 +28,6 @@ import { PERMISSION } from '../metadata/metadata.ts';
 import {
   absenceStep,
   isCreatedAgain,
-  isSpared,
   type Occasion,
   provesDeletion,
   type Step,
@@ -202,13 +201,20 @@ export class Copy {
   async #sweep(term: Term, readAt: number): Promise<boolean> {
     const { state } = this.#context;
     const head = this.#head.row;
-    const steps: Taken[] = [];
+    const rows = [];
     for (const row of state.rows(catalogueItems).rows()) {
       if (row.version >= head.version || row.standing === STANDING.own) continue;
-      const own = itemOf(state, row.key);
-      const step = absenceStep(isSpared(own, this.#context.groupId) ? null : row, own, 'whole');
-      if (steps.push({ ...step, key: row.key, id: 0 }) >= CATALOGUE.itemsPerPageMax) break;
+      if (rows.push(row) >= CATALOGUE.itemsPerPageMax) break;
     }
+    const keys = rows.flatMap(({ key }) => (splitKey(key).kind === 'group' ? key : []));
+    const items = keys.length === 0 ? [] : (await this.#read(head, { keys })).items;
+    const steps = rows.map((row): Taken => {
+      const { key } = row;
+      const isSpared = items
+        .find((item) => item.key === key)
+        ?.spared?.includes(this.#context.groupId);
+      return { ...absenceStep(isSpared ? null : row, itemOf(state, key), 'whole'), key, id: 0 };
+    });
     if (steps.length > 0) await this.#write(term, head, steps, readAt);
     return steps.length > 0;
   }

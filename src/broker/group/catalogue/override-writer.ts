@@ -3,6 +3,7 @@
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueOverrideRequest } from '../../../protocol/requests/catalogue.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import { readingOf } from '../../../store/state/features/placement/lost-groups.ts';
 import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import { checkTopicName } from '../../common/names.ts';
@@ -18,6 +19,7 @@ import {
   overridesOf,
   picked,
   settingsIn,
+  sparedCommands,
 } from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
@@ -72,35 +74,25 @@ export class OverrideWriter {
     return this.#exclusively(key, async () => {
       const item = itemOf(this.#context.state, key);
       const present = picked(settingsIn(item), Object.keys(differing(named, item)));
-      return this.#whilePinned(key, present, change);
+      await this.#write(key, (had) => had, present);
+      try {
+        return await change();
+      } finally {
+        await this.#write(key, (had) => had);
+      }
     });
   }
 
-  /** A broker group that has copied this override keeps its consumer group when the catalogue's is deleted. */
-  sparingOthers<T>(key: string, deletion: () => Promise<T>): Promise<T> {
-    return this.#exclusively(key, () => this.#whilePinned(key, { isSpared: true }, deletion));
-  }
-
-  /** @param deletion gets the broker groups that must first copy the end of an earlier `sparingOthers` */
-  sparingNone<T>(key: string, deletion: (doubted: readonly string[]) => Promise<T>): Promise<T> {
+  /** Whenever these broker groups copy the creation or deletion of the consumer group, they keep their own. */
+  sparing<T>(key: string, names: readonly string[], change: () => Promise<T>): Promise<T> {
     return this.#exclusively(key, async () => {
-      const overrides = overridesOf(itemOf(this.#context.state, key));
-      const doubted = activeMembers(this.#context).filter(
-        (name) => overrides.get(name)?.isSpared !== undefined,
-      );
-      // A former leader may have died before it ended them.
-      if (doubted.length > 0) await this.#write(key, (had) => had);
-      return deletion(doubted);
+      await this.spare(key, names);
+      return change();
     });
   }
 
-  async #whilePinned<T>(key: string, pinned: Override, change: () => Promise<T>): Promise<T> {
-    await this.#write(key, (had) => had, pinned);
-    try {
-      return await change();
-    } finally {
-      await this.#write(key, (had) => had);
-    }
+  spare(key: string, names: readonly string[]): Promise<void> {
+    return this.#propose(sparedCommands(this.#context.state, key, names));
   }
 
   /** Drops what equals the catalogue's value, and the overrides of broker groups that have left. @param pinned kept all the same */
@@ -109,17 +101,19 @@ export class OverrideWriter {
     edit: (had: Override, brokerGroup: string) => Override,
     pinned: Override = {},
   ): Promise<void> {
-    const { groupId, proposer, state } = this.#context;
+    const { groupId, state } = this.#context;
     const item = itemOf(state, key);
     const before = overridesOf(item);
     const after = activeMembers(this.#context).flatMap((name) => {
-      const { isSpared, ...had }: Override = before.get(name) ?? {};
-      const ended = isSpared === undefined ? {} : { isSpared: false };
-      const override = { ...ended, ...pinned, ...differing(edit(had, name), item) };
+      const override = { ...pinned, ...differing(edit(before.get(name) ?? {}, name), item) };
       return name === groupId || Object.keys(override).length === 0 ? [] : [[name, override]];
     });
     const json = after.length === 0 || item.id === 0 ? '' : JSON.stringify(after);
-    const commands = overrideCommands(state, key, json);
+    await this.#propose(overrideCommands(state, key, json));
+  }
+
+  async #propose(commands: readonly Command[]): Promise<void> {
+    const { proposer } = this.#context;
     if (commands.length > 0)
       await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   }

@@ -20,8 +20,6 @@ type Forms = Pick<CatalogueItem, 'topic' | 'group'>;
 export type Override = Partial<NonNullable<Forms['topic']> & NonNullable<Forms['group']>> & {
   /** The broker group has deleted the consumer group, and does not copy it. */
   readonly isDeleted?: true;
-  /** The catalogue's group is deleting the consumer group for itself alone. false: that has failed, which the copy may not know. */
-  readonly isSpared?: boolean;
 };
 /** By broker group. */
 export type Overrides = Map<string, Override>;
@@ -51,6 +49,17 @@ export function checkTakesDeadLetters(state: DerivedState, topic: string): void 
   if (!isFixed(state.layout(topic))) return;
   const why = 'each broker group writes dead letters to a queue of its own';
   throw new BrokerError('badRequest', `Topic "${topic}" is fixed, and ${why}. Choose another.`);
+}
+
+/** The list has to outlive a deletion, so it is stored as empty overrides under a key that no item has. */
+export function sparedCommands(state: DerivedState, key: string, names: readonly string[]) {
+  const json = names.length === 0 ? '' : JSON.stringify(names.map((name) => [name, {}]));
+  return overrideCommands(state, `spared ${key}`, json);
+}
+
+export function sparedOf(state: DerivedState, key: string): Pick<CatalogueItem, 'spared'> {
+  const overrides = overridesTextOf(state.tables, `spared ${key}`);
+  return overrides === '' ? {} : { spared: [...overridesOf({ overrides }).keys()] };
 }
 
 /** No command if this log has them already, or cannot store them yet. */
@@ -88,8 +97,7 @@ export function differing(override: Override, item: Forms): Override {
 
 export function withOverride(item: CatalogueItem, override: Override | undefined): CatalogueItem {
   if (override === undefined) return item;
-  const { isSpared: _, ...settings } = override;
-  if (item.group !== undefined) return { ...item, group: { ...item.group, ...settings } };
+  if (item.group !== undefined) return { ...item, group: { ...item.group, ...override } };
   if (item.topic === undefined) return item;
   const topic = { ...item.topic, ...override };
   // Any fixed queue may come to any broker group.

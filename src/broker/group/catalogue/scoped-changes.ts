@@ -4,8 +4,8 @@
  *
  * A change of an item that the group follows becomes an override in the catalogue (overrides.ts). Below that feature
  * level, and when a consumer group is created or deleted, the group detaches the item from the catalogue first, and
- * records the result as an override if it can. The catalogue's own group has the others detach theirs, unless an
- * override can spare them its deletion.
+ * records the result as an override if it can. The catalogue's own group records that the others are spared; below that
+ * level it has them detach theirs, so they all must answer.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -70,9 +70,11 @@ export class ScopedChanges {
     if (request.kind === 'topicChange') return this.#changeTopic(request, call);
     if (request.kind === 'topicDelete') return this.#deleteTopic(request, call);
     const key = itemKey('group', request.group);
-    const maySpare =
-      catalogue.isHere && this.#isListed(key) && canStoreOverrides(this.#context, this.#others());
-    if (request.kind === 'groupDelete' && maySpare) return this.#deleteAtHome(key, request, call);
+    if (catalogue.isHere && canStoreOverrides(this.#context, this.#others())) {
+      const [isDeletion, isListed] = [request.kind === 'groupDelete', this.#isListed(key)];
+      if (isDeletion && !isListed) return this.#here(request, call);
+      if (isDeletion || !isListed) return this.#sparingOthers(key, request, call);
+    }
     const overridden = request.kind === 'groupChange' && (await this.#override(key, request, call));
     return overridden || this.#changeDetached(key, request, call);
   }
@@ -197,30 +199,23 @@ export class ScopedChanges {
     }
   }
 
-  /** The overrides go with their item, so every group must copy its own before the deletion. */
-  #deleteAtHome(key: string, request: OfKind<'groupDelete'>, call: ServeContext) {
-    return this.#catalogue.overrides.sparingOthers(key, async () => {
-      for (const failure of await this.#askOthers({ kind: 'catalogueCatchUp' })) throw failure;
+  /** A broker group that is silent finds its name beside the item when it returns. */
+  #sparingOthers(key: string, request: ScopedRequest, call: ServeContext) {
+    const { overrides } = this.#catalogue;
+    return this.#context.locks.withLock(`sparing: ${key}`, async () => {
+      // An invalid request must leave no record.
+      if (request.kind === 'groupChange') await this.#here({ ...request, dryRun: true }, call);
       requireCaller(call.signal);
-      return this.#here(request, call);
-    });
-  }
-
-  /** A copy that still has the override of a failed deletion would take this one for it, and keep its consumer group. */
-  deleteEverywhere(key: string, deletion: () => Promise<BrokerResponse>): Promise<BrokerResponse> {
-    return this.#catalogue.overrides.sparingNone(key, async (doubted) => {
-      for (const failure of await this.#askOthers({ kind: 'catalogueCatchUp' }, doubted))
-        throw failure;
-      return deletion();
+      const answer = await overrides.sparing(key, this.#others(), () => this.#here(request, call));
+      const failures = await this.#askOthers({ ...DETACH, key, isDetached: false });
+      if (failures.length === 0) await overrides.spare(key, []);
+      return answer;
     });
   }
 
   /** @returns the failures */
-  async #askOthers(
-    request: BrokerRequest,
-    names = this.#others(),
-  ): Promise<readonly BrokerError[]> {
-    const failures = await mapBounded(names, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+  async #askOthers(request: BrokerRequest): Promise<readonly BrokerError[]> {
+    const failures = await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
       try {
         await this.#context.brokerGroups().ask(brokerGroup, request, CATALOGUE.questionMs);
         return [];

@@ -6,7 +6,7 @@ import { defineTable, textColumn } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
-/** Every copy has all of them, so they outlive the catalogue's group. A row goes with its item. */
+/** Every copy has all of them, so they outlive the catalogue's group. A row goes with the item of its key, if there is one. */
 export const catalogueOverrides = defineTable({
   prefix: 'É',
   name: 'catalogue overrides',
