@@ -63,8 +63,10 @@ async function settle(listener: ClassicListener, received: Received): Promise<vo
   const isConsumed = await listener.consume(received);
   const to = listener.wire.routes.master(extraInfo.split(' ')[BROKER_NAME_AT] ?? '');
   if (isConsumed) {
+    const askedMs = program.nowMs;
     const answer = await listener.wire.ask(REQUEST.ackMessage, fields, { to });
-    if (answer?.code === CODE.success) program.world.ledger.acknowledged(received.delivery);
+    if (answer?.code === CODE.success)
+      program.world.ledger.acknowledged(received.delivery, askedMs);
   } else {
     await listener.wire.ask(
       REQUEST.changeInvisibleTime,

@@ -70,7 +70,8 @@ export class ConsumerGroup {
       ...(start !== undefined && { start }),
       name: this.name,
       group: this.name,
-      accepts: this.#filter.accepts,
+      accepts: (contents) =>
+        (contents.addressee ?? this.name) === this.name && this.#filter.accepts(contents),
       topics: topics ?? (alone !== 'lite' && random.chance(1, 3) ? TOPICS : [random.pick(TOPICS)]),
       isLite: alone === 'lite',
       isBroadcasting: alone === 'broadcasting',

@@ -194,9 +194,10 @@ async function settle(
   const request = { ...named, entries: [named], invisibleDuration: { seconds: 1 } };
   const goOn = patience(member.program.world.timeline);
   for (;;) {
+    const askedMs = ledger.nowMs();
     const code = (await wire.call(method, request, next()))?.status.code;
     if (code !== OK) ledger.tell(delivery.send, `${member.reader.name} asks ${method}: ${code}`);
-    if (code === OK && isConsumed) ledger.acknowledged(delivery);
+    if (code === OK && isConsumed) ledger.acknowledged(delivery, askedMs);
     if (code === OK || code === CODE.invalidReceiptHandle || isLast === null) return;
     goOn(`${method} of ${member.reader.name} still gets ${code ?? 'no answer'}`);
     await member.program.sleep(member.program.world.grpc.pauseMs);

@@ -3,6 +3,7 @@
 import { senderOf } from '../../../src/broker/common/message-identity.ts';
 import { placeOfId } from '../../../src/broker/front/classic/place-id.ts';
 import { unqueuedAt } from '../../../src/broker/group/messages/hold-records.ts';
+import { addressedTo } from '../../../src/protocol/message/addressee.ts';
 import {
   decodeMessageRecords,
   encodeMessageRecord,
@@ -21,56 +22,62 @@ import { insist, newContents } from './sends.ts';
 const ARCHIVED_HOST = '10.9.0.3:1';
 const DELAY_MS = 5_000;
 
-/** As `archive replay` when it resumes. To the model, the message is a new one of a producer that never gives up. */
 export const PUT_BACKS: Feature = {
   name: 'put back',
   perMinute: 3,
-  act: async (stage) => {
-    const { cluster, ledger, operator, random, timeline } = stage;
-    const kind = random.pick<{ messageGroup?: string; priority?: number; liteTopic?: string }>([
-      {},
-      { messageGroup: random.pick(['alice', 'bob']) },
-      { priority: 1 + random.below(2) },
-      { liteTopic: random.pick(LITE_TOPICS) },
-    ]);
-    const [topic, brokerGroup] = [random.pick(TOPICS), random.pick(cluster.names)];
-    const send = ledger.begin(topic, newContents(stage), kind.liteTopic !== undefined);
-    send.port = 'grpc';
-    if (kind.messageGroup !== undefined) send.key = { name: kind.messageGroup, by: 'messageGroup' };
-    const message = {
-      ...kind,
-      topic: send.isLite ? liteHomeOf(topic) : topic,
-      messageId: messageIdOf(send),
-      body: bodyOf(send.token, 'none'),
-      bodyEncoding: 'identity',
-      tag: send.tag,
-      keys: [],
-      userProperties: { amount: String(send.amount) },
-      bornTimestampMs: ledger.stamp(send, timeline.wallMs()),
-      bornHost: ARCHIVED_HOST,
-      traceContext: null,
-    } as const;
-    const place = { ...unqueuedAt(0), queueId: random.below(8) };
-    const stored = storedMessageOf(message, senderOf(send.name), place, ARCHIVED_HOST);
-    const how = { isOwnTopic: true, mayBeStored: true, passedBy: [], isDryRun: false };
-    const request = {
-      kind: 'putBack',
-      topic,
-      records: [encodeMessageRecord(stored)],
-      ...how,
-    } as const;
-    ledger.tried(send, brokerGroup, null);
-    const answer = await operator.ask(request, brokerGroup);
-    // The operator has repeated the request until now.
-    if (operator.repeatedMs >= send.firstTryMs) send.lastTryMs = ledger.nowMs();
-    if (answer !== null) send.okMs = ledger.nowMs();
-    ledger.tell(
-      send,
-      `${JSON.stringify(kind)} is put back through ${brokerGroup}: ${answer !== null}`,
-    );
-    return answer !== null;
-  },
+  act: (stage) => putBack(stage, stage.random.pick(TOPICS)),
 };
+
+/** As `archive replay` when it resumes. To the model, the message is a new one of a producer that never gives up. */
+export async function putBack(stage: Stage, topic: string, addressee?: string): Promise<boolean> {
+  const { cluster, ledger, operator, random, timeline } = stage;
+  const kind = random.pick<{ messageGroup?: string; priority?: number; liteTopic?: string }>([
+    {},
+    { messageGroup: random.pick(['alice', 'bob']) },
+    { priority: 1 + random.below(2) },
+    { liteTopic: random.pick(LITE_TOPICS) },
+  ]);
+  const brokerGroup = random.pick(cluster.names);
+  const send = ledger.begin(topic, newContents(stage), kind.liteTopic !== undefined);
+  send.port = 'grpc';
+  if (addressee !== undefined) send.addressee = addressee;
+  if (kind.messageGroup !== undefined) send.key = { name: kind.messageGroup, by: 'messageGroup' };
+  const message = {
+    ...kind,
+    topic: send.isLite ? liteHomeOf(topic) : topic,
+    messageId: messageIdOf(send),
+    body: bodyOf(send.token, 'none'),
+    bodyEncoding: 'identity',
+    tag: send.tag,
+    keys: [],
+    userProperties: { amount: String(send.amount) },
+    bornTimestampMs: ledger.stamp(send, timeline.wallMs()),
+    bornHost: ARCHIVED_HOST,
+    traceContext: null,
+  } as const;
+  const place = { ...unqueuedAt(0), queueId: random.below(8) };
+  const stored = storedMessageOf(message, senderOf(send.name), place, ARCHIVED_HOST);
+  const how = { isOwnTopic: true, mayBeStored: true, passedBy: [], isDryRun: false };
+  const request = {
+    kind: 'putBack',
+    topic,
+    records: [
+      encodeMessageRecord(addressee === undefined ? stored : addressedTo(addressee, stored)),
+    ],
+    ...(addressee !== undefined && { replacesPurged: true }),
+    ...how,
+  } as const;
+  ledger.tried(send, brokerGroup, null);
+  const answer = await operator.ask(request, brokerGroup);
+  // The operator has repeated the request until now.
+  if (operator.repeatedMs >= send.firstTryMs) send.lastTryMs = ledger.nowMs();
+  if (answer !== null) send.okMs = ledger.nowMs();
+  ledger.tell(
+    send,
+    `${JSON.stringify(kind)} is put back through ${brokerGroup}: ${answer !== null}`,
+  );
+  return answer !== null;
+}
 
 export const OFFSET_IDS: Feature = {
   name: 'offset ids',
@@ -83,22 +90,26 @@ export const OFFSET_IDS: Feature = {
     const { answer, sends } = await insist(stage, producer, [message], { delayMs: DELAY_MS });
     const [send] = sends;
     const place = placeOfId(answer?.fields.get('msgId') ?? '');
-    // After a retry, the model does not know which copy the id names.
-    if (place === null || send?.asked.length !== 1 || !send.isSingle) return false;
+    if (place === null || send === undefined) return false;
     await timeline.sleep(random.pick([0, DELAY_MS, 3 * DELAY_MS]));
     const { physicalOffset } = place;
     const request = { kind: 'findByPlace', physicalOffset, withWaiting: true } as const;
     const askedMs = ledger.nowMs();
-    const found = await operator.ask(request, send.copies[0]?.brokerGroup);
+    // After a retry, the id may name the held record of any try.
+    const answers = [];
+    const firsts = send.copies.filter(({ passedBy, role }) => role === 'original' && !passedBy);
+    for (const name of new Set(firsts.map(({ brokerGroup }) => brokerGroup)))
+      answers.push(await operator.ask(request, name));
     const originals = send.copies.filter(({ role }) => role === 'original');
+    const lastOfTries = new Map(originals.map((copy) => [copy.bornMs, copy]));
     const isGone =
-      wasRemovedSince(originals.at(-1)!, askedMs) ||
+      [...lastOfTries.values()].some((copy) => wasRemovedSince(copy, askedMs)) ||
       originals.some((copy) => hasEvent(copy, 'siteLoss'));
-    const failed = found === null ? 'lookUpFailed' : null;
+    const failed = answers.includes(null) ? 'lookUpFailed' : null;
     if (!ledger.judges('an offset id finds its message', isGone ? 'goneBeforeLookUp' : failed))
       return false;
-    const [record] = decodeMessageRecords(found!.records);
-    if (record === undefined || !send.triedMs.has(record.bornTimestampMs))
+    const found = answers.flatMap((each) => decodeMessageRecords(each!.records));
+    if (!found.some(({ bornTimestampMs }) => send.triedMs.has(bornTimestampMs)))
       ledger.violate('notFound', `the offset id of ${send.name} finds nothing`, send, null);
     return true;
   },

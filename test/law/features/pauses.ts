@@ -4,9 +4,11 @@ import type { ConsumerGroup } from '../clients/consumer-group.ts';
 import { chosenFromMs } from '../model/copies.ts';
 import { isFromLeaderlessNode } from '../model/deliveries.ts';
 import type { Interval } from '../model/facts.ts';
+import { mayBeUndone } from '../model/undone.ts';
 import type { Feature, Stage } from './feature.ts';
 
 const PAUSES_MS = [2_000, 6_000, 15_000];
+const POLL_MS = 500;
 const PAUSED = new WeakSet<ConsumerGroup>();
 
 export const PAUSES: Feature = {
@@ -15,8 +17,7 @@ export const PAUSES: Feature = {
   act: async (stage) => {
     const { groups, has, ledger, operator, random, timeline } = stage;
     const group = random.pick(groups);
-    // A failover may lose the resume, as it may lose a message.
-    if (group.isClosed || PAUSED.has(group) || has('site lost')) return false;
+    if (group.isClosed || PAUSED.has(group)) return false;
     const change = { kind: 'groupChange', group: group.name, mayCreate: false } as const;
     PAUSED.add(group);
     const askedMs = ledger.nowMs();
@@ -28,7 +29,9 @@ export const PAUSES: Feature = {
       (each) =>
         each.kind === 'groupDeletion' && each.group === group.name && each.untilMs >= askedMs,
     );
-    if (answer !== null && ledger.judges('a pause stays', isDeleted ? 'groupDeletion' : null))
+    const isLost = has('site lost') && mayBeUndone(ledger, { fromMs: askedMs, untilMs: fromMs });
+    const excuse = isDeleted ? 'groupDeletion' : isLost ? 'decisionLost' : null;
+    if (answer !== null && ledger.judges('a pause stays', excuse))
       judgePause(stage, group, { fromMs, untilMs: ledger.nowMs() });
     await operator.ask({ ...change, isPaused: false });
     ledger.tell(null, `${group.name} is resumed`);
@@ -36,6 +39,22 @@ export const PAUSES: Feature = {
     return answer !== null;
   },
 };
+
+/** A failover may lose the end of a pause, as it may lose a message. */
+export async function resumeAgain({ groups, has, operator, timeline }: Stage): Promise<void> {
+  const resume = async (group: ConsumerGroup) => {
+    while (PAUSED.has(group)) await timeline.sleep(POLL_MS);
+    PAUSED.add(group);
+    await operator.ask({
+      kind: 'groupChange',
+      group: group.name,
+      mayCreate: false,
+      isPaused: false,
+    });
+    PAUSED.delete(group);
+  };
+  if (has(PAUSES.name)) await Promise.all(groups.map(resume));
+}
 
 /** Concerns the messages that waited during the pause, and any that came in it. */
 function judgePause({ ledger }: Stage, { seats }: ConsumerGroup, pause: Interval): void {

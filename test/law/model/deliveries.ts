@@ -53,12 +53,13 @@ function reopeningOf(ledger: Ledger, delivery: Delivery, untilMs: number): Excus
         ),
     );
   if (isRewound) return 'rewound';
-  // The standby may lack this delivery or its end. An OK from the lost site may arrive after the loss.
+  // An OK from the lost site may arrive after the loss. One from the survivors is final.
   const isUndone = ledger.siteLosses.some(
     (loss) =>
       copies.some(({ brokerGroup }) => loss.brokerGroups.includes(brokerGroup)) &&
       loss.fromMs <= delivery.acknowledgedMs! &&
-      isBetween(loss.untilMs),
+      delivery.acknowledgingMs! <= loss.untilMs &&
+      loss.untilMs <= untilMs,
   );
   if (isUndone) return 'endUndone';
   const { replays } = ledger.accountOf(reader, send);

@@ -9,6 +9,8 @@ export interface Contents {
   readonly token: string;
   readonly tag: string;
   readonly amount: number;
+  /** It was put back for this consumer group alone. */
+  addressee?: string;
 }
 
 /** One message that an application wants stored, with all tries up to the first OK. */
@@ -185,6 +187,8 @@ export interface Delivery {
   readonly receivedMs: number;
   /** When the broker said OK to its acknowledgement. */
   acknowledgedMs: number | null;
+  /** When the request left that got this OK. */
+  acknowledgingMs?: number;
 }
 
 /** What one reader has had of one send. */

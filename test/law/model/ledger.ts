@@ -210,7 +210,8 @@ export class Ledger {
     account.doneMs = Math.min(account.doneMs, this.nowMs());
   }
 
-  acknowledged(delivery: Delivery): void {
+  acknowledged(delivery: Delivery, askedMs = this.nowMs()): void {
+    delivery.acknowledgingMs ??= askedMs;
     delivery.acknowledgedMs ??= this.nowMs();
   }
 

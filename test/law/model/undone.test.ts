@@ -2,6 +2,7 @@
 
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { judgeAcknowledged } from './deliveries.ts';
 import { excuseOfLostRepeat } from './duplicates.ts';
 import type { Interval } from './facts.ts';
 import { knownFromMs } from './known.ts';
@@ -120,4 +121,20 @@ test('a try that the survivors have is lost too only if it was stored again afte
     return excuseOfLostRepeat(story.ledger, send, kept, 2_000);
   };
   deepEqual([excuseOf(4_000), excuseOf(6_000)], ['firstCopyRemoved', null]);
+});
+
+test('an acknowledgement that was sent after the failover is final, also of an earlier delivery', () => {
+  const verdictOf = (askedMs: number) => {
+    const story = new Story();
+    const send = story.begin();
+    const copy = story.store(send, 0);
+    // It is delivered at 2 s, and the OK arrives at 3 s.
+    const delivery = story.deliver(send, copy);
+    story.store(story.begin(), 1);
+    story.ledger.siteLosses.push({ ...LOSS, fromMs: 1_500, untilMs: 2_500 });
+    story.ledger.acknowledged(delivery, askedMs);
+    story.deliver(send, copy);
+    return story.verdictOf(judgeAcknowledged);
+  };
+  deepEqual([2_400, 2_600].map(verdictOf), [[], ['again']]);
 });

@@ -12,6 +12,7 @@ import { SETTLE_MS } from '../features/decisions.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { retire, SWEEP } from '../features/moves.ts';
+import { resumeAgain } from '../features/pauses.ts';
 import { sendBurst } from '../features/sends.ts';
 import { IdealGroup } from '../world/ideal-group.ts';
 import { patience } from '../world/patience.ts';
@@ -204,6 +205,7 @@ export async function repeatChanges(stage: Stage, fromMs: number): Promise<void>
     for (const group of groups) await operator.createGroup(group);
   });
   await endLostExpiries(stage, fromMs);
+  await resumeAgain(stage);
 }
 
 export async function endLostExpiries(stage: Stage, fromMs: number): Promise<void> {

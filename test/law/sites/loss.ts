@@ -222,7 +222,7 @@ function trueItemsOf(
   });
 }
 
-function messagesIn(entries: readonly CommittedEntry[]): readonly StoredMessage[] {
+export function messagesIn(entries: readonly CommittedEntry[]): readonly StoredMessage[] {
   return entries.flatMap(({ payload, type }) =>
     [...(type === 'data' ? recordsOf(payload) : [])].flatMap((record) =>
       record.kind === 'message' ? [record.message] : [],

@@ -48,16 +48,11 @@ async function play(stage: Stage): Promise<boolean> {
     goOn(`${brokers.options.name} has not recovered from its faults`);
     await timeline.sleep(POLL_MS);
   }
-  const { log, name } = brokers.options;
-  const [disks, lostMs, hasDisk] = [
-    [[...log.storedEntries()]],
-    ledger.nowMs(),
-    random.chance(3, 4),
-  ];
+  const { name } = brokers.options;
+  const [lostMs, hasDisk] = [ledger.nowMs(), random.chance(3, 4)];
   const hadCatalogue = name === cluster.home;
   trouble(stage, `${name} is lost ${hasDisk ? 'but for a disk' : 'with its disks'}`);
-  // `site reconcile` counts the open entries of the disk, so the witness has to see them too.
-  brokers.stop('survive');
+  const disks = [stopForGood(brokers)];
   cluster.dismiss(brokers);
   const span = { brokerGroups: [name], fromMs: lostMs - SKEW_MS_MAX, untilMs: lostMs };
   ledger.siteLosses.push(span);
@@ -87,6 +82,13 @@ async function play(stage: Stage): Promise<boolean> {
   } else stage.saw('disks lost');
   await last.close();
   return true;
+}
+
+/** @returns its disk. `site reconcile` counts the open entries on that, so the witness has to see them too. */
+export function stopForGood(brokers: IdealGroup) {
+  const disk = [...brokers.options.log.storedEntries()];
+  brokers.stop('survive');
+  return disk;
 }
 
 /** `cluster declare-lost`, which is refused while another broker group is silent. @returns the heir */
