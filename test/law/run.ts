@@ -125,6 +125,7 @@ async function play(stage: Stage, script: Script, features: readonly Feature[]):
   stage.isCalm = true;
   await Promise.all(acting);
   ledger.tell(null, 'faults and decisions are over');
+  ledger.faultsEndedMs = ledger.nowMs();
   for (const work of stage.afterFaults) stage.linger(work);
   for (const group of groups) {
     // One member is enough, whichever port it uses.

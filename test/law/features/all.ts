@@ -18,6 +18,7 @@ import { KEYED } from './keyed.ts';
 import { MOVES, SWEEP } from './moves.ts';
 import { OFFSET_IDS, PUT_BACKS } from './old-messages.ts';
 import { PAUSES } from './pauses.ts';
+import { PURGE_UNDO } from './purge-undo.ts';
 import { REPLICA_FEATURES, REPLICAS } from './replicas.ts';
 import { SENDS } from './sends.ts';
 import { UNEQUAL_SETTINGS } from './settings.ts';
@@ -38,6 +39,7 @@ const OF_ANY_RUN: readonly Feature[] = [
   POLL_UPS,
   REPLIES,
   PUT_BACKS,
+  PURGE_UNDO,
   OFFSET_IDS,
   STALE_MEMBER,
   ...UNSEEN,

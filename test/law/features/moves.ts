@@ -28,7 +28,7 @@ const PATIENCE_MS = [0, 10, 20, 30, 50, 4_000];
 /** What the command advises. */
 const STOP_AFTER_MS = 60_000;
 /** So long after the last fault, every consumer has pulled each of its queues again. */
-const CONSUMERS_BACK_MS = 120_000;
+const CONSUMERS_BACK_MS = 90_000;
 const WAIT_MS = 500;
 
 interface EachGroupOptions {
@@ -69,7 +69,10 @@ async function follow(stage: Stage, { remedy, what }: Wait, stopped: ConsumerGro
   if (topic !== undefined && /dead letter|no consumer group reads/.test(what))
     await giveUp(stage, topic, brokerGroup!);
   const restored = stage.cluster.named(/before the restore of (\S+)/.exec(what)?.[1] ?? '');
-  if (restored !== undefined && stage.ledger.nowMs() > stage.calmMs + CONSUMERS_BACK_MS)
+  if (
+    restored !== undefined &&
+    stage.ledger.nowMs() > stage.ledger.faultsEndedMs + CONSUMERS_BACK_MS
+  )
     await resume(stage, restored, { acceptsSkips: true });
   return !/cannot (move|become fixed)/.test(what);
 }

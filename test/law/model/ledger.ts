@@ -68,6 +68,8 @@ export class Ledger {
   readonly lostGroups: { readonly name: string; readonly lostMs: number }[] = [];
   readonly tally: Tally = {};
   lastDeliveryMs = 0;
+  /** From then on, every consumer group has a running member. */
+  faultsEndedMs = Infinity;
   /** The setting `classic-repeats` of the run. */
   classicRepeats: 'store' | 'drop' = 'store';
   readonly nowMs: () => number;

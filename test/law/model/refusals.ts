@@ -37,7 +37,7 @@ export function judgeRefusals(ledger: Ledger): void {
 function faultsAt(ledger: Ledger, send: Send, failure: Failure, sinceMs: number): readonly Fault[] {
   return ledger.faults.filter(
     ({ fromMs, host, spares, untilMs }) =>
-      !isSpared(send, failure.brokerGroup, spares) &&
+      !isSpared(send, failure, spares) &&
       (host ?? failure.host) === failure.host &&
       untilMs + (host === null ? 0 : FREEZE_MS_MAX) >= sinceMs &&
       fromMs <= failure.untilMs,
@@ -67,7 +67,13 @@ function excuseOf(ledger: Ledger, send: Send, failure: Failure): Excuse | null {
 }
 
 /** The ordered messages of a spread topic are all in one broker group. */
-function isSpared({ isLite, key, topic }: Send, asked: string, spares: Fault['spares']): boolean {
+function isSpared(
+  { isLite, key, topic }: Send,
+  failure: Failure,
+  spares: Fault['spares'],
+): boolean {
   if (spares === undefined || isLite || key?.by === 'messageGroup') return false;
-  return spares.topics.includes(topic) && asked !== spares.outside;
+  // A consumer's own copy may belong in any broker group.
+  if (failure.why.includes('may have to store this failed message')) return false;
+  return spares.topics.includes(topic) && failure.brokerGroup !== spares.outside;
 }
