@@ -73,7 +73,7 @@ async function runCommand(
       throw error;
     });
     await noteUnaskedGroups(invocation);
-    requireAllGroups(invocation);
+    requireAllGroups(invocation, exit);
     return exit;
   } catch (error) {
     const doing = invocation.doing();

@@ -148,7 +148,7 @@ async function extentWith(
     const what = `the archive does not yet have the purged messages of ${behind.brokerGroup}`;
     if (waitedMs === 0) note(`waiting, because ${what}`);
     if (waitedMs >= ARCHIVER_WAIT_MS) {
-      const todo = 'run mq-raft archive run --once, and repeat this command';
+      const todo = 'start the archiver, or run mq-raft archive run --once, and repeat this command';
       throw new CliError({ exit: CLI_EXIT.pending, what, why: null, todo });
     }
     await delay(clock, ARCHIVER_POLL_MS, signal);

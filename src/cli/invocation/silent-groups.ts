@@ -44,7 +44,10 @@ export async function noteUnaskedGroups(invocation: Invocation): Promise<void> {
 }
 
 /** The exit code is the one that the first failure would have alone. @throws CliError */
-export function requireAllGroups({ doing, environment, silentGroups }: Invocation): void {
+export function requireAllGroups(
+  { doing, environment, note, silentGroups }: Invocation,
+  ownExit: number = CLI_EXIT.ok,
+): void {
   const [first] = silentGroups.values();
   if (first === undefined) return;
   const failures = [...silentGroups].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -52,7 +55,11 @@ export function requireAllGroups({ doing, environment, silentGroups }: Invocatio
   if (failures.every(([, { isJoining }]) => isJoining)) {
     const what = `broker group ${names} is joining the cluster, and is not included`;
     const todo = 'rerun the command once all its nodes run';
-    throw new CliError({ exit: CLI_EXIT.pending, what, why: null, todo, isTransient: true });
+    // Progress must not hide a failure in another broker group.
+    if (ownExit === CLI_EXIT.ok)
+      throw new CliError({ exit: CLI_EXIT.pending, what, why: null, todo, isTransient: true });
+    note(`under way: ${what}`);
+    return;
   }
   throw new CliError({
     // `unavailable` promises that nothing was changed, but the other groups may have been.

@@ -98,7 +98,9 @@ async function exchange(
     ...(isStandby && { isStandby }),
   } as const;
   const writeFolder = await joinerFolder(invocation, flags, add, [nodeId]);
-  const role = isStandby ? ' as a standby' : ', and promoted once it has the log';
+  const role = isStandby
+    ? ' as a standby'
+    : ', and promoted once it has the log. The warnings about the number of voters apply only until then';
   invocation.note(
     `${nodeId} is removed first. Then ${newNodeId} is added at ${raftAddress}${role}.`,
   );

@@ -20,7 +20,7 @@ export const messagesEn = {
     endsEarly: 'The end time must not be before the start time.',
     intro:
       'Choose a topic, or find a message by its id or key. Viewing a message does not consume it.',
-    none: 'No message has this id or key. It was never stored, is older than the log, or has another key.',
+    none: 'No message has this id or key. It was never stored, has expired, or has another key; or it was purged, recalled or rolled back, which mq-raft message trace shows.',
     unknown: 'The message may exist: only part of the cluster could be searched.',
     firstOnly: (count: number) =>
       `Showing ${plural(count, 'message')}; there may be more. To see all, search a topic by this key.`,
@@ -108,7 +108,7 @@ export const messagesZh: typeof messagesEn = {
     now: '现在',
     endsEarly: '结束时间不能早于开始时间。',
     intro: '按消息 ID 或 Key 查找，或浏览一个主题。查看不会消费任何消息。',
-    none: '没有消息具有该 ID 或 Key。它可能从未存储、早于日志的起点，或使用了其他 Key。',
+    none: '没有消息具有该 ID 或 Key。它可能从未存储、已过期或使用了其他 Key；也可能已被清除、撤回或回滚，可用 mq-raft message trace 查看。',
     unknown: '该消息可能存在：只搜索了集群的一部分。',
     firstOnly: (count) =>
       `显示 ${number(count)} 条消息，可能还有更多。在主题中按该 Key 搜索可查看全部。`,

@@ -1,5 +1,5 @@
 /** The servers of a cluster file that belong to the cluster and are down. No step of `apply` can bring them back. */
-import { isArchiveBehind } from '../../../protocol/requests/archive.ts';
+import { ARCHIVE_LAG_MS_MAX } from '../../../protocol/requests/archive.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import type { Drift } from './drift.ts';
 import type { Survey } from './survey.ts';
@@ -37,12 +37,14 @@ export function outagesOf(
         what: `name server ${address} does not answer`,
       }),
     );
-  // The file's own archiver gets a step instead.
-  const isBehind =
-    file.archiver === undefined &&
-    seen.groups.some(({ archive }) => archive && isArchiveBehind(archive));
-  const archiver = { role: 'archiver', what: 'the archiver is stopped or behind' } as const;
-  return [...nodes, ...nameServers, ...(isBehind ? [archiver] : [])];
+  const isSilent =
+    drift.newArchiver === undefined &&
+    seen.groups.some(({ archive }) => (archive?.silentMs ?? 0) > ARCHIVE_LAG_MS_MAX);
+  const archiver = {
+    role: 'archiver',
+    what: 'the archiver does not report to every broker group',
+  } as const;
+  return [...nodes, ...nameServers, ...(isSilent ? [archiver] : [])];
 }
 
 export function isDegraded(outages: readonly Outage[]): boolean {
