@@ -1,6 +1,7 @@
 /** The settings of a broker. Flags, variables, help and docs/configuration.md are generated from this table. */
 
 import * as z from 'zod';
+import { BROKER_GROUP_NAME, BROKER_GROUP_NAME_RULE } from '../base/broker-group-name.ts';
 import { CLUSTER_ID, CLUSTER_ID_RULE } from '../base/cluster-name.ts';
 import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
@@ -70,11 +71,14 @@ const table = {
   'group-id': setting({
     form: 'text',
     value: 'name',
-    schema: word.nullable(),
+    schema: z
+      .string('must be a word')
+      .regex(BROKER_GROUP_NAME, `must be ${BROKER_GROUP_NAME_RULE}`)
+      .nullable(),
     standard: null,
     standardText: 'learned on joining; required for founders',
     help: 'name of the broker group',
-    more: 'The nodes of a group share one log, and topics can span groups. A joining node learns it from the group; if set, it must match.',
+    more: 'The nodes of a group share one log, and topics can span groups. Consumers that are allocated queues by machine room need names such as `east@broker-a`; all brokers must then have feature level 5. A joining node learns it from the group; if set, it must match.',
     example: 'broker-a',
   }),
   members: setting({

@@ -39,7 +39,7 @@ const table = {
     form: 'list',
     value: 'group=cluster,...',
     schema: z
-      .array(z.string().regex(/^[\w-]{1,64}=[\w.-]{1,64}$/, 'must be group-id=cluster-id'))
+      .array(z.string().regex(/^[\w@-]{1,64}=[\w.-]{1,64}$/, 'must be group-id=cluster-id'))
       .refine(
         (pairs) => new Set(pairs.map((pair) => pair.split('=')[0])).size === pairs.length,
         'must name each group once',

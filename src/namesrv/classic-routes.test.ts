@@ -180,3 +180,16 @@ test('the first slave is a follower in the zone of the client, unless it has mis
   for (const zone of ['a', 'b', 'd', '']) deepEqual(namesFor(zone, 2_000), ['n1 n2 n3', 'n2']);
   deepEqual(namesFor('c', PUNCTUAL_SILENCE_MS_MAX + 1), ['n1 n2 n3', 'n2']);
 });
+
+test('the trace topic has a route before it exists, and then only where it does', () => {
+  const topic = 'RMQ_SYS_TRACE_TOPIC';
+  const queuesWith = (...topics: readonly string[]) => {
+    const said = routesOf(
+      registration('n1', 1),
+      registration('n2', 1, { group: 'broker-b', topics }),
+    );
+    return route(said, topic).queueDatas.map((each) => `${each.brokerName} ${each.readQueueNums}`);
+  };
+  deepEqual(queuesWith('pay', 'log'), ['broker-a 1', 'broker-b 1']);
+  deepEqual(queuesWith(topic, 'log'), ['broker-b 8']);
+});

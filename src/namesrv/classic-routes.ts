@@ -13,8 +13,10 @@
  * its successor's nodes, and the group itself leaves the routes.
  */
 
+import { RELAY_SUFFIX } from '../base/broker-group-name.ts';
 import { clusterNameOf } from '../base/cluster-name.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
+import { TRACE_TOPIC } from '../protocol/reserved-topics.ts';
 import { PUNCTUAL_SILENCE_MS_MAX } from './limits.ts';
 import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
@@ -23,7 +25,6 @@ import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
 const TEMPLATE_TOPIC = 'TBW102';
 const TEMPLATE_QUEUE_COUNT = 4;
 const PERMISSION = { read: 4, write: 2, inherit: 1 } as const;
-const RELAY_SUFFIX = '-relay';
 
 /**
  * A consumer group's retry topic is created at its first heartbeat. A consumer asks for the route before that, and
@@ -147,7 +148,11 @@ function listingsOf(
     if (group.isRetired && (home === undefined || byName.has(name))) continue;
     byName.set(name, { ...group, ...shape, name });
   }
-  return [...byName.values()];
+  if (byName.size > 0 || topic !== TRACE_TOPIC) return [...byName.values()];
+  // A client sends no trace without a route, and the first trace creates the topic.
+  return classicGroups(said).flatMap((group) =>
+    group.isRetired ? [] : { ...group, ...ONE_QUEUE },
+  );
 }
 
 const knownHomes = new WeakMap<ClassicNode, ReadonlyMap<number, string>>();

@@ -77,6 +77,8 @@ export const LEVEL_OF = {
   restoredSeals: 5,
   /** The log says which pull members have left their positions from before a reset. */
   pullFence: 5,
+  /** The name of a broker group can have an `@`. */
+  roomNames: 5,
   /** A dead letter can have the reason `tooLarge`. */
   sizeDeaths: 5,
   /** A delivery that no application saw uses no attempt (broker/group/pop/suspects.ts). */

@@ -5,6 +5,9 @@ const RETRY_PREFIX = '%RETRY%';
 const LITE_PREFIX = '%LITE%';
 export const RESERVED_PREFIXES = [DEAD_LETTER_PREFIX, RETRY_PREFIX, LITE_PREFIX] as const;
 
+/** Classic clients write their traces here. It is an ordinary topic, except that its first message always creates it. */
+export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
+
 export function deadLetterTopicOf({
   group,
   deadLetterTopic,

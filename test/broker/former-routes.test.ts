@@ -140,3 +140,20 @@ test('a POP message from another broker group is acknowledged there, also if the
   deepEqual((await pop(await connect(b))).map(messageIdOf), []);
   deepEqual((await pop(atA)).map(messageIdOf), ['A0']);
 });
+
+test("a relay's name counts as that of its broker group, also when that has retired", async (t) => {
+  const { groups, a, b, connect, list } = await openListed(t);
+  await groups.createSpread(1);
+  await groups.createFixed([b], 'ledger');
+  await a.send({ messageId: 'A0' }, { messageId: 'A1' }, { messageId: 'A2' });
+  await list(b, a.groupId);
+  const atA = await connect(a);
+  const use = async ({ groupId }: BrokerGroup, offset: number) => {
+    const named = { bname: `${groupId}-relay` };
+    const { code } = await pull(atA, 0, named);
+    await save(atA, offset, named);
+    return [code, a.replica.state.progress(GROUP, TOPIC, 0).consumerOffset];
+  };
+  deepEqual(await use(a, 1), [CODE.success, 1]);
+  deepEqual(await use(b, 3), [CODE.systemBusy, 1]);
+});

@@ -1,4 +1,5 @@
 /** A body of 4 MiB is accepted, although some gRPC clients cannot read it. The client of these tests has their limit. */
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -12,6 +13,7 @@ import {
   receiveMessages,
   send,
 } from '../grpc/requests.ts';
+import { setUp } from '../grpc/set-up.ts';
 import { openBothPorts } from './both-ports.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { PullingMember } from './pulling-member.ts';
@@ -81,4 +83,19 @@ test('such a dead letter is not copied again, and below level 5 has a reason tha
   equal(status?.code, CODE.messageBodyTooLarge);
   await scene.clock.advanceSettling(100);
   deepEqual(await scene.reasons(), ['givenUp']);
+});
+
+test('a transaction that its producer cannot be asked about does not break the check of the next', async (t) => {
+  const { clock, gateway, send, sessions } = await openBothPorts(t, { isFounder: true });
+  const { connect, logged } = await setUp(t, { gateway, ...sessions });
+  const producer = connect('p');
+  producer.metadata.set('x-mq-language', 'HTTP');
+  const telemetry = producer.telemetry();
+  telemetry.say({ settings: { clientType: 1, publishing: { topics: [topic] } } });
+  await telemetry.commands(1);
+  await send({ messageId: 'large', isTransactional: true, body });
+  await send({ messageId: 'small', isTransactional: true });
+  await clock.advanceSettling(10_000);
+  match(JSON.stringify(logged), /grpc.check_too_large/);
+  match(JSON.stringify((await telemetry.commands(2))[1]), /"messageId":"small"/);
 });

@@ -238,6 +238,8 @@ const BODY = JSON.stringify({
   mode: 'PULL',
   strategyName: 'AVG',
   topicConfigList: [{ topicName: TOPIC, readQueueNums: 1, writeQueueNums: 1, perm: 6 }],
+  topicList: [TOPIC],
+  groupNameList: [GROUP],
   groupConfigList: [{ groupName: GROUP }],
   acks: [{ c: GROUP, t: TOPIC, q: 0, so: 0, rq: 1, b: 'AQ==' }],
 });

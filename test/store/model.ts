@@ -276,8 +276,8 @@ export class Model {
   #putGroupPolicy(command: CommandOfKind<'groupPolicyPut'>): boolean {
     const before = this.groups.get(command.group);
     if (before === undefined) return false;
-    const { firstDelayMs: firstMs, lastDelayMs: lastMs, deadLetterTopic } = command;
-    const retry = firstMs === 0 ? null : { firstMs, lastMs };
+    const { firstDelayMs: firstMs, lastDelayMs: lastMs, deadLetterTopic, delaysMs } = command;
+    const retry = firstMs === 0 ? null : { firstMs, lastMs, ...(delaysMs && { delaysMs }) };
     const policy = { retry, deadLetterTopic: deadLetterTopic === '' ? null : deadLetterTopic };
     this.groups.set(command.group, { ...before, ...policy });
     return true;

@@ -10,13 +10,15 @@ export type ConnectedClient = Omit<ListedClient, 'topicCount' | 'node'>;
 
 export function clientListOf(
   all: Iterable<ConnectedClient>,
-  { find, group, topic }: ClientListRequest,
+  { find, group, grpcRole, topic }: ClientListRequest,
 ): ClientList {
   const part = find.toLowerCase();
   const has = (text: string): boolean => text.toLowerCase().includes(part);
   const clients: ListedClient[] = [];
-  for (const client of all) {
+  const topicsMax = grpcRole === undefined ? CLIENT_LIST.topicsMax : CLIENT_LIST.topicsForToolsMax;
+  for (const { filters = [], ...client } of all) {
     const { address, clientId, role, topics } = client;
+    if (grpcRole !== undefined && (client.protocol !== 'grpc' || role !== grpcRole)) continue;
     if (group !== '' && (role !== 'consumer' || client.group !== group)) continue;
     if (topic !== '' && !topics.includes(topic)) continue;
     if (![clientId, address, client.group, client.user ?? ''].some(has) && !topics.some(has))
@@ -29,7 +31,8 @@ export function clientListOf(
       language: short(client.language),
       version: short(client.version),
       group: short(client.group),
-      topics: topics.slice(0, CLIENT_LIST.topicsMax).map(short),
+      topics: topics.slice(0, topicsMax).map(short),
+      ...(grpcRole !== undefined && { filters: filters.slice(0, topicsMax).map(short) }),
       topicCount: topics.length,
       node: '',
     });

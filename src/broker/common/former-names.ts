@@ -3,6 +3,7 @@
  * When a home retires, its name leads to its successor, for all topics. Until a member refreshes its route, it still uses
  * the queues and offsets of the former names. Applied to another queue, those offsets would repeat or skip messages.
  */
+import { RELAY_SUFFIX } from '../../base/broker-group-name.ts';
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import { BrokerError } from './broker-api.ts';
 import type { Numbering } from './group-numbers.ts';
@@ -25,10 +26,11 @@ export function holderOf({ listed }: Numbering, { placement }: TopicLayout): str
 export function hasFormerName(
   here: Numbering,
   layout: TopicLayout | null,
-  { brokerName }: NamedQueue,
+  queue: NamedQueue,
   nowMs: number,
 ): boolean {
-  if (brokerName === undefined) return false;
+  if (queue.brokerName === undefined) return false;
+  const brokerName = withoutRelay(here, queue.brokerName);
   const home = isFixed(layout) ? layout.placement.home : here.groupId;
   if (brokerName !== '' && brokerName !== home && here.listed(brokerName) !== null) return true;
   if (!isFixed(layout) || here.groupId === home) return false;
@@ -38,6 +40,12 @@ export function hasFormerName(
   const { stopped } = layout.placement;
   const fixedAtMs = stopped.find(({ brokerGroup }) => brokerGroup === home)?.atMs;
   return fixedAtMs !== undefined && nowMs < fixedAtMs + PULL_LIMITS.formerRouteMs;
+}
+
+/** A send result can name the relay, and applications pull from that queue. A broker group's own name may end alike. */
+function withoutRelay({ listed }: Numbering, brokerName: string): string {
+  const isRelay = brokerName.endsWith(RELAY_SUFFIX) && listed(brokerName) === null;
+  return isRelay ? brokerName.slice(0, -RELAY_SUFFIX.length) : brokerName;
 }
 
 /** Clients pause after `busy`, and keep their offsets. */

@@ -28,7 +28,7 @@ export const SENDER_LENGTH = 11;
  */
 export const ENTRY_MARK_LENGTH_MAX = 2 * (1 + 64);
 /** The entry mark in a client id. A leader that does not know the mark sees another sender, which is safe. */
-const VIA = /\n([\w-]{0,64})(\/[\w-]{1,64})?$/;
+const VIA = /\n([\w@-]{0,64})(\/[\w-]{1,64})?$/;
 /** 36 bits tell the processes of a cluster apart. */
 const NODE_MARK_LENGTH = 6;
 /** A fingerprint covers this many bytes, enough to tell most bodies apart. */

@@ -1,6 +1,6 @@
 /** A backup of several broker groups: an ordinary backup for each in a directory of its name, and a list of them. */
+import { BROKER_GROUP_NAME } from '../../base/broker-group-name.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { NODE_ID } from '../../base/units.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { BackupDisk } from '../../store/offline/backup/verify-backup.ts';
 import { PASSED_KNOWN_MS } from '../../store/state/limits.ts';
@@ -36,7 +36,7 @@ function namesIn(text: string): unknown {
 
 /** The names become paths. */
 function isGroupName(name: unknown): name is string {
-  return typeof name === 'string' && NODE_ID.test(name);
+  return typeof name === 'string' && BROKER_GROUP_NAME.test(name);
 }
 
 /** The list is written first, so that a backup that lacks a group is known to be incomplete. @throws CorruptionError */

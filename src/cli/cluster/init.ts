@@ -4,6 +4,7 @@
  */
 
 import type { Command } from 'commander';
+import { parseGroupId } from '../invocation/broker-group-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -81,7 +82,8 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   const { environment, output, print, note } = invocation;
   const { files } = environment;
   const voters = votersOf(options);
-  for (const name of [options.clusterId, options.groupId]) nodeIdOf(name);
+  nodeIdOf(options.clusterId);
+  parseGroupId(options.groupId);
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
   const adminFrom = adminSourcesOf(options.adminFrom);
   const { clusterId, groupId, dataDir, out } = options;

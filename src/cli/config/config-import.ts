@@ -1,4 +1,5 @@
 /** `mq-raft config import`: converts a RocketMQ configuration, or the accounts of a plain_acl.yml. */
+
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { decodeProperties, type Property, parseProperties } from '../../base/java-properties.ts';
@@ -20,6 +21,7 @@ import { importPlainAcl, isPlainAcl } from '../../config/rocketmq/plain-acl.ts';
 import { settle } from '../../config/settle.ts';
 import { problemsError } from '../definitions/problems.ts';
 import { writeUsers } from '../import/users-file.ts';
+import { parseGroupId } from '../invocation/broker-group-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import type { CliEnvironment } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -60,7 +62,7 @@ Examples:
       .option('--server <which>', 'broker or namesrv (default: by the name of the file)')
       .option('--node-id <name>', 'name of the node (default: dLegerSelfId, or n and brokerId)')
       .option('--cluster-id <id>', 'instead of brokerClusterName', parseName('--cluster-id'))
-      .option('--broker-group, --group-id <id>', 'instead of brokerName', parseName('--group-id'))
+      .option('--broker-group, --group-id <id>', 'instead of brokerName', parseGroupId)
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option('--out <file>', 'output file (default: NODE.yaml, namesrv.yaml or users.yaml)')
       .option('--dry-run', 'print it instead')

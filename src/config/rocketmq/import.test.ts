@@ -136,3 +136,8 @@ test('delay levels and the size of a body are carried over, as far as the settin
   equal(wordOf(imported, 'maxMessageSize')?.isWarning, true);
   equal(wordOf(broker('messageDelayLevel=1s soon'), 'messageDelayLevel')?.verdict, 'invalid');
 });
+
+test('a broker keeps the machine room in its name', () => {
+  equal(settingsOf(broker('brokerName=east@broker-a'))['group-id'], 'east@broker-a');
+  equal(settingsOf(broker('brokerName=a@b@c'))['group-id'], 'a-b-c');
+});

@@ -1,5 +1,6 @@
 /** Converts a RocketMQ configuration file: the resulting settings, and a verdict for each key. */
 
+import { BROKER_GROUP_NAME } from '../../base/broker-group-name.ts';
 import type { Property } from '../../base/java-properties.ts';
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
 import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
@@ -313,7 +314,8 @@ class GivenFile {
     const odd = given.length > NAME_LENGTH_MAX ? `${given.length} characters` : nonAsciiIn(given);
     if (odd !== null)
       throw new NameNeeded(key, `line ${this.#properties.get(word)?.line}: ${word} has ${odd}`);
-    const name = given.replace(/[^\w-]/g, '-');
+    const isKept = key === 'group-id' && BROKER_GROUP_NAME.test(given);
+    const name = isKept ? given : given.replace(/[^\w-]/g, '-');
     if (name !== given) this.warn(word, `renamed from '${given}'; --${key} chooses another name`);
     this.set(key, name, [word]);
   }

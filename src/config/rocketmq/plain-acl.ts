@@ -2,7 +2,9 @@
  * Turns the accounts of RocketMQ's `plain_acl.yml` (ACL 1.0) into users and rules. No user gets a permission that the
  * file does not give, and whatever is not understood refuses the whole file.
  */
+
 import * as z from 'zod';
+import { TRACE_TOPIC } from '../../protocol/reserved-topics.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
 import { nearestWord } from '../nearest.ts';
 import { lineProblemText, parseYaml } from '../yaml-file.ts';
@@ -32,7 +34,6 @@ export type ImportedAcl =
 
 /** The broker's minimum. RocketMQ also accepts seven characters. */
 const SECRET_LENGTH_MIN = 8;
-const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 const MESSAGING: readonly Action[] = ['pub', 'sub'];
 const ADMINISTRATION = ACTIONS.filter((action) => !MESSAGING.includes(action));
 

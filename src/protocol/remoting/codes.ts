@@ -45,6 +45,8 @@ export const REQUEST_CODE = {
   resetOffset: 222,
   getTopicsByCluster: 224,
   putGroups: 225,
+  deleteTopics: 5002,
+  deleteGroups: 5003,
   getGroupsOfTopic: 300,
   getConsumeTimeSpans: 303,
   getSystemTopics: 304,

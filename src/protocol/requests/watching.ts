@@ -26,6 +26,8 @@ const client = {
   node: field(10, text),
   /** Absent if the client has not authenticated. */
   user: field(11, optional(text)),
+  /** A gRPC consumer's filter for each of `topics`, if the request has `grpcRole`. */
+  filters: field(15, optional(listOf(text))),
 };
 
 /** Empty fields match every client. */
@@ -40,6 +42,10 @@ export const clientList = defineRequest('clientList', 1033, {
     group: field(3, text),
     /** Lists only the asked node's own clients. */
     isLast: field(4, flag),
+    /** Only the gRPC clients with this role, and more of their topics. */
+    grpcRole: field(5, optional(word(['producer', 'consumer']))),
+    /** If the asked broker group has no such client, it lists those of the others. */
+    mayAskOtherGroups: field(6, optional(flag)),
   },
   answer: answer('clients', 1033, {
     clients: field(1, list(client)),

@@ -319,7 +319,8 @@ class Run {
     if (kind === 'groupDelete') return [{ kind, group, withOffsets: pick % 3 > 0 }];
     if (kind === 'groupPolicyPut') {
       const delays = { firstDelayMs: 100 * (pick % 3), lastDelayMs: 500 };
-      return [{ kind, group, ...delays, deadLetterTopic: other > 3 ? topic : '' }];
+      const options = other % 2 === 1 && { delaysMs: [500, 200] };
+      return [{ kind, group, ...delays, ...options, deadLetterTopic: other > 3 ? topic : '' }];
     }
     if (kind === 'redeliver' || kind === 'deadLetterCopied') return [this.#replay(choice, kind)];
     if (kind === 'topicTypesPut') {

@@ -320,6 +320,11 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'the filter finds the rest',
       ],
       [
+        "gRPC clients listed by RocketMQ's tools",
+        `as on the page, each with ${common.CLIENT_LIST.topicsForToolsMax} topics`,
+        'the rest is left out',
+      ],
+      [
         'One step of a search on the page',
         `${count(API.matchesMax)} matches; in each broker group ${count(SEARCH.readCountMax)} messages, ${size(SEARCH.readBytesMax)} or ${time(SEARCH.stepMsMax)}; ${count(API.searchesMax)} steps at once on a node`,
         'it says how far it got, and goes on when asked',

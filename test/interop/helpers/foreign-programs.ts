@@ -165,6 +165,7 @@ export function classicJavaProgram(
     | 'ClassicClient'
     | 'ClassicFeatures'
     | 'ClassicSituations'
+    | 'EverydayClient'
     | 'GroupMember'
     | 'BacklogReader'
     | 'StartingClient'
@@ -172,7 +173,7 @@ export function classicJavaProgram(
 ): Promise<Prepared> {
   return prepared(async () => {
     const jars = await classicJars(
-      main === 'AdminShell' ? 'rocketmq-tools' : 'rocketmq-client',
+      main === 'AdminShell' || main === 'EverydayClient' ? 'rocketmq-tools' : 'rocketmq-client',
       version,
     );
     const source = join(sources, `java/${main}.java`);

@@ -49,6 +49,10 @@ export const CLIENT_LIST = {
   perBrokerGroupMax: 3_000,
   /** Topics named for one client. */
   topicsMax: 3,
+  /** The same for RocketMQ's tools, which list a gRPC producer under each of its topics. */
+  topicsForToolsMax: 32,
+  /** Tools wait 5 s for the whole answer. */
+  otherGroupMs: 1_000,
   textLengthMax: 255,
 } as const;
 

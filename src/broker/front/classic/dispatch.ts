@@ -26,10 +26,12 @@ import {
 import { getBrokerConfig, updateBrokerConfig } from './admin/broker-config.ts';
 import {
   getAllProducers,
-  getBrokerConsumeStats,
   getConsumerConnections,
-  getConsumeStats,
   getProducerConnections,
+} from './admin/connections.ts';
+import {
+  getBrokerConsumeStats,
+  getConsumeStats,
   getSubscription,
   getTopicsOfGroup,
   resetOffset,
@@ -41,7 +43,7 @@ import {
   putGroup,
 } from './admin/consumer-group-config.ts';
 import { consumeDirectly, getConsumerRunningInfo } from './admin/consumer-relay.ts';
-import { putGroups, putTopics } from './admin/list-admin.ts';
+import { deleteGroups, deleteTopics, putGroups, putTopics } from './admin/list-admin.ts';
 import { getRuntimeInfo } from './admin/node-admin.ts';
 import { getConsumeTimeSpans, viewStatistic } from './admin/statistics.ts';
 import {
@@ -154,6 +156,8 @@ const HANDLERS: ReadonlyMap<number, Handler> = new Map([
   [REQUEST.consumeDirectly, consumeDirectly],
   [REQUEST.putTopics, putTopics],
   [REQUEST.putGroups, putGroups],
+  [REQUEST.deleteTopics, deleteTopics],
+  [REQUEST.deleteGroups, deleteGroups],
   [REQUEST.recallMessage, recallMessage],
   [REQUEST.getEarliestStoreTime, earliestStoreTime],
   [REQUEST.sendReply, sendReply],

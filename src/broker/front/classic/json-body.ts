@@ -20,6 +20,12 @@ export function objects(json: unknown, countMax: number): readonly Json[] {
   throw new CorruptionError(`A list of at most ${countMax} objects was expected`);
 }
 
+export function texts(json: unknown, countMax: number): readonly string[] {
+  const isText = (each: unknown) => typeof each === 'string';
+  if (Array.isArray(json) && json.length <= countMax && json.every(isText)) return json;
+  throw new CorruptionError(`A list of at most ${countMax} texts was expected`);
+}
+
 /** An absent member reads as an empty object. */
 export function objectIn(json: Json, name: string): Json {
   const value = json[name] ?? {};

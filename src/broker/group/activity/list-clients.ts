@@ -1,5 +1,8 @@
 /** The clients of all nodes of this broker group. */
+import { mapBounded } from '../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import type { ClientListRequest } from '../../../protocol/requests/watching.ts';
+import { BrokerError } from '../../common/broker-api.ts';
 import {
   type ClientList,
   type ConnectedClient,
@@ -13,6 +16,24 @@ import type { GroupContext } from '../context.ts';
 import type { Poller } from './merge-members.ts';
 
 export async function listClients(
+  context: GroupContext,
+  pollers: Iterable<Poller>,
+  { mayAskOtherGroups, ...request }: ClientListRequest,
+): Promise<ClientList> {
+  const here = await listHere(context, pollers, request);
+  if (here.clients.length > 0 || mayAskOtherGroups !== true) return here;
+  const brokerGroups = context.brokerGroups();
+  const others = brokerGroups.groups.filter((name) => name !== context.groupId);
+  const lists = await mapBounded(others, GROUPS_AT_ONCE_MAX, (name) =>
+    brokerGroups.ask(name, request, CLIENT_LIST.otherGroupMs).catch((error: unknown) => {
+      if (!(error instanceof BrokerError)) throw error;
+      return silentList(name);
+    }),
+  );
+  return joinClientLists([here, ...lists], CLIENT_LIST.perBrokerGroupMax);
+}
+
+async function listHere(
   { askFront, nodes, replica }: GroupContext,
   pollers: Iterable<Poller>,
   request: ClientListRequest,

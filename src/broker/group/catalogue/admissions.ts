@@ -2,6 +2,7 @@
 
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type {
   CatalogueItem,
   CatalogueJoinRequest,
@@ -23,6 +24,7 @@ import { topicNotFound } from '../metadata/metadata.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf, openPlacement, removalCommands, settingCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
+import { haveLevel } from './override-writer.ts';
 import { overrideCommands } from './overrides.ts';
 
 export class Admissions {
@@ -44,6 +46,11 @@ export class Admissions {
       if (known?.heir === '') return;
       if (known !== undefined) {
         const message = `Broker group ${brokerGroup} was retired. Give the new one another group-id.`;
+        throw new BrokerError('forbidden', message);
+      }
+      const active = members.flatMap((member) => (member.heir === '' ? member.brokerGroup : []));
+      if (brokerGroup.includes('@') && !haveLevel(this.#context, active, LEVEL_OF.roomNames)) {
+        const message = `Broker group ${brokerGroup} has an @ in its name, and joins when all others have feature level ${LEVEL_OF.roomNames}.`;
         throw new BrokerError('forbidden', message);
       }
       const numbers = members.map((member) => member.number);

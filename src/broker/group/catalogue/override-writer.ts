@@ -24,10 +24,19 @@ import {
 import { activeMembers } from './topic-shares.ts';
 
 /** Whether this broker group and those are known to have the feature level. */
-export function canStoreOverrides({ groupId, state }: Surroundings, names: readonly string[]) {
+export function canStoreOverrides(context: Surroundings, names: readonly string[]): boolean {
+  return haveLevel(context, names, LEVEL_OF.overrides);
+}
+
+/** Whether this broker group and the named ones are known to have the feature level. */
+export function haveLevel(
+  { groupId, state }: Surroundings,
+  names: readonly string[],
+  level: number,
+): boolean {
   const levelOf = (name: string) =>
     name === groupId ? state.featureLevel : (readingOf(state.tables, name)?.featureLevel ?? 0);
-  return [groupId, ...names].every((name) => levelOf(name) >= LEVEL_OF.overrides);
+  return [groupId, ...names].every((name) => levelOf(name) >= level);
 }
 
 export class OverrideWriter {

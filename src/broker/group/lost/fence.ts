@@ -1,6 +1,6 @@
 /** What each broker group that is left does when others are declared lost. */
 
-import { NODE_ID } from '../../../base/units.ts';
+import { BROKER_GROUP_NAME } from '../../../base/broker-group-name.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { ACCOUNT_LIMITS } from '../../../protocol/requests/account.ts';
 import type { LossFenceRequest } from '../../../protocol/requests/lost-groups.ts';
@@ -17,7 +17,7 @@ import { LOST_GROUPS } from './limits.ts';
 /** @throws BrokerError badRequest */
 export function checkLost({ groupId }: GroupContext, names: readonly string[], actor = ''): void {
   const { declaredMax } = LOST_GROUPS;
-  const areOthers = names.every((name) => NODE_ID.test(name) && name !== groupId);
+  const areOthers = names.every((name) => BROKER_GROUP_NAME.test(name) && name !== groupId);
   const isBounded = names.length <= declaredMax && actor.length <= ACCOUNT_LIMITS.actorLengthMax;
   if (names.length > 0 && areOthers && isBounded && new Set(names).size === names.length) return;
   const message = `Name 1 to ${declaredMax} broker groups other than ${groupId}, each once.`;

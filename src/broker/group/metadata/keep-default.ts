@@ -3,14 +3,11 @@
  * so that members without it, such as those that joined later, do the same.
  */
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
-import { isReservedKind } from '../../../protocol/reserved-topics.ts';
+import { isReservedKind, TRACE_TOPIC } from '../../../protocol/reserved-topics.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { keepingTopics, NEW_TOPICS } from '../../../store/state/features/keeping/tables.ts';
 import type { Settings } from './settings.ts';
-
-/** Clients write their traces to this topic, and usually nobody consumes them. */
-const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 
 export class KeepDefault {
   readonly #state: DerivedState;
@@ -47,7 +44,7 @@ export class KeepDefault {
       : { kind: 'keepDefaultPut', keepsUnconsumed };
   }
 
-  /** Reserved topics follow the topics that they serve (keeping/needs.ts). */
+  /** Reserved topics follow the topics that they serve (keeping/needs.ts). Usually nobody consumes traces. */
   #appliesTo(topic: string): boolean {
     const isPossible = this.#state.featureLevel >= LEVEL_OF.keepUnconsumed;
     const isExempt = isReservedKind(topic) || topic === TRACE_TOPIC;

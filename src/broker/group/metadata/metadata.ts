@@ -8,6 +8,7 @@ import type { Term } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
+import { TRACE_TOPIC } from '../../../protocol/reserved-topics.ts';
 import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import type { BrokerError } from '../../common/broker-api.ts';
@@ -79,8 +80,8 @@ export class Metadata {
   async topicForSend(topic: string): Promise<TopicConfig> {
     const known = this.#state.topic(topic);
     if (known !== null) return known;
-    if (!this.#settings.get('auto-create-topics') || isReservedKind(topic))
-      throw topicNotFound(topic);
+    const mayCreate = topic === TRACE_TOPIC || this.#settings.get('auto-create-topics');
+    if (!mayCreate || isReservedKind(topic)) throw topicNotFound(topic);
     this.#gate.requireRoom();
     await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, DEFAULT_QUEUE_COUNT));
     return this.#createdTopic(topic);

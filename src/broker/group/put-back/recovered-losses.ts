@@ -1,5 +1,5 @@
 /** Records in the account that purged messages were put back. */
-import { NODE_ID } from '../../../base/units.ts';
+import { BROKER_GROUP_NAME } from '../../../base/broker-group-name.ts';
 import {
   ACCOUNT_LIMITS,
   type InheritedRow,
@@ -20,7 +20,7 @@ export async function mendLosses(context: GroupContext, request: LossesMendReque
   const { origin, topic } = request;
   checkTopicName(topic);
   const isKnown = origin === groupId || brokerGroups().groups.includes(origin);
-  const isRetired = NODE_ID.test(origin) && Boolean(state.listedGroup(origin)?.heir);
+  const isRetired = BROKER_GROUP_NAME.test(origin) && Boolean(state.listedGroup(origin)?.heir);
   if (!(isKnown || isRetired) || request.losses.length > ACCOUNT_LIMITS.pageCountMax)
     throw new BrokerError(
       'badRequest',

@@ -1,5 +1,5 @@
 /** Answers a restored broker group that takes its place in the cluster (rejoin.ts). */
-import { NODE_ID } from '../../../base/units.ts';
+import { BROKER_GROUP_NAME } from '../../../base/broker-group-name.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
@@ -23,7 +23,8 @@ export function rejoinHandlers(
   const { state, proposer, replica } = context;
   return {
     historyPut: decided(async ({ brokerGroup, clusterId }) => {
-      const isOther = NODE_ID.test(brokerGroup) && brokerGroup !== replica.status().groupId;
+      const isOther =
+        BROKER_GROUP_NAME.test(brokerGroup) && brokerGroup !== replica.status().groupId;
       if (!isOther || !isHistory(clusterId) || !isSuccessor(clusterId)) {
         throw new BrokerError(
           'badRequest',

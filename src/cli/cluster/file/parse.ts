@@ -1,5 +1,6 @@
 /** Parses the text of a cluster file into its description, or reports all of its mistakes. */
 
+import { BROKER_GROUP_NAME, BROKER_GROUP_NAME_RULE } from '../../../base/broker-group-name.ts';
 import { parseNumber } from '../../../base/quantities.ts';
 import { settingValueOf } from '../../../config/cluster-settings.ts';
 import { type LineProblem, parseYaml } from '../../../config/yaml-file.ts';
@@ -173,7 +174,8 @@ function groupOf(
   taken: Map<string, number>,
 ): FileGroup {
   const { name, line } = part;
-  if (wordOf(name) === undefined) part.fail(`the name of a broker group must be ${WORD_RULE}`);
+  if (!BROKER_GROUP_NAME.test(name))
+    part.fail(`the name of a broker group must be ${BROKER_GROUP_NAME_RULE}`);
   const fields = part.fields(['voters', 'standbys', 'sites']);
   const voters = fields.voters.entries('n1: 10.0.0.1');
   const nodesOf = (parts: readonly Part[], isStandby: boolean) =>

@@ -16,7 +16,7 @@ export const FOLDER = {
 const count = z.int().min(0);
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 /** The pattern allows no name that could lead out of the archive. */
-const objectName = z.string().regex(/^[\w-]+(\/[\w-][\w.-]*)+$/);
+const objectName = z.string().regex(/^[\w@-]+(\/[\w-][\w.@-]*)+$/);
 
 export const headRecord = z.object({
   kind: z.literal('archive'),

@@ -110,6 +110,8 @@ function administering({ topic, group, physicalOffset }: Scene): Cases {
     ['putTopic', { topic, ...shape }],
     ['putTopics', { json: { topicConfigList: [{ topicName: topic, ...shape }] } }],
     ['deleteTopicInBroker', { topic }],
+    ['deleteTopics', { json: { topicList: [topic] } }],
+    ['deleteGroups', { json: { groupNameList: [group], cleanOffset: true } }],
     ['getTopicConfig', { topic }],
     ['getTopicStats', { topic }],
     ['getGroupsOfTopic', { topic }],

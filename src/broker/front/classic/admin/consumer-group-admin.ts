@@ -1,15 +1,12 @@
-/** Administrative requests about consumer groups and clients. */
+/** Administrative requests about consumer groups. */
 
 import { QueueOffset } from '../../../../base/units.ts';
 import { withoutJumps } from '../../../../protocol/fork-offsets.ts';
-import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import {
   CONSUME_STATS,
-  CONSUMER_LIST,
   GROUP,
   GROUP_TOPIC,
-  PRODUCERS,
   RESET_OFFSET,
 } from '../../../../protocol/remoting/requests.ts';
 import {
@@ -18,8 +15,7 @@ import {
   type ResetOffsetRequest,
   type ResetTarget,
 } from '../../../common/broker-api.ts';
-import { jsonAnswer, OK, Refusal } from '../answer.ts';
-import type { ConsumerGroup } from '../clients/heartbeat-body.ts';
+import { jsonAnswer, OK } from '../answer.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { queueKeyedJson } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
@@ -111,53 +107,6 @@ async function topicsOf(
     if (!(error instanceof BrokerError) || error.code !== 'groupNotFound') throw error;
     return [];
   }
-}
-
-export const getConsumerConnections: Handler = async ({ fields }, _, { members }) => {
-  const { group: consumerGroup } = readExt(CONSUMER_LIST, fields);
-  const peers = [...members.consumersOf(consumerGroup)];
-  const known = peers[0]?.heartbeat?.consumerGroups.get(consumerGroup);
-  if (known === undefined) {
-    throw new Refusal(
-      CODE.consumerNotOnline,
-      `No consumer of group "${consumerGroup}" is connected.`,
-    );
-  }
-  return jsonAnswer({
-    connectionSet: peers.map(connectionOf),
-    ...known.said,
-    subscriptionTable: subscriptionTableOf(known),
-  });
-};
-
-export const getProducerConnections: Handler = async ({ fields }, _, { members }) => {
-  const { group: producerGroup } = readExt(PRODUCERS, fields);
-  const peers = [...members.peers].filter(({ heartbeat }) =>
-    heartbeat?.producerGroups.has(producerGroup),
-  );
-  if (peers.length > 0) return jsonAnswer({ connectionSet: peers.map(connectionOf) });
-  throw new Refusal(CODE.systemError, `No producer of group "${producerGroup}" is connected.`);
-};
-
-/** The producers that are connected to this node, by group. */
-export const getAllProducers: Handler = async (_request, _peer, { members }) => {
-  const byGroup = new Map<string, object[]>();
-  for (const { address, heartbeat, program } of members.peers) {
-    for (const producerGroup of heartbeat?.producerGroups ?? []) {
-      const producers = byGroup.get(producerGroup) ?? [];
-      producers.push({ clientId: heartbeat?.clientId, remoteIP: `/${address}`, ...program });
-      byGroup.set(producerGroup, producers);
-    }
-  }
-  return jsonAnswer({ data: Object.fromEntries(byGroup) });
-};
-
-function connectionOf({ address, heartbeat, program }: Peer): object {
-  return { clientAddr: address, clientId: heartbeat?.clientId ?? '', ...program };
-}
-
-function subscriptionTableOf({ subscriptions }: ConsumerGroup): object {
-  return Object.fromEntries([...subscriptions].map(([topic, { said }]) => [topic, said]));
 }
 
 /** Takes effect at once for members of both ports. */

@@ -32,7 +32,8 @@ export const queryAssignment: Handler = async ({ body }, peer, environment) => {
   });
   if (isForAll) return assignment(queues, 'PULL');
   const members = await membersFor(consumerGroup, peer, environment);
-  const own = ownQueues(members, text(asked, 'clientId'), queues.length);
+  const divide = text(asked, 'strategyName') === 'AVG_BY_CIRCLE' ? queuesInTurn : ownQueues;
+  const own = divide(members, text(asked, 'clientId'), queues.length);
   return assignment(
     queues.filter((_queue, at) => own.includes(at)),
     'PULL',
@@ -116,6 +117,15 @@ export function ownQueues(
   const count = Math.floor(queueCount / members.length);
   const first = at * count + Math.min(at, rest);
   return range(first, first + count + (at < rest ? 1 : 0));
+}
+
+/** RocketMQ's AllocateMessageQueueAveragelyByCircle. The other strategies need parameters that only the client has. */
+function queuesInTurn(
+  members: readonly string[],
+  clientId: string,
+  queueCount: number,
+): readonly number[] {
+  return range(0, queueCount).filter((at) => members[at % members.length] === clientId);
 }
 
 function range(from: number, end: number): readonly number[] {

@@ -44,6 +44,9 @@ export function grpcConsumers(clients: ClientRegistry): ConsumerSource {
           ...(stream.user !== undefined && { user: stream.user }),
           group: group === null ? '' : storageName(group, stream.namespace),
           topics: (topics ?? []).map((topic) => storageName(topic, stream.namespace)),
+          filters: (subscription?.subscriptions ?? []).map((each) =>
+            announcedFilter(each.expression),
+          ),
         };
       }
     },

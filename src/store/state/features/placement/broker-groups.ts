@@ -1,6 +1,6 @@
 /** The catalogue's list of the cluster's broker groups. A retired one keeps its row, so its name and number are never reused. */
 
-import { NODE_ID } from '../../../../base/units.ts';
+import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -72,7 +72,7 @@ export function listedGroup(tables: Tables, key: string | number): ListedGroup |
   const rows = tables.of(brokerGroups);
   if (typeof key === 'number') return [...rows.rows()].find(({ number }) => number === key) ?? null;
   // The name may come from a request, and be too long for a key.
-  if (!NODE_ID.test(key)) return null;
+  if (!BROKER_GROUP_NAME.test(key)) return null;
   const row = rows.get({ brokerGroup: key });
   return row && { ...row, brokerGroup: key };
 }

@@ -1,7 +1,8 @@
 /** The histories of the broker groups that were restored, recovered or failed over, and those that they replaced. */
 
+import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
 import { CLUSTER_ID, clusterNameOf, hasSuffix } from '../../../../base/cluster-name.ts';
-import { NODE_ID, type Term } from '../../../../base/units.ts';
+import type { Term } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Roster } from '../../../../protocol/nodes/name-server.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
@@ -69,7 +70,7 @@ export function isReplaced(tables: Tables, brokerGroup: string, history: string)
 /** Whether a later incarnation with the same cluster id counts. The arguments may be any text. */
 export function hasFailedOver(tables: Tables, brokerGroup: string, history: string): boolean {
   const rows = tables.of(histories);
-  if (!NODE_ID.test(brokerGroup)) return false;
+  if (!BROKER_GROUP_NAME.test(brokerGroup)) return false;
   const { id, incarnation } = partsOf(history);
   for (const { clusterId, isFormer } of rows.rows({ brokerGroup })) {
     const known = partsOf(clusterId);

@@ -1,5 +1,5 @@
 /** The broker groups that an operator has declared lost, and the last counts that this one has heard from others. */
-import { NODE_ID } from '../../../../base/units.ts';
+import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { countsRow, declaredLoss } from '../../../../protocol/requests/lost-groups.ts';
 import { field, flag, list, text } from '../../../../protocol/wire/record-fields.ts';
@@ -61,7 +61,7 @@ export const lossPut = defineCommand(lossPutFormat, {
 
 /** @param brokerGroup any text */
 export function isLost(tables: Tables, brokerGroup: string): boolean {
-  return NODE_ID.test(brokerGroup) && tables.of(lostGroups).get({ brokerGroup }) !== null;
+  return BROKER_GROUP_NAME.test(brokerGroup) && tables.of(lostGroups).get({ brokerGroup }) !== null;
 }
 
 /** `apply` only stores the rows (broker/group/lost/known-counts.ts). */
