@@ -19,7 +19,7 @@ async function beside(prepare: (there: MemoryRocketMq) => unknown) {
   terminal.openStream = () => there.openStream();
   const topics = async () =>
     (await fixture.serve({ kind: 'topicList' }, 'topicList')).topics.map(({ topic }) => topic);
-  return { terminal, topics };
+  return { fixture, terminal, topics };
 }
 
 const unwrapped = (text: string): string => text.replaceAll(/\s+/g, ' ');
@@ -39,13 +39,13 @@ const DIFFERENCES: readonly Case[] = [
   ],
   [
     'large bodies',
-    (there) => there.settings.set('maxMessageSize', '5000000'),
-    /run mq-raft cluster settings set body-size-bytes-max 5000000\./,
+    (there) => there.settings.set('maxMessageSize', '9000000'),
+    /a body here has at most 6291456 bytes/,
   ],
   [
-    'other delay levels',
-    (there) => there.settings.set('messageDelayLevel', '1s 1d'),
-    /messageDelayLevel is 1s 1d to do .*setDelayTimeMs/,
+    'delay levels that are not valid',
+    (there) => there.settings.set('messageDelayLevel', '1s 9999d'),
+    /messageDelayLevel .* to do run mq-raft cluster settings set delay-levels/,
   ],
   [
     'delays of a group',
@@ -138,4 +138,30 @@ test('an import without a topic names the differences, and does not call RocketM
   );
   doesNotMatch(terminal.stdout.text, /nothing is left/);
   deepEqual(await topics(), ['orders', 'table']);
+});
+
+test('an import carries delay levels, the body size and retry delays over, and leaves what was chosen here', async () => {
+  const { fixture, terminal } = await beside((there) => {
+    there.settings.set('messageDelayLevel', '1s 30d').set('maxMessageSize', '5000000');
+    const groupRetryPolicy = { type: 'CUSTOMIZED', customizedRetryPolicy: { next: [9_000, 50] } };
+    there.groups.set('billing', { groupRetryPolicy });
+  });
+  const { broker, replica } = fixture;
+  const run = async (...words: readonly string[]) =>
+    equal(await terminal.run(...words), 0, terminal.stderr.text);
+  const values = () => [
+    broker.settings.get('delay-levels'),
+    broker.settings.get('body-size-bytes-max'),
+    replica.state.group('billing')?.retry?.delaysMs,
+  ];
+  await run(...IMPORT, '--dry-run');
+  match(terminal.stderr.text, /will set delay-levels to 1s 30d/);
+  deepEqual(broker.settings.recorded, {});
+  await run(...IMPORT, '--once');
+  deepEqual(values(), ['1s 30d', 5_000_000, [9_000, 50]]);
+  await run('cluster', 'settings', 'set', 'delay-levels', '2s');
+  await run('group', 'set', 'billing', '--backoff', '1s,2s');
+  await run(...IMPORT, '--once');
+  deepEqual(values(), ['2s', 5_000_000, [1_000, 2_000]]);
+  match(terminal.stderr.text, /delay-levels stays 2s/);
 });

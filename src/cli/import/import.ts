@@ -1,4 +1,5 @@
 /** `mq-raft import`: migrates a running RocketMQ cluster without stopping its applications. */
+
 import { type Command, Option } from 'commander';
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
@@ -11,6 +12,7 @@ import { type Invocation, parseCount, type Run } from '../invocation/invocation.
 import { Progress } from '../invocation/progress.ts';
 import { printable } from '../output/text.ts';
 import { countsText, type MigrationState } from './advice.ts';
+import { carryOver, isStandard } from './carried-settings.ts';
 import type { Selection } from './followers.ts';
 import { Importer } from './importer.ts';
 import {
@@ -25,7 +27,7 @@ import {
   clientFindings,
   configFindings,
   findingText,
-  settingFindings,
+  surveySettings,
 } from './readiness.ts';
 import { outlineOf, showPlan, showState } from './report.ts';
 import {
@@ -168,10 +170,12 @@ async function importFrom(
   const selection = { only: options.topic, without: options.withoutTopic, beginning: options.from };
   const brokers = await survey(source);
   const plan = checkedPlan(brokers, source, selection);
-  const ofSettings = await settingFindings(source, brokers);
+  const { findings: ofSettings, carried } = await surveySettings(source, brokers);
   const ofConfigs = configFindings(brokers, plan);
   if (options.dryRun === true) {
     const ofClients = await clientFindings(source, clock, brokers, plan);
+    for (const { key, value } of carried.filter((each) => !isStandard(each)))
+      note(`the import will set ${key} to ${value}, unless you have chosen a value here`);
     await showPlan(invocation, source, plan, [...ofSettings, ...ofConfigs, ...ofClients]);
     return CLI_EXIT.ok;
   }
@@ -179,6 +183,10 @@ async function importFrom(
   if (blocker !== undefined) throw blockerError(blocker);
   for (const finding of ofSettings) note(findingText(finding));
   const destination = await brokerGroupOf(invocation, options);
+  for (const setting of carried) {
+    const outcome = await carryOver(invocation.client(), setting, signal);
+    if (outcome !== null) note(outcome);
+  }
   const progress = new Progress(stderr, clock, () =>
     countsText(importer.copiedCount, importer.behind),
   );

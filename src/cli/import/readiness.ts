@@ -1,4 +1,5 @@
 /** What will not work here as it does at RocketMQ, and what to do about it. */
+
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import {
   ConsumerCensus,
@@ -22,6 +23,7 @@ import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
+import { type CarriedSetting, carriedSettings } from './carried-settings.ts';
 import { type ImportPlan, MAY_READ, type SourceBroker } from './plan.ts';
 import { isForeignRetry } from './retry-owners.ts';
 
@@ -163,8 +165,8 @@ function topicRemarks(config: SourceTopic): readonly Remark[] {
 function groupRemarks({ group, hasOddDelays, hasForbiddenTopics }: SourceGroup): readonly Remark[] {
   return [
     hasOddDelays && {
-      problem: "its own delays of retries are not carried over, so it gets RocketMQ's default ones",
-      todo: `run mq-raft group set ${group} --backoff FIRST..LAST`,
+      problem: "its retry policy cannot be carried over, so it gets RocketMQ's default ones",
+      todo: `run mq-raft group set ${group} --backoff FIRST,SECOND,...`,
     },
     hasForbiddenTopics && {
       problem: 'it is barred from some topics, which is not carried over',
@@ -173,20 +175,33 @@ function groupRemarks({ group, hasOddDelays, hasForbiddenTopics }: SourceGroup):
   ].filter((each) => each !== undefined);
 }
 
-/** Findings about the settings of the brokers. */
-export async function settingFindings(
+/** The settings of the brokers that an import carries over, and findings about the others. */
+export async function surveySettings(
   source: SourceCluster,
   brokers: readonly SourceBroker[],
-): Promise<readonly Finding[]> {
+): Promise<{ readonly findings: readonly Finding[]; readonly carried: readonly CarriedSetting[] }> {
+  const known: ReadonlyMap<string, string>[] = [];
   const lists = brokers.map(async ({ broker, groups }) => {
     const subject = `broker ${broker}`;
     const settings = await orUnknown(subject, 'its settings', () => source.settings(broker));
     if ('subject' in settings) return [settings];
+    known.push(settings);
     const own = groups.find(({ group }) => group === IMPORT_GROUP);
     const remarks = [...brokerBlockers(settings, own), ...settingRemarks(settings)];
     return remarks.map((remark) => ({ subject, ...remark }));
   });
-  return (await Promise.all(lists)).flat();
+  const findings: Finding[] = (await Promise.all(lists)).flat();
+  const carried = carriedSettings(known);
+  const hasLevels = known.some((each) => each.has('messageDelayLevel'));
+  if (hasLevels && !carried.some(({ key }) => key === 'delay-levels')) {
+    findings.push({
+      subject: 'brokers',
+      problem:
+        'messageDelayLevel differs among them or is not valid here, so it is not carried over',
+      todo: 'run mq-raft cluster settings set delay-levels LIST',
+    });
+  }
+  return { findings, carried };
 }
 
 function brokerBlockers(
@@ -212,7 +227,6 @@ function settingRemarks(settings: ReadonlyMap<string, string>): readonly Remark[
   const isOn = (key: string): boolean => settings.get(key) === 'true';
   const larger = (
     [
-      ['maxMessageSize', 'body-size-bytes-max', 1],
       ['fileReservedTime', 'retention-hours', 1],
       ['timerMaxDelaySec', 'delay-days-max', DAY_SECONDS],
     ] as const
@@ -221,21 +235,24 @@ function settingRemarks(settings: ReadonlyMap<string, string>): readonly Remark[
     const { standard, max } = CLUSTER_SETTINGS[setting];
     if (!(value > standard)) return [];
     const beyond = value > max ? ', and change the applications that need more' : '';
-    const price =
-      key === 'maxMessageSize' ? '. Node.js, C# and Rust consumers cannot receive such bodies' : '';
     return {
       problem: `${key} is ${settings.get(key)}, and ${setting} is ${standard} here by default`,
-      todo: `if that is needed, run mq-raft cluster settings set ${setting} ${Math.min(value, max)}${beyond}${price}`,
+      todo: `if that is needed, run mq-raft cluster settings set ${setting} ${Math.min(value, max)}${beyond}`,
     };
   });
-  const assessed = ['messageDelayLevel', 'rejectTransactionMessage', 'rejectPullConsumerEnable']
+  const assessed = ['rejectTransactionMessage', 'rejectPullConsumerEnable']
     .map((key) => ({ key, value: settings.get(key) }))
     .flatMap(({ key, value }) => {
       const verdict = value === undefined ? undefined : FIXED_WORDS[key]?.(value);
       if (verdict?.isWarning !== true) return [];
       return { problem: `${key} is ${value}`, todo: `note that here ${verdict.says}` };
     });
+  const sizeBytesMax = CLUSTER_SETTINGS['body-size-bytes-max'].max;
   const others = [
+    Number(settings.get('maxMessageSize')) > sizeBytesMax && {
+      problem: `maxMessageSize is ${settings.get('maxMessageSize')}, and a body here has at most ${sizeBytesMax} bytes`,
+      todo: 'change the applications that need more',
+    },
     isOn('enableLmq') && {
       problem: 'light message queues (LMQ) are not imported, and sends to them are refused here',
       todo: 'let their consumers finish there, and change the applications to lite topics. MQTT cannot move',

@@ -5,9 +5,6 @@ export interface Assessment {
   readonly isWarning: boolean;
 }
 
-const MESSAGE_SIZE_BYTES_MAX = 4 * 1024 * 1024;
-const DELAY_LEVELS = '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h';
-
 const isTrue = (value: string): boolean => value.toLowerCase() === 'true';
 
 function warnedIf(isWarning: boolean, says: string): Assessment {
@@ -19,18 +16,6 @@ const accessOf = (value: string): Assessment =>
   warnedIf(isTrue(value), 'callers need no credentials; see docs/access.md');
 
 export const FIXED_WORDS: Readonly<Record<string, (value: string) => Assessment>> = {
-  maxMessageSize: (value) =>
-    warnedIf(
-      Number(value) > MESSAGE_SIZE_BYTES_MAX,
-      'a body has at most 4 MiB - 64 KiB; `body-size-bytes-max` allows up to 6 MiB',
-    ),
-  messageDelayLevel: (value) =>
-    value.split(/\s+/).join(' ') === DELAY_LEVELS
-      ? warnedIf(false, 'the levels are the same')
-      : warnedIf(
-          true,
-          `the levels are ${DELAY_LEVELS}: producers that rely on other levels must set the delay directly (setDelayTimeMs)`,
-        ),
   aclEnable: accessOf,
   authenticationEnabled: accessOf,
   authorizationEnabled: accessOf,
