@@ -277,6 +277,7 @@ export interface MessagePage extends Incomplete {
 /** The browser chooses id and time, so that a repeated request is recognised as a retry. */
 export interface TestMessage {
   readonly topic: string;
+  readonly onceKey?: string;
   readonly messageId: string;
   readonly bornAtMs: number;
   readonly body: string;

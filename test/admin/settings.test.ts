@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
 import { withAllChecks } from '../../src/protocol/admin/admin-plan.ts';
 import { AdminGroup } from './admin-group.ts';
+import { classicRepeatsCheck } from '../../src/broker/group/admin/plan/settings-check.ts';
 
 const keeping = (hours: number) => ({
   unrecorded: [
@@ -81,4 +82,10 @@ test('`check` explains `classic-repeats: drop` until the cluster has recorded a 
     verdicts.push(checked.report.repeatsCheck?.verdict);
   }
   deepEqual(verdicts, ['warning', undefined, undefined]);
+});
+
+test('`check` passes a recorded `classic-repeats: drop`, and points to once keys', () => {
+  const checkFor = (value: string) => classicRepeatsCheck([], [{ key: 'classic-repeats', value }]);
+  deepEqual([checkFor('store')?.verdict, checkFor('drop')?.verdict], [undefined, 'ok']);
+  ok(checkFor('drop')?.observed.includes('--once'));
 });

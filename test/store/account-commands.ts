@@ -1,4 +1,4 @@
-/** The fields and the command of the account, for the tests of the codec. */
+/** The fields and the commands of the account, for the tests of the codec. */
 import fc from 'fast-check';
 import { LOSS_CAUSES } from '../../src/protocol/requests/account.ts';
 
@@ -16,6 +16,17 @@ export const aSentBack = fc.record(
     group: aName,
     topic: aName,
     isDead: fc.boolean(),
+    atMs: fc.maxSafeNat(),
+  },
+  { noNullPrototype: true },
+);
+
+export const aRepeatsAdd = fc.record(
+  {
+    kind: fc.constant('repeatsAdd' as const),
+    topic: aName,
+    repeats: fc.nat(),
+    conflicts: fc.nat(),
     atMs: fc.maxSafeNat(),
   },
   { noNullPrototype: true },

@@ -45,6 +45,8 @@ export const NO_TOPIC_COUNTS: TopicCounts = {
   rolledBack: 0,
   recalled: 0,
   discarded: 0,
+  repeats: 0,
+  conflicts: 0,
 };
 
 class Books {
@@ -189,6 +191,9 @@ export class AccountModel {
       if (!hasOffsetIn(topic, command.group)) progressOf(topic, command.group, 0);
     } else if (command.kind === 'sentBack' && groups.has(command.group)) {
       groups.get(command.group)![command.isDead ? 'sentBackDead' : 'sentBack']++;
+    } else if (command.kind === 'repeatsAdd') {
+      counts.repeats += command.repeats;
+      counts.conflicts += command.conflicts;
     } else if (command.kind === 'holdEnd') {
       const { before } = result as { readonly before: readonly (string | null)[] };
       const count = before.filter((each) => each === null).length;

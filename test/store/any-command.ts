@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import type { AdminOperation } from '../../src/store/state/tables/admin/formats.ts';
-import { aDeletion, aFlag, aReason, aSentBack } from './account-commands.ts';
+import { aDeletion, aFlag, aReason, aRepeatsAdd, aSentBack } from './account-commands.ts';
 import { CLUSTER_COMMANDS } from './cluster-commands.ts';
 import { PLACEMENT_COMMANDS } from './placement-commands.ts';
 import { aReconcileCommand } from './reconcile-commands.ts';
@@ -499,6 +499,7 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   aReconcileCommand,
   aSentBack,
+  aRepeatsAdd,
   fc.record(
     { kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName },
     PLAIN,

@@ -164,6 +164,7 @@ export class Model {
       case 'idCheck':
       case 'settingPut':
       case 'sentBack':
+      case 'repeatsAdd':
       case 'historyPut':
       case 'spanRelease':
       case 'spanReset':

@@ -49,6 +49,8 @@ const TOPIC_ROWS: readonly Row<TopicCounts>[] = [
   ['not stored: rolled back', 'rolledBack'],
   ['not stored: recalled', 'recalled'],
   ['not stored: discarded', 'discarded', 'rare'],
+  ['not stored: repeats of a key', 'repeats', 'rare'],
+  ['not stored: conflicts of a key', 'conflicts', 'rare'],
 ];
 
 const STORED_ROWS: readonly Row<GroupCounts>[] = [

@@ -6,7 +6,7 @@ import {
   type MemberHealth,
   type NodeHealth,
 } from '../../protocol/admin/admin-report.ts';
-import { checkJson, checksText } from '../change/plan-output.ts';
+import { checkJson, checkLines, checksText } from '../change/plan-output.ts';
 import { zoneText } from '../member/members-output.ts';
 import { jsonLine } from '../output/json.ts';
 import { sizeText } from '../output/log-words.ts';
@@ -33,9 +33,14 @@ const COLUMNS: readonly Column[] = [
 ];
 
 export function checkReportText(report: CheckReport, columns: number, paint: Paint): string {
-  const { members } = report;
+  const { members, repeatsCheck } = report;
+  // This check has advice even when it passes.
+  const advice =
+    repeatsCheck?.verdict === 'ok'
+      ? `${checkLines(repeatsCheck, columns, paint).join('\n')}\n`
+      : '';
   const checks = allChecksOf(report);
-  return `${healthLines(members, columns, paint).join('\n')}\n\n${checksText(checks, columns, paint)}`;
+  return `${healthLines(members, columns, paint).join('\n')}\n\n${checksText(checks, columns, paint)}${advice}`;
 }
 
 export function healthLines(

@@ -415,3 +415,17 @@ test('messages that retention removes at RocketMQ are not sent again', async (t)
   await scene.exported();
   deepEqual(scene.idsThere(), [['m1', 'm2', 'm3']]);
 });
+
+test('the plan and the run warn that RocketMQ does not store a key once', async (t) => {
+  const { scene } = await aLine(t);
+  await scene.here.call({
+    kind: 'topicChange',
+    topic: 'pay',
+    mayCreate: true,
+    messageTypes: [],
+    onceMs: 60_000,
+  });
+  for (const mode of ['--dry-run', '--once'])
+    match((await scene.run(['export', THERE, mode])).stderr, /topic pay cannot go back/);
+  doesNotMatch((await scene.run([...ONCE, '--without-topic', 'pay'])).stderr, /cannot go back/);
+});

@@ -27,7 +27,7 @@ import { showPlan } from './export-plan.ts';
 import { Exporter, isPassing } from './exporter.ts';
 import { Run } from './progress.ts';
 import { countsOf } from './tally.ts';
-import type { ExportOptions } from './world.ts';
+import { type ExportOptions, isChosen } from './world.ts';
 
 /** The pause between rounds when everything is copied. A new message may have to wait this long. */
 const IDLE_MS = 250;
@@ -120,6 +120,7 @@ async function exportTo(invocation: Invocation, addresses: string, flags: Flags)
       note: say,
       without: flags.withoutTopic,
     };
+    await warnOfOnceKeys(invocation, options);
     if (flags.dryRun) {
       progress.stop();
       return await showPlan(invocation, options);
@@ -137,6 +138,15 @@ async function exportTo(invocation: Invocation, addresses: string, flags: Flags)
   } finally {
     progress.stop();
     there.close();
+  }
+}
+
+async function warnOfOnceKeys({ client }: Invocation, options: ExportOptions): Promise<void> {
+  const topics = await client().topicList({ signal: options.signal, withoutQueues: true });
+  for (const { topic } of topics.filter((each) => each.onceMs && isChosen(options, each.topic))) {
+    options.note(
+      `topic ${topic} cannot go back with its guarantee: its messages are exported, but RocketMQ ignores ONCE_KEY and stores every repeat. Make its consumers idempotent first, or add --without-topic ${topic}`,
+    );
   }
 }
 

@@ -74,9 +74,9 @@ export function addMessageSearch(message: Command, run: Run): void {
 
 function searching(command: Command, limit: number): Command {
   return command
-    .argument('[id-or-key]', 'message id, or one of the keys')
+    .argument('[id-or-key]', 'message id, one of its keys, or its ONCE_KEY')
     .option('--id <id>', 'match the message id only')
-    .option('--key <key>', 'match the keys only')
+    .option('--key <key>', 'match only the keys and the ONCE_KEY')
     .option('--time <range>', 'stored in FROM..TO, or since FROM: dates, or ages such as 2h')
     .option('--topic <topic>', 'look in this topic only')
     .addOption(brokerGroupOption())

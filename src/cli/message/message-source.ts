@@ -9,6 +9,7 @@ import { encodingOf } from '../../base/text-encoding.ts';
 import { type Members, unknownMembers } from '../../base/unknown-members.ts';
 import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { MESSAGE_MEMBERS } from '../../protocol/message/message-members.ts';
+import { oncePropertiesOf } from '../../protocol/message/once-key.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import type { UserInput } from '../invocation/environment.ts';
 import { duplicateMemberIn } from '../invocation/json-duplicates.ts';
@@ -207,17 +208,18 @@ function checkMembers(value: object, where: string, note: Reading['note']): void
 }
 
 /** A number is refused: it could be seconds or milliseconds. */
-function deliveryOf(deliverAt: unknown, where: string): Pick<SourceMessage, 'deliverAtMs'> {
-  if (isAbsent(deliverAt)) return {};
-  const deliverAtMs = typeof deliverAt === 'string' ? parseTime(deliverAt) : null;
-  if (deliverAtMs !== null) return { deliverAtMs };
-  throw usageError(`${where}: "deliverAt" is not a time`, 'for example "2026-11-20T10:03:00Z"');
+function timeOf(object: Record<string, unknown>, name: string, where: string): number | undefined {
+  const value = object[name];
+  if (isAbsent(value)) return undefined;
+  const atMs = typeof value === 'string' ? parseTime(value) : null;
+  if (atMs !== null) return atMs;
+  throw usageError(`${where}: "${name}" is not a time`, 'for example "2026-11-20T10:03:00Z"');
 }
 
 /** Accepts the output of `consume -o json` and `dlq export`, and ignores its positions and times. */
 function fromJson(line: string, where: string, note: Reading['note']): SourceMessage {
   const value = objectOf(line, where);
-  const { body, bodyBase64, tag, keys, properties, messageGroup, priority } = value;
+  const { body, bodyBase64, tag, keys, properties, messageGroup, priority, onceKey } = value;
   const wrong = (name: string, what: string) =>
     usageError(`${where}: ${name} is ${what}`, JSON_FORM);
   if (typeof body !== 'string' && typeof bodyBase64 !== 'string') {
@@ -242,14 +244,17 @@ function fromJson(line: string, where: string, note: Reading['note']): SourceMes
   if (!isAbsent(properties) && !(isObject(properties) && isTexts(Object.values(properties)))) {
     throw wrong('"properties"', 'not an object of strings');
   }
+  if (!isAbsent(onceKey) && typeof onceKey !== 'string') throw wrong('"onceKey"', 'not a string');
+  const once = oncePropertiesOf(onceKey ?? undefined, timeOf(value, 'onceSince', where));
+  const deliverAtMs = timeOf(value, 'deliverAt', where);
   return {
     body: typeof body === 'string' ? Buffer.from(body) : fromBase64(String(bodyBase64), where),
     ...(isAbsent(tag) ? {} : { tag }),
     ...(keyList.length > 0 && { keys: keyList }),
-    ...(isAbsent(properties) ? {} : { userProperties: properties as Record<string, string> }),
+    userProperties: { ...(properties as Record<string, string> | undefined), ...once },
     ...(isAbsent(messageGroup) ? {} : { messageGroup }),
     ...(isAbsent(priority) ? {} : { priority }),
-    ...deliveryOf(value['deliverAt'], where),
+    ...(deliverAtMs !== undefined && { deliverAtMs }),
   };
 }
 

@@ -6,6 +6,7 @@ import { type Command, Option } from 'commander';
 import { onceEach } from '../../base/once-each.ts';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import type { OutgoingMessage } from '../../protocol/broker-api.ts';
+import { oncePropertiesOf } from '../../protocol/message/once-key.ts';
 import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -34,6 +35,8 @@ const PRIORITY_MAX = 2 ** 31 - 1;
 interface SendOptions {
   readonly key: readonly string[];
   readonly tag?: string;
+  readonly onceKey?: string;
+  readonly onceSince?: number;
   readonly property: readonly string[];
   readonly messageGroup?: string;
   readonly priority?: number;
@@ -63,6 +66,13 @@ export function addSendCommand(program: Command, run: Run): Command {
       'instead of a body: each file is a message, or is split by --each',
     )
     .option('--key <key>', 'index key, may be repeated; a space separates two keys', collected, [])
+    .addOption(
+      new Option('--once-key <key>', 'ONCE_KEY: a topic with --once stores it once').conflicts([
+        'each',
+        'files',
+      ]),
+    )
+    .option('--once-since <time>', 'ONCE_SINCE: when the key can first have been sent', parseSince)
     .option('--tag <tag>', 'tag that consumers can filter by')
     .option('--property <name=value>', 'property, may be repeated', collected, [])
     .option('--message-group <name>', 'messages of one message group are consumed in order')
@@ -102,6 +112,12 @@ const collected = (value: string, before: readonly string[]): readonly string[] 
   ...before,
   value,
 ];
+
+function parseSince(text: string): number {
+  const atMs = parseTime(text);
+  if (atMs !== null) return atMs;
+  throw usageError(`--once-since '${text}' is not a time`, 'for example 2026-11-20T10:03:00Z');
+}
 
 /** `10m`, `2h30m`, or a time. */
 function parseDelivery(text: string): DeliveryTime {
@@ -199,6 +215,7 @@ function messageOf(
     ...own,
     userProperties: {
       ...Object.fromEntries(options.property.map(propertyOf)),
+      ...oncePropertiesOf(options.onceKey, options.onceSince),
       ...own.userProperties,
     },
   };
@@ -236,11 +253,13 @@ messages and those of a fixed topic go to the owner of their queue.
 The lines of a file are sent one after the other; --in-flight sends more of them
 at once, in any order. A JSON object is what \`consume -o json\` and
 \`dlq export\` print: body or bodyBase64, tag, keys, properties,
-messageGroup, priority. It may also have deliverAt, a time.
+messageGroup, priority. It may also have onceKey, and the times onceSince and
+deliverAt.
 
 Examples:
   mq-raft send orders "hello" --key A-1 --tag paid
   mq-raft send orders @order.xml
+  mq-raft send payments "10 EUR" --once-key p-1
   mq-raft send orders --files outbox/*.xml --dry-run
   mq-raft dlq export billing | mq-raft send orders - --each json --rate 100
   mq-raft send reminders "call back" --deliver 2h30m

@@ -38,6 +38,7 @@ const SUBSCRIPTION: Members = {
 export function checkedMessage(message: NewMessage, warn: Warn): NewMessage {
   checkMembers('a message', message, MESSAGE, warn);
   const { topic, body, tag, keys, properties, messageGroup, deliverAt, priority } = message;
+  const { onceKey, onceSince } = message;
   const isBytes = body instanceof Uint8Array || isByteList(body);
   if (typeof body !== 'string' && !isBytes) throw wrong('body', 'a string or a Uint8Array', body);
   return {
@@ -47,7 +48,9 @@ export function checkedMessage(message: NewMessage, warn: Warn): NewMessage {
     ...(keys != null && { keys: checkedTexts('keys', keys) }),
     ...(properties != null && { properties: checkedProperties(properties) }),
     ...(messageGroup != null && { messageGroup: checkedText('messageGroup', messageGroup) }),
-    ...(deliverAt != null && { deliverAt: checkedDate(deliverAt) }),
+    ...(deliverAt != null && { deliverAt: checkedDate('deliverAt', deliverAt) }),
+    ...(onceKey != null && { onceKey: checkedText('onceKey', onceKey) }),
+    ...(onceSince != null && { onceSince: checkedDate('onceSince', onceSince) }),
     ...(priority != null && { priority: checkedPriority(priority) }),
   };
 }
@@ -108,9 +111,9 @@ function checkedProperties(properties: unknown): Readonly<Record<string, string>
   );
 }
 
-function checkedDate(date: Date): Date {
+function checkedDate(name: string, date: Date): Date {
   if (typeof date.getTime === 'function' && date.getTime() >= 0) return date;
-  throw wrong('deliverAt', 'a valid Date', date);
+  throw wrong(name, 'a valid Date', date);
 }
 
 function checkedPriority(priority: unknown): number {

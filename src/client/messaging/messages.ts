@@ -3,6 +3,7 @@ import { EXPANDED_SIZE_BYTES_MAX, expandBody } from '../../protocol/compression/
 import { ENCODING, MESSAGE_TYPE } from '../../protocol/grpc-v2/enums.ts';
 import { msToWireTime, wireTimeToMs } from '../../protocol/grpc-v2/time.ts';
 import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
+import { oncePropertiesOf } from '../../protocol/message/once-key.ts';
 
 export interface NewMessage {
   readonly topic: string;
@@ -12,6 +13,10 @@ export interface NewMessage {
   /** Keys by which the message can be found. */
   readonly keys?: readonly string[];
   readonly properties?: Readonly<Record<string, string>>;
+  /** A topic that was set up with `--once` stores one message for this key within its period. */
+  readonly onceKey?: string;
+  /** When the key can first have been sent. The send is refused if the topic's keys do not reach back that far. */
+  readonly onceSince?: Date;
   /** Messages of one message group are consumed in order. */
   readonly messageGroup?: string;
   /** The earliest delivery time. */
@@ -85,7 +90,7 @@ export function wireMessageOf(
   const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   return {
     topic: { name: topic },
-    userProperties: properties,
+    userProperties: { ...properties, ...oncePropertiesOf(rest.onceKey, rest.onceSince?.getTime()) },
     systemProperties: system,
     body: bytes,
   };

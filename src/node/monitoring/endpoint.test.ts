@@ -117,6 +117,7 @@ class ScriptedNode implements NodeView {
     topic: (name: string) => TOPICS.find(({ topic }) => topic === name) ?? null,
     group: (name: string) => GROUPS.find(({ group }) => group === name) ?? null,
     topicCount: () => TOPICS.length,
+    topics: () => [],
     groupCount: () => GROUPS.length,
     groups: () => GROUPS.map((each) => ({ ...each, isPaused: true as const })),
   };

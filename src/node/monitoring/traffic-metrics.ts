@@ -6,6 +6,7 @@
 import type { Traffic, Volume } from '../../broker/common/traffic.ts';
 import type { TopicLag } from '../../broker/group/query/lag-watch.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
+import type { KeyRepeats } from '../../store/state/features/account/key-repeats.ts';
 import { lazily, type MetricsText, type Sample } from './metrics-text.ts';
 
 export interface TrafficSources {
@@ -16,6 +17,8 @@ export interface TrafficSources {
   readonly topicCount: number;
   readonly consumerGroupCount: number;
   readonly pausedGroups: readonly string[];
+  /** The topics that have a period for once keys. */
+  readonly keyed: readonly (KeyRepeats & { readonly topic: string })[];
   /** Wall clock. */
   readonly nowMs: number;
 }
@@ -50,7 +53,8 @@ export function writeTraffic(
     sources.openTransactionCount,
   );
   gauge('rocketmq_timing_messages', 'Messages that wait for their time.', sources.delayedCount);
-  const { pausedGroups } = sources;
+  const { keyed, pausedGroups } = sources;
+  writeRepeats(text, keyed, seriesMax);
   text.gauge(
     'mqraft_consumer_group_paused',
     'At the leader: 1 for each paused consumer group.',
@@ -58,11 +62,34 @@ export function writeTraffic(
       .slice(0, seriesMax)
       .map((name) => ({ labels: { consumer_group: name }, value: 1 })),
   );
-  const seriesCounts = [sources.traffic.topics().size, sources.lags.length, pausedGroups.length];
+  const seriesCounts = [
+    sources.traffic.topics().size,
+    sources.lags.length,
+    pausedGroups.length,
+    keyed.length,
+  ];
   text.gauge(
     'mqraft_metrics_series_left_out',
     'Topics and consumer groups without metrics, because there are too many; /metrics/detailed has more.',
     seriesCounts.reduce((sum, count) => sum + Math.max(0, count - seriesMax), 0),
+  );
+}
+
+function writeRepeats(text: MetricsText, keyed: TrafficSources['keyed'], seriesMax: number): void {
+  const seriesOf = (kind: keyof KeyRepeats) =>
+    keyed
+      .map((each) => ({ labels: { topic: each.topic }, value: each[kind] }))
+      .sort((a, b) => b.value - a.value)
+      .slice(0, seriesMax);
+  text.counter(
+    'mqraft_once_repeats_total',
+    'At the leader: sends of a known ONCE_KEY that got the first receipt.',
+    seriesOf('repeats'),
+  );
+  text.counter(
+    'mqraft_once_conflicts_total',
+    'At the leader: sends of a known ONCE_KEY that were refused because their contents differ.',
+    seriesOf('conflicts'),
   );
 }
 

@@ -148,7 +148,7 @@ function Verdict({
   const terms = Object.keys(accounting.topicTerms) as (keyof TopicCounts)[];
   const facts = terms.flatMap((term) => {
     const count = counts[term] - (TOPIC_BALANCES.includes(term) ? 0 : (opening?.[term] ?? 0));
-    const isRare = term === 'before' || term === 'discarded';
+    const isRare = ['before', 'discarded', 'repeats', 'conflicts'].includes(term);
     return isRare && count === 0
       ? []
       : [[accounting.topicTerms[term], countText(count, words)] as const];

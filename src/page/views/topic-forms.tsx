@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import { useAnswer } from '../ask.ts';
@@ -102,16 +103,17 @@ export function KeepUnconsumed({
 
 const newIdentity = () => ({ messageId: newId(), bornAtMs: Date.now() });
 
-export function SendTest({
-  onClose,
-  topic,
-}: {
-  readonly topic: string;
+interface SendProps {
+  readonly topic: Pick<TopicDescription, 'topic' | 'onceMs'>;
   readonly onClose: () => void;
-}): VNode {
+}
+
+const NO_DRAFT = { body: '', tag: '', keys: '', messageGroup: '', onceKey: '' };
+
+export function SendTest({ onClose, topic: { topic, onceMs } }: SendProps): VNode {
   const { messages, topics } = useWords();
   const act = useAct();
-  const [draft, setDraft] = useState({ body: '', tag: '', keys: '', messageGroup: '' });
+  const [draft, setDraft] = useState(NO_DRAFT);
   // Kept until the message is stored or edited, so that another click after a lost answer stores no second copy.
   const [identity, setIdentity] = useState<ReturnType<typeof newIdentity> | null>(null);
   const [sentId, setSentId] = useState<string | null>(null);
@@ -149,6 +151,9 @@ export function SendTest({
             onInput={(event) => edit('body')(event.currentTarget.value)}
           />
         </label>
+        {onceMs !== undefined && (
+          <TextField label="ONCE_KEY" value={draft.onceKey} onChange={edit('onceKey')} isRequired />
+        )}
         {(['tag', 'keys', 'messageGroup'] as const).map((name) => (
           <TextField
             key={name}

@@ -35,7 +35,7 @@ export function Topic({ name }: { readonly name: string }): VNode {
         {topic !== undefined && (
           <>
             <Action text={topics.send}>
-              {(close) => <SendTest topic={name} onClose={close} />}
+              {(close) => <SendTest topic={topic} onClose={close} />}
             </Action>
             <Action text={topics.edit}>
               {(close) => <EditTopic topic={topic} onClose={close} />}

@@ -52,6 +52,8 @@ export const accountingEn = {
     rolledBack: 'Rolled back',
     recalled: 'Recalled',
     discarded: 'Discarded while held',
+    repeats: 'ONCE_KEY repeats',
+    conflicts: 'ONCE_KEY conflicts',
   },
   remarks: {
     replayed: (count: number) => `${number(count)} stored again by replays`,
@@ -165,6 +167,8 @@ export const accountingZh: typeof accountingEn = {
     rolledBack: '已回滚',
     recalled: '已撤回',
     discarded: '暂存时被丢弃',
+    repeats: 'ONCE_KEY 重复',
+    conflicts: 'ONCE_KEY 冲突',
   },
   remarks: {
     replayed: (count) => `${number(count)} 条因重放而再次计入`,

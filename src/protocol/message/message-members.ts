@@ -8,6 +8,8 @@ export const MESSAGE_MEMBERS = {
   properties: ['property', 'props', 'userProperties', 'headers'],
   messageGroup: ['shardingKey', 'orderKey', 'messageGroupId', 'msgGroup'],
   priority: [],
+  onceKey: ['idempotencyKey', 'deduplicationId', 'messageDeduplicationId'],
+  onceSince: [],
   deliverAt: [
     'deliver',
     'deliverAtMs',

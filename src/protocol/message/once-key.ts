@@ -23,3 +23,11 @@ export function termOfOnceKey(key: string): string {
 export function onceKeyOf({ properties, sysFlag }: StoredMessage): string | null {
   return (sysFlag & SYS_FLAG.keyed) === 0 ? null : (properties.get(ONCE_PROPERTY.stored) ?? null);
 }
+
+/** The user properties that carry a sender's key. */
+export function oncePropertiesOf(key?: string, sinceMs?: number): Record<string, string> {
+  return {
+    ...(key !== undefined && { [ONCE_PROPERTY.key]: key }),
+    ...(sinceMs !== undefined && { [ONCE_PROPERTY.since]: String(sinceMs) }),
+  };
+}

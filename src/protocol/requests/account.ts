@@ -97,6 +97,9 @@ const topicCounts = {
   recalled: field(9, u64),
   /** Delayed or undecided messages that a purge or a reset removed. */
   discarded: field(10, u64),
+  /** Sends of a known once key that got the first receipt, and those that were refused for their other contents. */
+  repeats: field(11, u64, { since: LEVEL_OF.once }),
+  conflicts: field(12, u64, { since: LEVEL_OF.once }),
 };
 
 /**

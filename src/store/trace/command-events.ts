@@ -202,5 +202,5 @@ type NotAboutQueued = Listed<`
   standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretRotate
-  countsPut lossesMend lossPut overridesPut
+  countsPut lossesMend repeatsAdd lossPut overridesPut
 `>;

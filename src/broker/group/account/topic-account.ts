@@ -15,6 +15,10 @@ import {
 } from '../../../protocol/requests/account.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import {
+  type KeyRepeats,
+  keyRepeatsOf,
+} from '../../../store/state/features/account/key-repeats.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import type {
   GroupAccountRow,
@@ -41,6 +45,8 @@ export const NO_TOPIC_COUNTS: TopicCounts = {
   rolledBack: 0,
   recalled: 0,
   discarded: 0,
+  repeats: 0,
+  conflicts: 0,
 };
 
 /** One topic of the store when a period began. */
@@ -49,6 +55,7 @@ interface Part {
   readonly topicNumber: number;
   readonly period: number;
   readonly account: TopicAccountRow;
+  readonly repeats: KeyRepeats;
 }
 
 interface Cut {
@@ -122,7 +129,8 @@ function partsOf(state: DerivedState, parent: string, period: number): readonly 
   const parts = [parent, liteHomeOf(parent)].flatMap((topic) => {
     const topicNumber = state.topicNumber(topic);
     const account = state.tables.topicAccounts.at(topicNumber, period);
-    return account === null ? [] : [{ topic, topicNumber, period, account }];
+    const repeats = keyRepeatsOf(state.tables, topicNumber, period);
+    return account === null ? [] : [{ topic, topicNumber, period, account, repeats }];
   });
   if (parts[0]?.topic === parent) return parts;
   throw brokerError('accountNotBegun');
@@ -194,7 +202,7 @@ export function groupCountsOf(storedCount: number, account: GroupAccountRow): Gr
 }
 
 function topicCountsOf(parts: readonly Part[]): TopicCounts {
-  const all = parts.map(({ account }): TopicCounts => {
+  const all = parts.map(({ account, repeats }): TopicCounts => {
     const { stored, retained, purged, expired, before } = account;
     const { delayed, undecided, rolledBack, recalled, discarded } = account;
     return {
@@ -208,6 +216,7 @@ function topicCountsOf(parts: readonly Part[]): TopicCounts {
       rolledBack,
       recalled,
       discarded,
+      ...repeats,
     };
   });
   return all.reduce(sumOfCounts);

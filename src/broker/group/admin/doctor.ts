@@ -11,6 +11,7 @@ import type {
 import { type Pause, pausedPhrase } from '../../../protocol/admin/pause.ts';
 import { joined, verbatim, type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
+import type { SettingRow } from '../../../protocol/requests/settings.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
 import { CAPACITY } from '../../common/limits/metadata.ts';
 import { quoted } from '../../common/names.ts';
@@ -58,6 +59,8 @@ export interface ClientProblem {
   readonly parkedCount: number;
   readonly standbys?: StandbyReport | null | undefined;
   readonly archive?: ArchiveLag | null | undefined;
+  /** The recorded settings of the cluster and of topics. */
+  readonly settings: Iterable<SettingRow>;
   readonly usages: readonly CapacityUsage[];
   /** Why the rule of two sites stops writes. */
   readonly stall?: Worded | null;
@@ -75,7 +78,16 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount, usages, catalogue, stall = null, standbys, archive }: ClientProblem,
+  {
+    mixed,
+    parkedCount,
+    usages,
+    catalogue,
+    stall = null,
+    standbys,
+    archive,
+    settings,
+  }: ClientProblem,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
@@ -102,7 +114,7 @@ export function examine(
   ];
   const ofCertificates = certificateCheck(healths);
   const settingsCheck = sameSettingsCheck(healths);
-  const repeatsCheck = classicRepeatsCheck(healths);
+  const repeatsCheck = classicRepeatsCheck(healths, settings);
   return {
     members,
     ...(preparations.length > 0 && { preparations: { checks: preparations } }),

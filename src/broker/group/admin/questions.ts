@@ -16,6 +16,7 @@ import { adminError } from '../../../protocol/failures/errors.ts';
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
 import { locationOf } from '../../../protocol/requests/sites.ts';
 import { stallOf } from '../../../replica/two-site-stall.ts';
+import { settingRows } from '../../../store/state/features/settings/settings.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { AdminOptions } from './admin-ports.ts';
@@ -87,6 +88,7 @@ export function questionHandlers(
         const error = {
           mixed: mixedSubscriptions(),
           parkedCount,
+          settings: replica.state.rows(settingRows).rows(),
           stall: stallOf(replica.status()),
           catalogue: options.catalogueHealth?.(),
           standbys: options.standbyReport?.(),

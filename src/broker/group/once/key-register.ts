@@ -15,6 +15,7 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { contentsDigestOf } from './contents.ts';
 import { answerAboutKeys, combined, EarlierKeys } from './earlier-keys.ts';
 import { OwnKeys } from './own-keys.ts';
+import { RepeatCounter } from './repeat-counter.ts';
 
 /** The proof that this broker group decides about a topic's keys. Valid for one turn. */
 export interface Ownership {
@@ -44,6 +45,7 @@ export interface KeyUse {
 }
 
 export class KeyRegister {
+  readonly counter: RepeatCounter;
   readonly #context: GroupContext;
   readonly #own: OwnKeys;
   readonly #earlier = new WeakMap<TopicLayout, EarlierKeys>();
@@ -52,6 +54,7 @@ export class KeyRegister {
 
   constructor(context: GroupContext) {
     this.#context = context;
+    this.counter = new RepeatCounter(context);
     this.#own = new OwnKeys(context);
   }
 

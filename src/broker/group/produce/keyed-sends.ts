@@ -69,6 +69,7 @@ export class KeyedSends {
       this.#claimed.push(attempt);
       if (attempt.twin === null) fresh.push(attempt);
     }
+    this.#count('repeats', attempts.length - fresh.length);
     return fresh;
   }
 
@@ -81,6 +82,10 @@ export class KeyedSends {
       else if (twin !== null) attempt.first = twin.first;
     }
     this.#onSettled();
+  }
+
+  #count(kind: 'repeats' | 'conflicts', count: number): void {
+    this.#options.keys.counter.add(this.#ownership.topic, kind, count);
   }
 
   #attemptsOf(send: PendingSend): readonly KeyedAttempt[] {
@@ -104,7 +109,10 @@ export class KeyedSends {
     const digestOf = ({ message }: Attempt) => contentsDigestOf(this.#options.bodies, message);
     const isAlike =
       attempt.type === twin.type && (await digestOf(attempt)) === (await digestOf(twin));
-    if (!isAlike) throw brokerError('onceKeyTwice', { key: quoted(attempt.key) });
+    if (!isAlike) {
+      this.#count('conflicts', 1);
+      throw brokerError('onceKeyTwice', { key: quoted(attempt.key) });
+    }
     attempt.comparison = null;
   }
 
@@ -115,7 +123,10 @@ export class KeyedSends {
     // The first attempt may still roll back, and another must neither rely on its transaction nor decide it.
     if (holder.stage === 'undecided' && !isTryOf(attempt, holder))
       throw brokerError('onceUndecided', named);
-    if (attempt.finding?.isEqual !== true) throw brokerError('onceKeyConflict', named);
+    if (attempt.finding?.isEqual !== true) {
+      this.#count('conflicts', 1);
+      throw brokerError('onceKeyConflict', named);
+    }
     const { recallHandle = attempt.message.isTransactional ? holder.transactionId : undefined } =
       holder;
     return {

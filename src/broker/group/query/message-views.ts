@@ -8,6 +8,7 @@ import {
   messageIdOf,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
+import { onceKeyOf } from '../../../protocol/message/once-key.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -76,7 +77,7 @@ async function find(
     const stored = await readMessageAt(log, place);
     if (stored === null) continue;
     if (by === 'id' && messageIdOf(stored) !== id) continue;
-    if (by === 'key' && !keysOf(stored).includes(id)) continue;
+    if (by === 'key' && !keysOf(stored).includes(id) && onceKeyOf(stored) !== id) continue;
     const heldUntilMs = isHeld(stored) ? heldUntil(state, stored.topic, place) : null;
     // A held message that was delivered since is found in its queue.
     if (isHeld(stored) ? heldUntilMs === null : isPurged(state, stored)) {

@@ -1,6 +1,7 @@
 /** One bounded step of a search through a topic. Tags and SQL92 mean what they mean to a consumer. */
 import { PhysicalOffset } from '../../../base/units.ts';
 import { keysOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
+import { onceKeyOf } from '../../../protocol/message/once-key.ts';
 import { contentsOf } from '../../../protocol/message-contents.ts';
 import type {
   MessageSearchRequest,
@@ -66,7 +67,7 @@ export async function searchMessages(
 function filterOf({ key, sql, tags }: MessageSearchRequest): (message: StoredMessage) => boolean {
   const conditions = [{ tags }, ...(sql === undefined ? [] : [{ sql }])].map(conditionOf);
   return (message) =>
-    (key === undefined || keysOf(message).includes(key)) &&
+    (key === undefined || keysOf(message).includes(key) || onceKeyOf(message) === key) &&
     conditions.every((condition) => condition.matches(message));
 }
 

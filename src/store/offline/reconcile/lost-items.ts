@@ -95,6 +95,7 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'archiveAdvance',
   'dayRulesPut',
   'countsPut',
+  'repeatsAdd',
   'lossesMend',
   'inboundAdvance',
   'termRunsPut',

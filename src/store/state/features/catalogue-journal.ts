@@ -130,5 +130,5 @@ type OutsideCatalogue = Listed<`
   offsetSave orderBegin originalNote popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
   subscriptionPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
-  countsPut lossesMend lossPut
+  countsPut lossesMend repeatsAdd lossPut
 `>;

@@ -11,6 +11,7 @@ import {
 import { sentBack } from './account/commands.ts';
 import { dayRulesPut } from './account/day-rules.ts';
 import { accountInherit } from './account/inherited.ts';
+import { repeatsAdd } from './account/key-repeats.ts';
 import { lossesMend } from './account/purged-places.ts';
 import { admin } from './admin/commands.ts';
 import { archiveAdvance } from './archive/archive-mark.ts';
@@ -162,6 +163,7 @@ const DECLARATIONS = [
   catalogueAdvance,
   historyPut,
   sentBack,
+  repeatsAdd,
   accountInherit,
   idCheck,
 ] as const;

@@ -34,6 +34,7 @@ import { oncePrints } from '../tables/messages/once-keys.ts';
 import { quotaRows } from '../tables/quotas/quota-table.ts';
 import { priorityQueues, topicTypes } from '../tables/topics/topic-table.ts';
 import { inheritedAccounts } from './account/inherited.ts';
+import { keyRepeats } from './account/key-repeats.ts';
 import { archiveKeyFile, archiveMark } from './archive/archive-mark.ts';
 import { catalogueOverrides } from './catalogue/overrides.ts';
 import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
@@ -330,6 +331,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   retirements,
   lostGroups,
   knownCounts,
+  keyRepeats,
   catalogueOverrides,
   catalogueHead,
   catalogueItems,

@@ -8,6 +8,7 @@ import type { Changes } from '../../../../page/api.ts';
 import { ALLOWANCES } from '../../../../protocol/admin/admin-plan.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { readHandle } from '../../../../protocol/message/named-handle.ts';
+import { oncePropertiesOf } from '../../../../protocol/message/once-key.ts';
 import { DECISIONS, type OutgoingMessage, type ResetTarget } from '../../../common/broker-api.ts';
 import { chargedTo } from '../../quota-gate.ts';
 import { API_LIMITS } from '../limits.ts';
@@ -80,6 +81,7 @@ const testMessage = z.object({
   tag: z.string(),
   keys: z.array(z.string()),
   messageGroup: z.string(),
+  onceKey: z.string().optional(),
 });
 
 function messageOf(order: z.output<typeof testMessage>): OutgoingMessage {
@@ -91,7 +93,7 @@ function messageOf(order: z.output<typeof testMessage>): OutgoingMessage {
     bodyEncoding: 'identity',
     tag: tag || null,
     keys,
-    userProperties: {},
+    userProperties: oncePropertiesOf(order.onceKey || undefined),
     bornTimestampMs: bornAtMs,
     bornHost: '127.0.0.1:0',
     traceContext: null,
