@@ -29,3 +29,13 @@ for (const page of ['README.zh-CN.md', 'docs/first-steps.zh-CN.md']) {
     deepEqual(codeOf(page), codeOf(english));
   });
 }
+
+test('the outbox and the pipeline of the guide are parts of the programs that the tests run', () => {
+  const unindented = (path: string) => readFileSync(path, 'utf8').replace(/^ +/gm, '');
+  const [, section = ''] = unindented('docs/developing.md').split('## Store each result once');
+  const blocks = [...section.matchAll(/^```java\n(.*?)^```$/gms)];
+  for (const [at, name] of ['OnceGrpc', 'OnceClassic', 'OnceSpring'].entries()) {
+    const program = unindented(`docs/examples/java/${name}.java`);
+    for (const part of blocks[at]![1]!.split('// ...\n')) ok(program.includes(part), part);
+  }
+});

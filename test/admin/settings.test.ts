@@ -2,9 +2,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
+import { classicRepeatsCheck } from '../../src/broker/group/admin/plan/settings-check.ts';
 import { withAllChecks } from '../../src/protocol/admin/admin-plan.ts';
 import { AdminGroup } from './admin-group.ts';
-import { classicRepeatsCheck } from '../../src/broker/group/admin/plan/settings-check.ts';
 
 const keeping = (hours: number) => ({
   unrecorded: [

@@ -75,9 +75,7 @@ function parseWorkloads(text: string): readonly WorkloadName[] {
   if (text === 'all') return WORKLOADS.filter((name) => !LONE_WORKLOADS.includes(name));
   const lone = text.split(',').find((name) => LONE_WORKLOADS.includes(name));
   if (lone !== undefined && lone !== text) {
-    throw new InvalidArgumentError(
-      `${lone} runs alone: the others know one broker group in one site`,
-    );
+    throw new InvalidArgumentError(`${lone} runs alone: it has its own checkers`);
   }
   return text.split(',').map((name) => {
     const found = WORKLOADS.find((each) => each === name);

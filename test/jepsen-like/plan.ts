@@ -18,9 +18,10 @@ export const WORKLOADS = [
   'classic',
   'moves',
   'sites',
+  'bank',
 ] as const;
-/** Each of these makes a cluster of its own kind. */
-export const LONE_WORKLOADS: readonly string[] = ['moves', 'sites'];
+/** Each of these has its own checkers or kind of cluster. */
+export const LONE_WORKLOADS: readonly string[] = ['moves', 'sites', 'bank'];
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 export interface RunOptions {

@@ -90,6 +90,10 @@ export class ForeignClient {
     this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#stderr = `${this.#stderr}${text}`.slice(-STDERR_LENGTH_MAX);
     });
+    // A line for a program that has just ended is lost, and `until` reports the exit.
+    this.#child.stdin?.on('error', (error) => {
+      this.#stderr += error.message;
+    });
     const ended = new Promise<void>((resolve) => {
       this.#child.once('close', (code, signal) => {
         this.#exit = code ?? signal;
@@ -100,6 +104,10 @@ export class ForeignClient {
       if (this.#exit === null) this.#child.kill('SIGKILL');
       await ended;
     });
+  }
+
+  get isRunning(): boolean {
+    return this.#exit === null;
   }
 
   /** Waits for a condition, and fails at once when the program ends with an error before. */

@@ -145,16 +145,19 @@ export function rocketMqProxy(version: string): Promise<JavaLibraries | string> 
   return prepared<JavaLibraries>(() => javaLibraries([artifact]));
 }
 
+export const movingShopProgram = () => twoProtocolProgram('shop', 'MovingShop');
+export const bankProgram = () => twoProtocolProgram('bank', 'Bank');
+
 /** Java clients of both protocols in one process. */
-export function movingShopProgram(): Promise<Prepared> {
+function twoProtocolProgram(name: string, main: string): Promise<Prepared> {
   return prepared(async () => {
     const jars = `${await classicJars('rocketmq-client', '4.9.8')}/*:${await javaClientJar('5.2.2')}`;
-    const source = join(sources, 'java/MovingShop.java');
-    const classes = await built(`shop-${hashOf([source])}`, async (to) => {
+    const source = join(sources, `java/${main}.java`);
+    const classes = await built(`${name}-${hashOf([source])}`, async (to) => {
       await compile('javac', ['-Xlint:all,-classfile,-path', '-cp', jars, '-d', to, source]);
     });
-    const command = [...JAVA, '-cp', `${classes}:${jars}`, 'MovingShop'] as const;
-    return { name: 'the shop', command, ways: ['push', 'simple'] };
+    const command = [...JAVA, '-cp', `${classes}:${jars}`, main] as const;
+    return { name: `the ${name}`, command, ways: ['push', 'simple'] };
   });
 }
 
@@ -197,6 +200,16 @@ export function springProgram(): Promise<Prepared> {
     });
     const command = [...JAVA, '-cp', `${classes}:${jars}/*`, 'SpringClient'] as const;
     return { name: `Spring ${version}`, command, ways: ['push'], isClassic: true };
+  });
+}
+
+/** A program of docs/examples/java, compiled against the artifact that its first line names. */
+export function exampleProgram(name: string): Promise<Prepared> {
+  return prepared(async () => {
+    const source = join(sources, `../../../docs/examples/java/${name}.java`);
+    const [, artifact = ''] = /^\/\/ Maven: (\S+)/.exec(readFileSync(source, 'utf8')) ?? [];
+    const { classPath } = await javaLibraries([artifact], [source]);
+    return { name, command: [...JAVA, '-cp', classPath, name], ways: [] };
   });
 }
 

@@ -30,6 +30,7 @@ export const CANARY_IDS = [
   'classic-ack-unheard',
   'span-ends-early',
   'one-site-commits',
+  'keys-forgotten',
 ] as const;
 export type CanaryId = (typeof CANARY_IDS)[number];
 
@@ -249,6 +250,17 @@ export const CANARIES: readonly CanaryCase[] = [
     workloads: ['sites'],
     seconds: 5,
     steps: [],
+  },
+  {
+    id: 'keys-forgotten',
+    bug: 'The look-up of an ONCE_KEY misses the keys that are already in the log',
+    finds: ['wrong-balance'],
+    workloads: ['bank'],
+    seconds: 35,
+    steps: [12_000, 20_000, 28_000].map((atMs) => [
+      atMs,
+      { kind: 'powerCut', target: leader, downMs: 300, staggerMs: 0 },
+    ]),
   },
 ];
 

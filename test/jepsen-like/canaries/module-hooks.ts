@@ -15,6 +15,7 @@ export const REPLACED: readonly (readonly [original: string, planted: string])[]
   ['/src/broker/group/retention/retention-decision.js', './planted-retention.js'],
   ['/src/broker/common/message-identity.js', './planted-identity.js'],
   ['/src/replica/peers/peer-history.js', './planted-history.js'],
+  ['/src/store/state/tables/messages/once-keys.js', './planted-once-keys.js'],
   ['/src/raft/raft-core.js', './planted-core.js'],
 ];
 

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVIDENCE_FILES, type Evidence, readEvidence } from '../history/evidence.ts';
+import { checkBank } from './bank.ts';
 import { checkDisks } from './disks.ts';
 import { checkMessageGroups } from './message-groups.ts';
 import { checkMessages } from './messages.ts';
@@ -26,7 +27,9 @@ export const CHECKERS: Readonly<Record<string, Checker>> = {
 };
 
 export function verdictsOn(evidence: Evidence): readonly Verdict[] {
-  const { farNodes, laterNodes } = evidence.plan;
+  const { farNodes, laterNodes, workloads } = evidence.plan;
+  if (workloads.includes('bank'))
+    return [checkBank(evidence), checkDisks(evidence), checkNodes(evidence)];
   if (farNodes !== undefined) {
     const survivors = partOf(evidence, (node) => farVotersOf(evidence.plan).includes(node));
     return [checkSites(evidence), checkDisks(survivors), checkNodes(evidence)];

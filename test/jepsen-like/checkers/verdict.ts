@@ -8,6 +8,8 @@ export type AnomalyKind =
   | 'unseen'
   | 'expired-unread'
   | 'duplicate'
+  | 'wrong-balance'
+  | 'false-conflict'
   | 'inconsistent-offsets'
   | 'aborted-read'
   | 'phantom'

@@ -1,6 +1,7 @@
 /** All workloads by name, and the reading to the end that closes a run. */
 import type { WorkloadName } from '../plan.ts';
 import { adminWorkload } from './admin.ts';
+import { bankWorkload } from './bank.ts';
 import { largeWorkload } from './large.ts';
 import { messageGroupsWorkload } from './message-groups.ts';
 import { movesWorkload } from './moves.ts';
@@ -23,7 +24,7 @@ const ALL: readonly Workload[] = [
   ...[queueWorkload, orderedWorkload, idempotentWorkload, offsetsWorkload],
   ...[largeWorkload, adminWorkload, officialWorkload, laggardWorkload, namesakesWorkload],
   ...[messageGroupsWorkload, remindersWorkload, transactionsWorkload, classicWorkload],
-  ...[movesWorkload, sitesWorkload],
+  ...[movesWorkload, sitesWorkload, bankWorkload],
 ];
 
 export function workloadNamed(name: WorkloadName): Workload {

@@ -45,7 +45,9 @@ export function classicRepeatsCheck(
   );
   // A member without the key has applied its record. The others are still copying the log.
   const isInherited = !values.includes(undefined) && values.includes('drop');
-  const isChosen = [...recorded].some(({ key, value }) => key === 'classic-repeats' && value === 'drop');
+  const isChosen = [...recorded].some(
+    ({ key, value }) => key === 'classic-repeats' && value === 'drop',
+  );
   if (!isInherited && !isChosen) return undefined;
   return checkOf('classicRepeats', isInherited ? 'warning' : 'ok', {
     observed: worded(isInherited ? 'repeatsStillDropped' : 'repeatsDroppedByChoice'),

@@ -1,0 +1,136 @@
+/**
+ * The official Java clients move money through two topics that store each key once. Two branches, one for each protocol,
+ * relay the same outbox of transfers. One books the debits and the other the credits. Each is killed again and again between
+ * a handler's send and its acknowledgement, and then repeats the end of the outbox.
+ */
+import { ForeignClient } from '../../interop/helpers/foreign-client.ts';
+import { bankProgram, type ForeignProgram } from '../../interop/helpers/foreign-programs.ts';
+import { owning } from '../../interop/helpers/owner.ts';
+import { Prng } from '../../prng.ts';
+import { until } from '../harness/cluster.ts';
+import { BANK_TOPICS } from '../history/bank.ts';
+import { DRAIN_TIMEOUT_MS } from '../limits.ts';
+import { succeed, told } from './keyed.ts';
+import type { Workload, WorkloadContext } from './workload.ts';
+
+const ACCOUNT_COUNT = 8;
+const AMOUNT_MAX = 1_000;
+/** The outbox gains a row this often. */
+const TRANSFER_PERIOD_MS = 50;
+/** Rows that a restarted branch sends again although they were acknowledged. */
+const REPEATED_COUNT = 10;
+/** A process handles between one and two times this many new transfers. */
+const LIFE_TRANSFER_COUNT = 50;
+
+let program: ForeignProgram;
+
+export const bankWorkload: Workload = {
+  name: 'bank',
+  topics: [],
+  prepare: async ({ cluster }) => {
+    const prepared = await bankProgram();
+    if (typeof prepared === 'string') throw new Error(`This workload ${prepared}`);
+    program = prepared;
+    for (const topic of Object.values(BANK_TOPICS))
+      await succeed(cluster, 'topic', 'create', topic, '--queues', '4', '--once', '1d');
+  },
+  run: async (context) => {
+    const random = new Prng(context.seed, 'bank');
+    const account = () => `a${random.below(ACCOUNT_COUNT)}`;
+    const outbox: string[] = [];
+    const timer = setInterval(
+      () =>
+        outbox.push(`t${outbox.length}:${account()}:${account()}:${1 + random.below(AMOUNT_MAX)}`),
+      TRANSFER_PERIOD_MS,
+    );
+    context.stopping.addEventListener('abort', () => clearInterval(timer));
+    const branches = (['classic', 'grpc'] as const).map(
+      (each) => new Branch(context, each, outbox),
+    );
+    await Promise.all(branches.map((branch) => branch.run()));
+  },
+};
+
+class Branch {
+  readonly #context: WorkloadContext;
+  readonly #protocol: 'classic' | 'grpc';
+  readonly #outbox: readonly string[];
+  readonly #random: Prng;
+  readonly #handled = new Set<string>();
+  /** Rows of the outbox that have a receipt. */
+  #relayedCount = 0;
+
+  constructor(context: WorkloadContext, protocol: 'classic' | 'grpc', outbox: readonly string[]) {
+    [this.#context, this.#protocol, this.#outbox] = [context, protocol, outbox];
+    this.#random = new Prng(context.seed, `bank-${protocol}`);
+  }
+
+  async run(): Promise<void> {
+    const { recorder, stopping } = this.#context;
+    let isOver = false;
+    const keepRunning = async (): Promise<void> => {
+      while (!isOver) await this.#runProcess(() => isOver);
+    };
+    const finish = async (): Promise<void> => {
+      await until('the end of the faults', Infinity, async () => stopping.aborted || null);
+      const isDone = async () =>
+        Math.min(this.#handled.size, this.#relayedCount) === this.#outbox.length || null;
+      await told(recorder, 'bank', 'consume', () =>
+        until(`the ${this.#protocol} branch to book every transfer`, DRAIN_TIMEOUT_MS, isDone),
+      );
+      isOver = true;
+    };
+    await Promise.all([keepRunning(), finish()]);
+  }
+
+  /** A client that starts while there is no leader may exit by itself. */
+  #runProcess(isOver: () => boolean): Promise<void> {
+    const { cluster, grpcEndpoints, recorder, stopping } = this.#context;
+    const endpoints = (this.#protocol === 'grpc' ? grpcEndpoints : cluster.nameServers).join(';');
+    const hangAtCount =
+      this.#handled.size + LIFE_TRANSFER_COUNT + this.#random.below(LIFE_TRANSFER_COUNT);
+    this.#relayedCount = Math.max(0, this.#relayedCount - REPEATED_COUNT);
+    return owning(async (owner) => {
+      const client = new ForeignClient(owner, program, {
+        mode: 'steps',
+        endpoints,
+        security: 'plaintext',
+        topic: this.#protocol,
+      });
+      let [next, isHanging] = [this.#relayedCount, false];
+      client.listen((fields) => {
+        const [kind, transfer = ''] = fields;
+        if (kind === 'stored' || kind === 'unknown') this.#recordSend(fields);
+        if (kind === 'hanging') isHanging = true;
+        const isLast = kind === 'handled' && this.#handled.add(transfer).size === hangAtCount;
+        if (isLast && !stopping.aborted) client.tell('hang');
+      });
+      await until('the end of the process', Infinity, async () => {
+        while (next < this.#outbox.length) client.tell(this.#outbox[next++]!);
+        return isHanging || isOver() || !client.isRunning || null;
+      });
+      if (isHanging) await told(recorder, 'bank', 'killHandler', () => client.kill());
+    });
+  }
+
+  #recordSend([kind, topic = '', id = '', error]: readonly string[]): void {
+    const { recorder } = this.#context;
+    if (kind === 'stored' && topic === BANK_TOPICS.transfers) this.#relayedCount++;
+    const [client, atMs] = [this.#protocol, recorder.nowMs()];
+    recorder.operation({
+      workload: 'bank',
+      client,
+      startMs: atMs,
+      endMs: atMs,
+      outcome: kind === 'stored' ? 'ok' : 'info',
+      error: error ?? null,
+      action: {
+        verb: 'send',
+        topic,
+        producer: client,
+        messages: [{ id, sequence: 0 }],
+        receipts: [],
+      },
+    });
+  }
+}
