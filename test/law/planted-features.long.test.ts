@@ -12,6 +12,7 @@ import {
   givesToAnybody,
   givesUpWhatWaits,
   hearsTheDead,
+  hidesPurgedPlaces,
   ignoresIds,
   inReplica,
   overlooksWaiting,
@@ -121,6 +122,12 @@ const CANARIES: readonly Canary[] = [
     plant: dropsPutBacks,
     stressed: ['put back'],
     foundBy: 'unaccounted',
+  },
+  {
+    bug: 'a purge cannot be undone',
+    plant: hidesPurgedPlaces,
+    stressed: ['purge undone'],
+    foundBy: 'miscounted',
   },
   {
     bug: 'an offset id does not find a delayed message',

@@ -53,6 +53,14 @@ export function dropsPutBacks(): Plant {
   });
 }
 
+/** The account does not say where purged messages were. */
+export function hidesPurgedPlaces(): Plant {
+  return inRequests(
+    (serve) => (request, context) =>
+      serve(request.kind === 'topicLosses' ? { ...request, withPlaces: false } : request, context),
+  );
+}
+
 /** An offset id finds no message that still waits. */
 export function overlooksWaiting(): Plant {
   return inRequests((serve) => (request, context) => {
