@@ -24,7 +24,7 @@ const HOME: Picture = {
   view: 'safety',
   colorScheme: 'light',
   width: 1_280,
-  height: 900,
+  height: 1_030,
 };
 const MORE: readonly Picture[] = [
   {
