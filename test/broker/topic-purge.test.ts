@@ -181,3 +181,21 @@ test('a paused group keeps what is past the maximum retention until it is resume
   await pass(RETENTION.checkPeriodMs);
   equal((await plan()).counts.messageCount, 0);
 });
+
+test('the history lists each purge once, also one of delayed messages only', async (t) => {
+  const { plan, replica, send } = await open(t);
+  await send({}, {});
+  for (let count = 0; count < 2; count++) {
+    await send({ delayMs: 2_000 });
+    const { run } = await plan();
+    await run();
+    await run();
+  }
+  const purges = replica.state.admin
+    .eventsAfter(0, 100)
+    .filter(({ action }) => action === `topic purge ${TOPIC}`);
+  deepEqual(
+    purges.map(({ details }) => details),
+    ['2 messages', ''],
+  );
+});

@@ -7,11 +7,14 @@ import { assert } from '../../../base/assert.ts';
 import { firstWhere } from '../../../base/first-where.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
+import { worded } from '../../../protocol/failures/reasons.ts';
+import { ACCOUNT_LIMITS } from '../../../protocol/requests/account.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { PURGED } from '../../../store/state/features/holds/commands.ts';
 import { Needs } from '../../../store/state/features/keeping/needs.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
+import { detailsOf } from '../../../store/state/tables/admin/formats.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import {
@@ -48,6 +51,9 @@ interface QueuePrefix {
   /** Physical offset of the message at the end; infinite if there is none. */
   readonly keptOffset: number;
 }
+
+/** A line of the broker group's history. */
+type Note = ReturnType<typeof commandRecord>;
 
 export class TopicPurger {
   readonly #context: GroupContext;
@@ -138,16 +144,35 @@ export class TopicPurger {
     const cuts = cutsOf(state, request);
     const reason = { cause: 'purge', actor: request.actor } as const;
     const term = proposer.requireTerm();
+    // The note goes into the first entry that removes messages, so a repeated purge writes no second one.
+    const notes = [this.#historyNote(request, cuts)];
     for (const cut of cuts) await raiseFloors(this.#context, term, cut, reason);
-    if (cuts.length > 0) await this.#cut(term, cuts, reason);
-    if (request.withDelayed) await this.#purgeDelayed(request, reason, signal);
+    if (cuts.length > 0) await this.#cut(term, cuts, reason, notes.splice(0));
+    if (request.withDelayed) await this.#purgeDelayed(request, reason, notes, signal);
   }
 
-  async #cut(term: Term, cuts: readonly Cut[], reason: Reason) {
+  #historyNote({ actor = '', topic }: TopicPurgeRequest, cuts: readonly Cut[]): Note {
+    const { replica, state, time } = this.#context;
+    const count = cuts.reduce((sum, cut) => sum + messageCountOf(state, cut), 0);
+    const removed =
+      count === 0 ? undefined : worded(count === 1 ? 'oneMessage' : 'messages', { count });
+    const line = {
+      atMs: time.nowMs(),
+      actor: actor.slice(0, ACCOUNT_LIMITS.actorLengthMax),
+      action: `topic purge ${topic}`,
+      phase: 'done',
+      planHash: '',
+      configIndex: replica.status().membership.index,
+      ...detailsOf(removed, state.featureLevel),
+    };
+    return commandRecord({ kind: 'admin', line, deed: { kind: 'note' } });
+  }
+
+  async #cut(term: Term, cuts: readonly Cut[], reason: Reason, notes: readonly Note[] = []) {
     const { proposer, time, wakeTopic } = this.#context;
     const why = { atMs: time.nowMs(), ...reasonFields(this.#context, reason) };
     const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, ...why }));
-    const results = await proposer.propose(term, records);
+    const results = await proposer.propose(term, [...records, ...notes]);
     for (const { topic } of cuts) wakeTopic(topic);
     return results.filter((result) => result.kind === 'topicPurged');
   }
@@ -156,6 +181,7 @@ export class TopicPurger {
   async #purgeDelayed(
     { topic, beforeOffset }: Cut,
     reason: Reason,
+    notes: Note[],
     signal: AbortSignal,
   ): Promise<void> {
     const { state } = this.#context;
@@ -168,7 +194,7 @@ export class TopicPurger {
         if (holdId < beforeOffset && holdIds.push(holdId) === HOLDS.batchCountMax) break;
       }
       if (holdIds.length === 0) return;
-      await this.#endHolds(topic, holdIds, reason);
+      await this.#endHolds(topic, holdIds, reason, notes);
     }
     throw new BrokerError('timeout', `Topic "${topic}" is purged only in part. Repeat the purge.`);
   }
@@ -178,6 +204,7 @@ export class TopicPurger {
     topic: string,
     holdIds: readonly PhysicalOffset[],
     reason: Reason,
+    notes: Note[],
   ): Promise<void> {
     const { locks, proposer, state, time } = this.#context;
     const releases: ReleaseLock[] = [];
@@ -191,10 +218,8 @@ export class TopicPurger {
       const periodMs = periodMsOf(state, topic);
       const knownUntilMs = periodMs && time.nowMs() + periodMs;
       const end = { kind: 'holdEnd', topic, holds, outcome: PURGED, knownUntilMs } as const;
-      await proposer.proposeCommand(proposer.requireTerm(), {
-        ...end,
-        ...reasonFields(this.#context, reason),
-      });
+      const record = commandRecord({ ...end, ...reasonFields(this.#context, reason) });
+      await proposer.propose(proposer.requireTerm(), [record, ...notes.splice(0)]);
     } finally {
       for (const release of releases) release();
     }
@@ -279,6 +304,15 @@ function cutsOf(state: DerivedState, { topic: parent, beforeOffset }: Cut): read
     });
     return removesAny ? [{ topic, beforeOffset }] : [];
   });
+}
+
+function messageCountOf(state: DerivedState, { topic, beforeOffset }: Cut): number {
+  return queueIdsOf(state, topic).reduce((sum, queueId) => {
+    const { min, next } = state.queueRange(topic, queueId);
+    const isKept = (at: number) =>
+      (state.queueUnit(topic, queueId, QueueOffset(at))?.physicalOffset ?? 0) >= beforeOffset;
+    return sum + firstWhere(min, next, isKept) - min;
+  }, 0);
 }
 
 /** The counts are upper bounds if only some of the messages that wait for their message group are purged. */
