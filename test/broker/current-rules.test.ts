@@ -384,7 +384,7 @@ test('only diagnosis and the steps of a failover are decided without a time boun
     changes.filter((change) => purposeOfAdmin(change) === 'diagnosis'),
     [{ kind: 'lift' }],
   );
-  const pages = ['/metrics', '/api/overview', '/api/topics', '/api/browse'];
+  const pages = ['/metrics', '/api/overview', '/api/topics', '/api/search'];
   deepEqual(
     pages.map((path) => purposeOfPage('GET', path)),
     ['diagnosis', 'diagnosis', 'read', 'any'],

@@ -1,4 +1,5 @@
 /** The page's message table: filters, paging, the live tail, and what a search says about its coverage. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -7,6 +8,7 @@ import { SEARCH_LIMITS } from '../../src/broker/common/limits/queries.ts';
 import type { SearchQuery, SearchStep } from '../../src/page/api-messages.ts';
 import { coverageOf, fillPage, PAGE_ROWS, tail } from '../../src/page/search-pages.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
+import { failOver, keptCountOf, openMainSite } from './lost-site.ts';
 import { openMovedQueue } from './moved-queue-scene.ts';
 import { openPage } from './page-fixture.ts';
 
@@ -167,4 +169,19 @@ test("a topic's search includes its lite topics", async (t) => {
   await broker.send({ messageId: 'plain', keys: ['k'] });
   await broker.send({ messageId: 'lite', keys: ['k'], liteTopic: 'chat' });
   for (const key of ['', 'k']) deepEqual(idsOf(await step({ key })), ['lite', 'plain']);
+});
+
+test('a cursor from the part that a failover lost skips nothing, and its row opens no other message', async (t) => {
+  const main = await openMainSite();
+  await main.send({ messageId: 'kept', keys: ['k'] });
+  const keptCount = keptCountOf(main);
+  await main.send({}, {}, {});
+  const { rows, start: cursor } = await (await openSearch(t, undefined, main)).step();
+  const { broker, raw, step } = await openSearch(t, undefined, await failOver(main, keptCount));
+  await broker.send({ messageId: 'new', keys: ['k'] });
+  for (const key of ['', 'k']) {
+    deepEqual(idsOf(await step({ key, cursor, towards: 'newer' })), ['new']);
+    deepEqual(idsOf(await step({ key, cursor })), ['kept']);
+  }
+  match((await raw(`row?topic=${TOPIC}&at=${rows[2]?.at}`)).answer.error, /no longer/);
 });

@@ -47,12 +47,11 @@ export const sendMessage: WriteMethod<SendMessageRequest, SendRequest> = {
     return { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc: true };
   },
 
-  answer({ clients }, { messages }, caller, { receipts }): SendMessageResponse {
+  answer({ clients }, { messages }, caller, { receipts }, user): SendMessageResponse {
     assert(receipts.length === messages.length, 'each message has a receipt');
     const entries = messages.map(({ systemProperties, topic }, at) => {
       const isTransactional = systemProperties?.messageType === MESSAGE_TYPE.transaction;
-      if (isTransactional)
-        clients.sentInTransaction(caller.clientId, storageName(topic, caller.namespace));
+      clients.sent(caller, storageName(topic, caller.namespace), isTransactional, user);
       return toEntry(receipts[at]!, isTransactional);
     });
     return { status: OK, entries };

@@ -36,6 +36,7 @@ export interface WriteMethod<Request, Asked extends WriteRequest> extends Named 
     request: Request,
     caller: Caller,
     answer: AnswerTo<Asked>,
+    user?: string,
   ): UnaryResponse;
 }
 
@@ -91,7 +92,8 @@ class Write<Request extends object, Asked extends WriteRequest>
     let response: UnaryResponse;
     try {
       const checked = checkedAnswer(this.#asked!, answer); // only what was asked is answered
-      response = method.answer(environment, call.request, callerOf(call), checked);
+      const user = this.authorizedUsers?.[0]?.user;
+      response = method.answer(environment, call.request, callerOf(call), checked, user);
     } catch (error) {
       this.reject(error);
       return;

@@ -15,6 +15,7 @@ import {
 } from '../limits.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { ClientRegistry, type ClientStream } from './client-registry.ts';
+import { grpcConsumers } from './consumer-sessions.ts';
 
 function setUp() {
   const clock = new ManualClock();
@@ -200,4 +201,14 @@ test('the settings of all clients share one bound, and a client that leaves free
   registry.terminated('a');
   registry.settingsChanged('c', settings);
   equal(registry.settingsOf('c'), settings);
+});
+
+test('a producer without a stream is listed until it falls silent', async () => {
+  const { clock, registry } = setUp();
+  const listed = () =>
+    [...grpcConsumers(registry).clients()].map(({ role, topics }) => [role, topics]);
+  for (const topic of ['a', 'b', 'a']) registry.sent(CALLER, topic, false);
+  deepEqual(listed(), [['producer', ['a', 'b']]]);
+  await clock.advanceSettling(CLIENT_SILENCE_MS_MAX + CLIENT_SWEEP_MS);
+  deepEqual(listed(), []);
 });

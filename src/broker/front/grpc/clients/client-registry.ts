@@ -5,6 +5,7 @@
  * One client id has several streams and re-creates them quickly. A client is gone when it unregisters, or when its last stream
  * has closed and it has been silent for a grace period.
  */
+
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
 import type { Settings, WireMessage } from '../../../../protocol/grpc-v2/types.ts';
@@ -23,6 +24,7 @@ import {
 import { storageName } from '../resource-names.ts';
 import { CODE, StatusError } from '../status-codes.ts';
 import type { BackgroundCalls } from './background-calls.ts';
+import { RecentSenders } from './recent-senders.ts';
 import { isLiteClient, isLiteType, languageOf } from './settings.ts';
 
 /** An application adds this to a client id to say that no other thread has it. */
@@ -90,6 +92,7 @@ interface Client {
 }
 
 export class ClientRegistry {
+  readonly senders = new RecentSenders();
   readonly #clients = new Map<string, Client>();
   readonly #clock: Clock;
   readonly #background: BackgroundCalls;
@@ -165,8 +168,12 @@ export class ClientRegistry {
     }
   }
 
-  sentInTransaction(clientId: string, topic: string): void {
-    this.#clients.get(clientId)?.transactionTopics.add(topic);
+  sent(caller: Caller, topic: string, isTransactional: boolean, user?: string): void {
+    const client = this.#clients.get(caller.clientId);
+    if (isTransactional) client?.transactionTopics.add(topic);
+    // This package's client names no version, and announces only the topics whose transactions it answers.
+    if (caller.software.version === '' || !client?.settings)
+      this.senders.sent({ caller, user }, topic, this.#clock.monotonicMs());
   }
 
   /** Producers whose settings list the topic, or that have sent transactional messages to it. */
@@ -313,6 +320,7 @@ export class ClientRegistry {
       }
       if (!hasStream && nowMs - client.heardAtMs >= CLIENT_SILENCE_MS_MAX) this.#gone(client);
     }
+    this.senders.sweep(nowMs);
     this.#sweepTimer = this.#clock.setTimer(CLIENT_SWEEP_MS, () => this.#sweep());
   }
 }

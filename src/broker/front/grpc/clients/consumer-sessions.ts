@@ -49,6 +49,7 @@ export function grpcConsumers(clients: ClientRegistry): ConsumerSource {
           ),
         };
       }
+      yield* clients.senders.list();
     },
     *describe(wanted) {
       for (const { group, clientId, settings, stream } of clients.consumers()) {

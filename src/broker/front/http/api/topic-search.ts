@@ -2,8 +2,10 @@
  * One step of the page's search: each broker group searches its own log, and their matches are merged by store time.
  * A cursor has a log position for each broker group, such as `broker-a:4096,broker-b:0`, so any node can continue from it.
  */
+
 import type { MessageRow, SearchQuery, SearchStep } from '../../../../page/api-messages.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { ONCE_PROPERTY } from '../../../../protocol/message/once-key.ts';
 import {
   END_POSITION,
   type MessageSearchRequest,
@@ -117,7 +119,9 @@ async function rowOf(
   brokerGroup: string,
   { message, position }: SearchMatch,
 ): Promise<MessageRow> {
-  const { keys, messageId, queueId, queueOffset, storeTimestampMs, tag } = message;
+  const onceKey = message.userProperties[ONCE_PROPERTY.key];
+  const keys = [...new Set(message.keys.concat(onceKey ?? []))];
+  const { messageId, queueId, queueOffset, storeTimestampMs, tag } = message;
   const facts = { brokerGroup, keys, messageId, queueId, queueOffset, storeTimestampMs, tag };
   const body = await bodyView(sources, message, LIMITS.rowBodyBytesMax);
   return { ...facts, at: `${brokerGroup}:${position}`, body };
