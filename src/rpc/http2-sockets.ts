@@ -15,6 +15,14 @@ import { Transport } from './http2/transport.ts';
  */
 const LINGER_MS_MAX = 1_000;
 const LINGER_BYTES_MAX = 256 * KIB;
+/**
+ * After this much input, a connection waits for the next turn of the event loop. Node.js would otherwise read 2 MiB from it, which
+ * can be tens of thousands of calls, before it serves anybody else.
+ */
+export const TURN_INPUT_BYTES = 64 * KIB;
+/** Input with this many resets or frames without a message ends the turn too, and the next turn takes only a slice. */
+const WASTED_FRAME_COUNT = 8;
+const SLICE_BYTES = 2 * KIB;
 
 /** Called once for each connection that the transport closes because of a bound, a protocol error or a bug. */
 export type ClosureListener = (peer: string, closure: Closure) => void;
@@ -89,6 +97,11 @@ class SocketWire implements Wire {
   #hasEnded = false;
   #linger: Timer | null = null;
   #lingeredBytes = 0;
+  /** Input since the last flush. */
+  #inputBytes = 0;
+  #isWasteful = false;
+  /** Input that was put back earns no resets while it waits. Otherwise slowing a flood would keep it within its bound. */
+  #resetsLeftMax = Number.POSITIVE_INFINITY;
 
   constructor(socket: Socket, peer: string, host: Host) {
     const identity = verifiedIdentityOf(socket);
@@ -114,6 +127,8 @@ class SocketWire implements Wire {
 
   flush(): void {
     const [socket, connection] = [this.#socket, this.#connection];
+    if (socket.isPaused()) socket.resume();
+    this.#inputBytes = 0;
     if (this.#isDismissed) connection.drain();
     while (connection.isClosed || (socket.writable && !socket.writableNeedDrain)) {
       const bytes = connection.takeOutput();
@@ -154,8 +169,21 @@ class SocketWire implements Wire {
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#connection.isClosed) this.#lingeredBytes += chunk.length;
-    else this.#connection.receive(chunk, this.#host.clock.monotonicMs());
+    const { allowance, isClosed } = this.#connection;
+    if (isClosed) this.#lingeredBytes += chunk.length;
     if (this.#lingeredBytes > LINGER_BYTES_MAX && !this.#isDraining) this.destroy();
+    const isSliced = this.#isWasteful && chunk.length > SLICE_BYTES;
+    allowance.resetsLeft = Math.min(allowance.resetsLeft, this.#resetsLeftMax);
+    const leftCount = allowance.framesLeft + allowance.resetsLeft;
+    const input = isSliced ? chunk.subarray(0, SLICE_BYTES) : chunk;
+    this.#connection.receive(input, this.#host.clock.monotonicMs());
+    this.#isWasteful =
+      leftCount - allowance.framesLeft - allowance.resetsLeft >= WASTED_FRAME_COUNT;
+    this.#resetsLeftMax = isSliced ? allowance.resetsLeft : Number.POSITIVE_INFINITY;
+    this.#inputBytes += input.length;
+    if (!isSliced && !this.#isWasteful && this.#inputBytes < TURN_INPUT_BYTES) return;
+    this.#socket.pause();
+    if (isSliced) this.#socket.unshift(chunk.subarray(SLICE_BYTES));
+    this.wake();
   }
 }

@@ -1,5 +1,7 @@
 /** The limits that applications meet. */
+
 import { withDefaults } from '../../../src/protocol/cluster-settings.ts';
+import { TURN_INPUT_BYTES } from '../../../src/rpc/http2-sockets.ts';
 import {
   capacity,
   classic,
@@ -408,6 +410,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         'Connections that are silent or in their TLS handshake',
         count(tls.HANDSHAKES_MAX),
         'the oldest is closed',
+      ],
+      [
+        'Input of a connection in one turn of the event loop',
+        size(TURN_INPUT_BYTES),
+        'the other connections are served first',
       ],
       ['Time for the preface', time(http2.PREFACE_MS_MAX), 'the connection is closed'],
       [

@@ -1,19 +1,31 @@
 /**
  * The abuses of src/rpc/http2/abuses.test.ts against a real broker with a small heap. A well-behaved client sends all the
- * while, and each of its sends must succeed within the timeout of the official clients.
+ * while. A send takes a few turns of the broker's event loop, so the client keeps its latency if an abuser gets little of each
+ * turn. That is asserted as a count of bytes; the latencies before and during each abuse are printed.
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { KIB, MIB } from '../../../src/base/sizes.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import { signedHeaders } from '../../../src/protocol/security/signature.ts';
-import { FLAG, FRAME, PREFACE, SETTING, U31_MAX } from '../../../src/rpc/http2/frames.ts';
+import {
+  FLAG,
+  FRAME,
+  FRAME_HEAD_BYTES,
+  HEAD_AT,
+  PREFACE,
+  SETTING,
+  U31_MAX,
+} from '../../../src/rpc/http2/frames.ts';
 import { encodeFields } from '../../../src/rpc/http2/hpack.ts';
 import { STRANGERS_MAX, UNSENT_BYTES_MAX } from '../../../src/rpc/http2/limits.ts';
+import { TURN_INPUT_BYTES } from '../../../src/rpc/http2-sockets.ts';
 import { RawClient } from '../../grpc/raw-client.ts';
 import * as wire from '../../http2/wire.ts';
 import { AccessScene, APP } from '../helpers/access-scene.ts';
@@ -27,6 +39,10 @@ const SEND_MS = 3_000;
 const ABUSE_MS_MAX = 60_000;
 const ABUSER_COUNT = 4;
 const LARGE_BYTES = 3 * MIB;
+/** One more read of 64 KiB can cross the bound, and the meter's turn can overlap two of the port's. */
+const TURN_BYTES_MAX = 2 * (TURN_INPUT_BYTES + 64 * KIB);
+const SAMPLE_COUNT = 21;
+const STREAM_COUNT = 100_000;
 const FLOOD_BYTES = 2 * MIB;
 
 const { call, data, frame, headers, times } = wire;
@@ -40,17 +56,22 @@ const AS_USER = Buffer.concat([wire.GREETING, call(1, BEAT, '', SIGNED)]);
 const NO_WINDOW = wire.settings([SETTING.initialWindowSize, 0]);
 
 const flood = (bytes: Buffer) => Buffer.alloc(FLOOD_BYTES - (FLOOD_BYTES % bytes.length), bytes);
-const streams = (make: (id: number) => readonly Buffer[]) => times(15_000, (id) => make(id + 2));
 const [RESETS, IDLE] = [/cancelled or refused/, /frames without a message/];
 const LARGE_ENTRY = encodeFields([['x', 'v'.repeat(4_000)]]).fill(0x40, 0, 1);
 
+/** Repeats the frames on far more streams than the bounds allow, also with what each second adds to them. */
+function streams(...frames: readonly Buffer[]): Buffer {
+  const one = Buffer.concat(frames);
+  const all = Buffer.alloc(STREAM_COUNT * one.length, one);
+  for (let at = 0; at < all.length; at += FRAME_HEAD_BYTES + all.readUIntBE(at, HEAD_AT.type))
+    all.writeUInt32BE(3 + 2 * Math.floor(at / one.length), at + HEAD_AT.streamId);
+  return all;
+}
+
 const CLOSING_ABUSES: Readonly<Record<string, () => readonly [Buffer | Buffer[], RegExp]>> = {
-  'calls that are reset at once': () => [
-    streams((id) => [call(id, BEAT, ''), wire.reset(id)]),
-    RESETS,
-  ],
-  'provoked resets': () => [streams((id) => [call(id, BEAT, ''), wire.widen(id, 0)]), RESETS],
-  'too many streams': () => [times(25_000, (id) => headers(id + 2, SEND)), RESETS],
+  'calls that are reset at once': () => [streams(call(3, BEAT, ''), wire.reset(3)), RESETS],
+  'provoked resets': () => [streams(call(3, BEAT, ''), wire.widen(3, 0)), RESETS],
+  'too many streams': () => [streams(headers(3, SEND)), RESETS],
   'endless CONTINUATION': () => [
     [frame(FRAME.headers, 0, 3), flood(frame(FRAME.continuation, 0, 3))],
     /CONTINUATION/,
@@ -72,6 +93,11 @@ const CLOSING_ABUSES: Readonly<Record<string, () => readonly [Buffer | Buffer[],
   ],
   'a frame that claims 16 MB': () => [Buffer.from('ffffff000000000003', 'hex'), /the limit is/],
 };
+
+function summaryOf(latenciesMs: readonly number[]): string {
+  const sorted = latenciesMs.toSorted((a, b) => a - b).map((ms) => ms.toFixed(1));
+  return `median ${sorted[sorted.length >> 1]} ms, slowest ${sorted.at(-1)} of ${sorted.length}`;
+}
 
 class Abuser {
   readonly heard = new wire.Heard();
@@ -95,6 +121,8 @@ class Abuser {
 }
 
 suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
+  const directory = mkdtempSync(join(tmpdir(), 'mq-raft-turns-'));
+  const meterPath = join(directory, 'meter');
   let scene: AccessScene;
   let good: RawClient;
   let address: string;
@@ -106,7 +134,10 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
 
   before(async () => {
     const { NODE_OPTIONS: options = '' } = process.env;
-    process.env['NODE_OPTIONS'] = `${options} --max-old-space-size=${HEAP_MIB_MAX}`;
+    const meter = new URL('./turn-meter.js', import.meta.url);
+    process.env['TURN_METER'] = meterPath;
+    process.env['NODE_OPTIONS'] =
+      `${options} --max-old-space-size=${HEAP_MIB_MAX} --import=${meter}`;
     scene = await AccessScene.start(1, ['*']).finally(() => {
       process.env['NODE_OPTIONS'] = options;
     });
@@ -121,6 +152,7 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
   after(async () => {
     good.close();
     await scene.close();
+    rmSync(directory, { recursive: true });
   });
 
   function memoryBytes(): number {
@@ -129,31 +161,36 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
   }
 
   async function besideGoodClient(t: TestContext, abuse: () => Promise<void>): Promise<void> {
-    let [isOver, peakBytes, slowestMs, count] = [false, 0, 0, 0];
-    const sending = async (): Promise<void> => {
+    let [isOver, peakBytes] = [false, 0];
+    const [quietMs, abusedMs]: [number[], number[]] = [[], []];
+    const sending = async (latenciesMs: number[]): Promise<void> => {
       const beganAtMs = performance.now();
       await sendRaw(good, 'good', randomUUID(), 'paid', SEND_MS);
-      slowestMs = Math.max(slowestMs, performance.now() - beganAtMs);
+      latenciesMs.push(performance.now() - beganAtMs);
       peakBytes = Math.max(peakBytes, memoryBytes());
-      count++;
     };
+    while (quietMs.length < SAMPLE_COUNT) await sending(quietMs);
     const abusing = inTime('the abuse to end', abuse(), ABUSE_MS_MAX).finally(() => {
       isOver = true;
     });
     const untilOver = async () => {
-      const wasOver = isOver;
-      await sending();
-      return wasOver || null;
+      // Most abuses are short, so the first sends follow each other without a pause.
+      while (!isOver && abusedMs.length < SAMPLE_COUNT) await sending(abusedMs);
+      const step = async () => isOver || sending(abusedMs).then(() => null);
+      await waitFor('the abuse', step, 2 * ABUSE_MS_MAX);
+      await sending([]);
     };
     try {
-      await Promise.all([abusing, waitFor('the abuse', untilOver, 2 * ABUSE_MS_MAX)]);
+      await Promise.all([abusing, untilOver()]);
     } finally {
       for (const { socket } of abusers) socket.destroy();
       abusers = [];
     }
     ok(peakBytes < MEMORY_BYTES_MAX, `the broker took ${peakBytes} bytes`);
+    const turnBytes = Number(readFileSync(meterPath, 'utf8').split(' ').at(-1));
+    ok(turnBytes <= TURN_BYTES_MAX, `one connection had ${turnBytes} bytes handled in one turn`);
     const peak = Math.round(peakBytes / MIB);
-    t.diagnostic(`${count} sends, the slowest ${Math.round(slowestMs)} ms; ${peak} MiB`);
+    t.diagnostic(`before: ${summaryOf(quietMs)}; during: ${summaryOf(abusedMs)}; ${peak} MiB`);
   }
 
   for (const [what, make] of Object.entries(CLOSING_ABUSES)) {
