@@ -45,6 +45,7 @@ export const LONG_IN_GATE: readonly string[] = [
   'dist/test/law/reach.long.',
   'dist/test/interop/storage/power-cut.long.',
   'dist/test/interop/messages/odd-values.long.',
+  'dist/test/interop/costs/costs.long.',
   'dist/test/jepsen-like/smoke.long.',
 ];
 
