@@ -79,6 +79,8 @@ export const LEVEL_OF = {
   pullFence: 5,
   /** The name of a broker group can have an `@`. */
   roomNames: 5,
+  /** The short form of `sendDrafts` carries every plain send, also one from gRPC or outside ASCII. */
+  shortSends: 5,
   /** A dead letter can have the reason `tooLarge`. */
   sizeDeaths: 5,
   /** A delivery that no application saw uses no attempt (broker/group/pop/suspects.ts). */

@@ -13,6 +13,7 @@ import {
   IPV4_SIZE_BYTES,
   PORT_MAX,
 } from './message/host-address.ts';
+import type { ByteRange } from './message/message-index-fields.ts';
 import { parseProperties } from './message/message-properties.ts';
 import {
   BODY_CRC_AT,
@@ -63,6 +64,15 @@ export function draftHeadOf(bornHost: string): Uint8Array {
     properties: new Map(),
   });
   return record.subarray(0, messageLayoutAt(viewOf(record), 0).bodyAt);
+}
+
+/** The properties that determine the route of a plain message. The byte range is that of its id. */
+export interface PlainProperties extends ByteRange {
+  readonly messageGroup: string | undefined;
+  /** Leaders below feature level 4 know only ASCII as plain. */
+  readonly isAscii: boolean;
+  /** It has a region, which only the classic port adds. */
+  readonly isClassic: boolean;
 }
 
 export interface DraftParts {

@@ -187,6 +187,29 @@ test('sends of one turn share a request and keep their order, whether the leader
   );
 });
 
+for (const [featureLevel, sendCount] of [
+  [4, 1],
+  [5, 0],
+] as const) {
+  test(`at feature level ${featureLevel}, a plain gRPC send takes the ${sendCount === 0 ? 'short' : 'long'} form`, async () => {
+    const { batcher, served, send } = await openNode(featureLevel);
+    await send({ messageId: 'creates the topic' });
+    for (const traits of [{}, { keys: ['订单'] }, { messageGroup: 'g' }]) {
+      const messages = [outgoing(traits)];
+      const { receipts } = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
+      const request = served.at(-1);
+      ok(request?.kind === 'sendDrafts');
+      deepEqual(
+        [request.sends.length, receipts[0]?.messageId],
+        [sendCount, messages[0]?.messageId],
+      );
+      const again = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
+      // Only the duplicate of a classic send needs a proof.
+      deepEqual([again.receipts[0]?.duplicate, again.receipts[0]?.needsProof], [true, undefined]);
+    }
+  });
+}
+
 test('drafts take the route of their send, and are stored as it is by another broker group', async () => {
   const [drafted, decoded] = [await openNode(), await openNode()];
   const via = (gateway: BrokerGateway) =>

@@ -28,13 +28,14 @@ import {
   errorOfFailure,
   failureReplyOf,
   type SendDraftsRequest,
+  type SendReceipt,
   type SendRequest,
   type SendResult,
   settle,
   type TopicRoute,
   type Waiter,
 } from '../common/broker-api.ts';
-import { draftsOf, isOneSend } from '../common/drafts.ts';
+import { draftsOf, isOneSend, plainIdIn } from '../common/drafts.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { hasNamedHandle, issuerKeyOf, orAtFounder, withIssuers } from './earlier-handles.ts';
 import { passedOn, withStoringGroup } from './forwarded-sends.ts';
@@ -84,6 +85,7 @@ export class ClusterGateway implements Gateway {
       hasOrderHomes: () => !this.#isAlone || !others.isKnown,
       storesHere: (topic) => own.takes('sendDrafts') && own.hasTopic(topic),
       locate: (...asked) => this.#locate(...asked),
+      featureLevel: () => own.local.featureLevel?.() ?? 0,
       ask: this.#askToStore,
     });
     this.#acks = new JointAcks({
@@ -164,7 +166,8 @@ export class ClusterGateway implements Gateway {
     }
     const onResult = (result: SendResult): void => {
       if (result instanceof Error) context.reject(result);
-      else if (request.kind === 'send') context.resolve({ kind: 'sent', receipts: result });
+      else if (request.kind === 'send')
+        context.resolve({ kind: 'sent', receipts: withId(result, request) });
       else {
         const outcomes = [{ receipts: result, message: '', number: 0 }];
         context.resolve({ kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes });
@@ -172,8 +175,10 @@ export class ClusterGateway implements Gateway {
     };
     const { topics, drafts, sends, quotaUsers } = encoded;
     const [topic, drafted] = [topics[0]!, sends[0]!]; // it has one of each
+    const isLoneGrpc = request.kind === 'send' && request.isGrpc === true && drafted.count === 1;
+    const plainId = isLoneGrpc && drafted.queueId === undefined ? plainIdIn(drafts) : null;
     const quotaUser = quotaUsers[0]?.user;
-    this.#sends.add({ topic, drafts, drafted, quotaUser, plainId: null, context, onResult });
+    this.#sends.add({ topic, drafts, drafted, quotaUser, plainId, context, onResult });
   }
 
   /** An invalid send must not share a call. The leader reports what is wrong with it. */
@@ -344,4 +349,16 @@ export class ClusterGateway implements Gateway {
 
 function isLoneSend(request: BrokerRequest): request is LoneSend {
   return request.kind === 'send' || (request.kind === 'sendDrafts' && request.sends.length === 1);
+}
+
+/** The short form leaves out the id of a new message. */
+function withId(
+  receipts: readonly SendReceipt[],
+  { messages }: SendRequest,
+): readonly SendReceipt[] {
+  if (receipts[0]?.messageId !== '') return receipts;
+  const { queueId, queueOffset, physicalOffset, duplicate } = receipts[0];
+  return [
+    { messageId: messages[0]?.messageId ?? '', queueId, queueOffset, physicalOffset, duplicate },
+  ];
 }

@@ -37,7 +37,7 @@ import {
 import { CallScope, type ScopeEnd } from '../common/call-scope.ts';
 import type { BrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
-import { HeldBodies } from '../common/held-bodies.ts';
+import { bodyBytesOf, HeldBodies } from '../common/held-bodies.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { FOLLOWER_READS } from '../common/limits/pull.ts';
@@ -136,21 +136,22 @@ export class LeaderCalls {
   }
 
   #run(request: BrokerRequest, context: CallContext, origin: Origin): Promise<BrokerResponse> {
-    return this.#bodies.during(request, () =>
-      this.#untilAnswered({
-        request: origin.hops === 0 ? this.#asRelay(request) : request,
-        context,
-        startedAtMs: this.#options.clock.monotonicMs(),
-        hops: origin.hops,
-        retried: origin.retried,
-        triesFollower: origin.hops === 0 && allowsFollower(request),
-        turn: null,
-      }),
-    );
+    return this.#untilAnswered({
+      request: origin.hops === 0 ? this.#asRelay(request) : request,
+      context,
+      startedAtMs: this.#options.clock.monotonicMs(),
+      hops: origin.hops,
+      retried: origin.retried,
+      triesFollower: origin.hops === 0 && allowsFollower(request),
+      turn: null,
+    });
   }
 
   async #untilAnswered(attempt: Attempt): Promise<BrokerResponse> {
     checkRequestBounds(attempt.request);
+    const bodyBytes = bodyBytesOf(attempt.request);
+    const refusal = this.#bodies.take(bodyBytes);
+    if (refusal !== null) throw refusal;
     const { replica } = this.#options;
     const isOwnSend = attempt.request.kind === 'sendDrafts' && attempt.hops === 0;
     const turn = isOwnSend ? this.#turns.enter() : null;
@@ -172,11 +173,12 @@ export class LeaderCalls {
         else if (result.kind === 'noLeader') await this.#untilLeader(attempt);
       }
     } finally {
+      this.#bodies.release(bodyBytes);
       if (turn !== null) this.#turns.leave(turn);
     }
   }
 
-  async #tryOnce(attempt: Attempt): Promise<TryResult> {
+  #tryOnce(attempt: Attempt): TryResult | Promise<TryResult> {
     const { replica } = this.#options;
     const leadership = replica.leadership();
     const { answeredBy } = BROKER_CALLS.formOf(attempt.request);

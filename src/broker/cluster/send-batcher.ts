@@ -25,7 +25,7 @@ import { HeldBodies } from '../common/held-bodies.ts';
 import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits/produce.ts';
 import { ENTRY_MARK_LENGTH_MAX } from '../common/message-identity.ts';
 import { endedEarly } from './gateway-errors.ts';
-import { type AskGroup, callWith } from './send-call.ts';
+import { type AskGroup, callWith, fitsShortForm } from './send-call.ts';
 import { type Lane, type QueuedSend, SendLanes, type SpreadKey } from './send-lanes.ts';
 
 export interface SendBatcherOptions {
@@ -40,6 +40,8 @@ export interface SendBatcherOptions {
   readonly storesHere: (topic: string) => boolean;
   /** The broker group for the sends of a spread topic. @throws BrokerError */
   readonly locate: (topic: string, isOrdered: boolean, context: CallContext) => Promise<string>;
+  /** That of this node's own broker group. */
+  readonly featureLevel: () => number;
   readonly ask: AskGroup;
   readonly onRefusal: (code: BrokerErrorCode) => void;
 }
@@ -238,14 +240,16 @@ export class SendBatcher {
 
   async #run(call: Call): Promise<void> {
     const { ask, groupId, locate } = this.#options;
-    const sends = call.shares.flatMap((share) => share.sends);
+    const sends = ([] as QueuedSend[]).concat(...call.shares.map((share) => share.sends));
     const { topic, key } = call.shares[0]!.lane; // a call is made for a send
     const context = this.#contextOf(call, sends);
     let results: readonly (SendResult | null)[];
     try {
       const brokerGroup = call.brokerGroup ?? (await locate(topic, key === 'orderHome', context));
       const mayDecline = call.mayOverlap && brokerGroup === groupId;
-      results = await callWith(sends, mayDecline, (request) => ask(brokerGroup, request, context));
+      const level = this.#options.featureLevel();
+      const isShort = mayDecline && sends.every((each) => fitsShortForm(each, level));
+      results = await callWith(sends, isShort, (request) => ask(brokerGroup, request, context));
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       results = sends.map(() => error);

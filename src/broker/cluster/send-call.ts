@@ -2,6 +2,7 @@
 import { readU64, viewOf } from '../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { DECLINED, DRAFT_RECEIPT } from '../../protocol/message-draft.ts';
 import { refusalIn } from '../../protocol/requests/produce.ts';
 import {
@@ -27,16 +28,15 @@ export type AskGroup = <R extends BrokerRequest>(
 type Ask = <R extends BrokerRequest>(request: R) => Promise<AnswerTo<R>>;
 
 /**
- * @param mayDecline plain sends may use the short form, in which a leader does not say where else they belong
+ * @param isShort use the short form, in which a leader does not say where else a send belongs
  * @returns one for each send; null: it was declined
  * @throws BrokerError for all of them
  */
 export async function callWith(
   queued: readonly QueuedSend[],
-  mayDecline: boolean,
+  isShort: boolean,
   ask: Ask,
 ): Promise<readonly (SendResult | null)[]> {
-  const isShort = mayDecline && queued.every(isPlain);
   try {
     const answer = await ask(requestOf(queued, isShort));
     return isShort
@@ -52,8 +52,12 @@ export async function callWith(
   }
 }
 
-function isPlain({ send, isDeclined }: QueuedSend): boolean {
-  return send.plainId !== null && !isDeclined;
+export function fitsShortForm(
+  { send: { plainId }, isDeclined }: QueuedSend,
+  featureLevel: number,
+): boolean {
+  if (plainId === null || isDeclined) return false;
+  return featureLevel >= LEVEL_OF.shortSends || (plainId.isClassic && plainId.isAscii);
 }
 
 function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsRequest {
@@ -88,7 +92,7 @@ function authorizedUserIn({ context }: EncodedSend): string | undefined {
   return context.authorizedUsers?.[0]?.user;
 }
 
-/** The classic port writes its drafts one behind the other, so most calls need no copy. */
+/** Each port writes its drafts one behind the other, so most calls need no copy. */
 function draftsOf(sends: readonly EncodedSend[]): Uint8Array {
   const { buffer, byteOffset } = sends[0]!.drafts; // a call is made for a send
   let end = byteOffset;

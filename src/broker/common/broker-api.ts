@@ -18,7 +18,7 @@ import {
 } from '../../protocol/broker-api.ts';
 import type { SettingValues } from '../../protocol/cluster-settings.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
-import type { ByteRange } from '../../protocol/message/message-index-fields.ts';
+import type { PlainProperties } from '../../protocol/message-draft.ts';
 import type { ConsumerGroupView, TopicView } from './views.ts';
 
 export * from '../../protocol/broker-api.ts';
@@ -66,11 +66,8 @@ export interface EncodedSend {
   readonly drafts: Uint8Array;
   readonly drafted: DraftedSend;
   readonly quotaUser: string | undefined;
-  /**
-   * Position of the id, if the classic port wrote the draft straight from its frame and in ASCII. The receipt of a new
-   * message may then lack the id.
-   */
-  readonly plainId: ByteRange | null;
+  /** Set if the send is one plain draft that this process has written. The receipt of a new message may then lack the id. */
+  readonly plainId: PlainProperties | null;
   readonly context: CallContext;
   /** Called once. */
   onResult(result: SendResult): void;

@@ -12,6 +12,7 @@ import {
 } from '../../protocol/message/message-properties.ts';
 import {
   decodeMessageRecord,
+  emptyLayout,
   type MessageLayout,
   messageLayoutAt,
   recordFormOf,
@@ -19,7 +20,12 @@ import {
   writeMessageRecord,
 } from '../../protocol/message/message-record.ts';
 import { contentsOf, REGION_PROPERTY, storedMessageOf } from '../../protocol/message-contents.ts';
-import { ANY_QUEUE, NO_HOST, storedMessageOfDraft } from '../../protocol/message-draft.ts';
+import {
+  ANY_QUEUE,
+  hasPlainHead,
+  NO_HOST,
+  storedMessageOfDraft,
+} from '../../protocol/message-draft.ts';
 import { isOrdered } from '../../protocol/requests/produce.ts';
 import type { QueueKeys } from '../../protocol/topic-layout.ts';
 import {
@@ -30,9 +36,12 @@ import {
   type Send,
   type SendDraftsRequest,
 } from './broker-api.ts';
+import { JOINT_CALLS } from './limits/produce.ts';
 import { senderOf } from './message-identity.ts';
+import { type PlainProperties, plainPropertiesIn } from './plain-properties.ts';
 import { checkSend } from './send-validation.ts';
 
+const checkedLayout = emptyLayout();
 const NO_PLACE = { queueId: ANY_QUEUE, queueOffset: QueueOffset(0), storeTimestampMs: 0 };
 
 export interface SentMessage {
@@ -70,6 +79,15 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
     quotaUsers: user === undefined ? [] : [{ from: 0, user }],
     sends: [{ count, clientId, queueId, isClassic, isOrdered: isOrdered(send), firstChecks }],
   };
+}
+
+/** @param draft one record. @returns null if it is not plain */
+export function plainIdIn(draft: Uint8Array): PlainProperties | null {
+  const view = viewOf(draft);
+  const layout = messageLayoutAt(view, 0, checkedLayout);
+  const mayBePlain =
+    layout.bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax && hasPlainHead(view, layout);
+  return mayBePlain ? plainPropertiesIn(view, layout.propertiesAt, draft.length) : null;
 }
 
 /** Successive small records lie side by side in a block, so a call that carries several of them needs no copy. */
@@ -140,7 +158,7 @@ export function decodeDraft(drafts: DataView, layout: MessageLayout): SentMessag
 export function decodeEncodedSend({ drafts, drafted, plainId, quotaUser }: EncodedSend): Send {
   const view = viewOf(drafts);
   const layouts = layoutsOf(view);
-  if (plainId === null) return { ...decodeSend(drafts, layouts, drafted), quotaUser };
+  if (plainId?.isClassic !== true) return { ...decodeSend(drafts, layouts, drafted), quotaUser };
   const messages = layouts.map((layout) => decodeDraft(view, layout).message);
   return { messages, clientId: drafted.clientId, queueId: drafted.queueId, quotaUser };
 }

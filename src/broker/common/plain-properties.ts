@@ -22,6 +22,7 @@ import {
   VALUE_END_BYTE,
 } from '../../protocol/message/message-properties.ts';
 import { REGION, REGION_PROPERTY, RESERVED_PROPERTIES } from '../../protocol/message-contents.ts';
+import type { PlainProperties } from '../../protocol/message-draft.ts';
 import { MESSAGE_LIMITS } from './limits/messages.ts';
 import { ENTRY_MARK_LENGTH_MAX, SENDER_LENGTH } from './message-identity.ts';
 import { isMessageGroup } from './send-validation.ts';
@@ -54,12 +55,7 @@ type Kind = (typeof HAS)[keyof typeof HAS] | typeof OTHER;
 const ADDED_SIZE_BYTES =
   NAME.sender.length + SENDER_LENGTH + NAME.region.length + REGION.length + 4;
 
-/** The properties that determine the route of a plain message. The byte range is that of its id. */
-export interface PlainProperties extends ByteRange {
-  readonly messageGroup: string | undefined;
-  /** Leaders below feature level 4 know only ASCII as plain. */
-  readonly isAscii: boolean;
-}
+export type { PlainProperties };
 
 /** null: the properties are not plain. */
 export function plainPropertiesIn(
@@ -123,11 +119,15 @@ function scan(
     at = end + 1;
   }
   if (id === null || sizeBytes > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
+  // The region is barred where the classic port is about to add it.
+  const isClassic = ((seen | barredKinds) & HAS.region) !== 0;
   // Without the type, the name of the message group is an ordinary property.
   if ((seen & HAS.type) === 0)
-    return { from: id.from, to: id.to, messageGroup: undefined, isAscii };
+    return { from: id.from, to: id.to, messageGroup: undefined, isAscii, isClassic };
   const messageGroup = group === null ? '' : bytesAt(view, group.from, group.to).toString();
-  return isMessageGroup(messageGroup) ? { from: id.from, to: id.to, messageGroup, isAscii } : null;
+  return isMessageGroup(messageGroup)
+    ? { from: id.from, to: id.to, messageGroup, isAscii, isClassic }
+    : null;
 }
 
 /** @returns the place of the first ASCII control character, or `to` */

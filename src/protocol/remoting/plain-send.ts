@@ -142,8 +142,7 @@ export class PlainSendReader {
     const { bytes, length } = this.properties;
     const values = pattern.sorted.values.map((value) => {
       if (typeof value === 'string') return value;
-      if (value === PROPERTIES)
-        return Buffer.from(bytes.buffer, bytes.byteOffset, length).toString();
+      if (value === PROPERTIES) return bytes.toString(undefined, 0, length);
       return header.slice(this.#from[value]! - headerAt, this.#to[value]! - headerAt);
     });
     return { names: pattern.sorted.names, values };

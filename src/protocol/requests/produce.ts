@@ -160,7 +160,7 @@ export const sendEach = defineRequest('sendEach', 26, {
  * Sends as records without a place (message-draft.ts). Each of `sends` has an outcome, and `receipts` is empty. A lone
  * one is routed as `send` is, and its refusal is the failure of the call.
  *
- * Without `sends`, each draft is a plain classic send. A new message gets a receipt; a duplicate or a refused one is
+ * Without `sends`, each draft is a plain send; below level 5, a classic one. A new message gets a receipt; a duplicate or a refused one is
  * declined there and has an outcome. A draft has neither if this broker group lacks its topic, or if the leader runs
  * 0.2.0. The caller then sends it again with `sends`, which may create the topic.
  */

@@ -14,11 +14,20 @@ export interface PermissionsOptions extends Pick<AuthenticatorOptions, 'state' |
   readonly refusal?: string | null;
 }
 
+interface Verdict {
+  readonly user: User;
+  readonly need: Need;
+  readonly from: string;
+  readonly isAllowed: boolean;
+}
+
 export class Permissions {
   readonly #options: PermissionsOptions;
   readonly #authenticator: Authenticator;
   /** A changed user is a new object, so stale verdicts are never found. */
   readonly #verdicts = new WeakMap<User, Map<string, boolean>>();
+  /** The last verdict on each kind of resource. Most requests repeat it, and need not build a key. */
+  readonly #latest = new Map<Need['resource'], Verdict>();
 
   constructor(options: PermissionsOptions, authenticator: Authenticator) {
     this.#options = options;
@@ -56,6 +65,15 @@ export class Permissions {
   }
 
   #isAllowed(user: User, need: Need, from: string): boolean {
+    const last = this.#latest.get(need.resource);
+    if (last?.user === user && last.from === from && isSameRight(last.need, need))
+      return last.isAllowed;
+    const isAllowed = this.#judge(user, need, from);
+    this.#latest.set(need.resource, { user, need, from, isAllowed });
+    return isAllowed;
+  }
+
+  #judge(user: User, need: Need, from: string): boolean {
     const known = this.#verdicts.get(user) ?? new Map<string, boolean>();
     const key = `${need.resource} ${need.name} ${need.anyOf.join()} ${from}`;
     const before = known.get(key);
@@ -65,6 +83,11 @@ export class Permissions {
     this.#verdicts.set(user, known.set(key, isAllowed));
     return isAllowed;
   }
+}
+
+function isSameRight({ name, anyOf }: Need, other: Need): boolean {
+  const isOneAction = anyOf.length === 1 && other.anyOf.length === 1;
+  return name === other.name && isOneAction && anyOf[0] === other.anyOf[0];
 }
 
 function denial({ user }: User, { resource, name, anyOf }: Need): BrokerError {

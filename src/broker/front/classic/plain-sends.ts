@@ -212,7 +212,6 @@ export class PlainSends {
     return { user, authorizedUsers: authorizedUser === null ? undefined : [authorizedUser] };
   }
 
-  /** A non-ASCII draft travels like one from `draftsOf`, because an older leader has to decode it. */
   #encode(
     frame: FrameRange,
     producer: Producer,
@@ -231,7 +230,13 @@ export class PlainSends {
     writeDraft(this.#block, this.#view, draftAt, parts);
     // The properties end where the draft ends.
     const propertiesAt = sizeBytes - parts.properties.length;
-    const id = { from: propertiesAt + from, to: propertiesAt + to };
+    const id = {
+      from: propertiesAt + from,
+      to: propertiesAt + to,
+      messageGroup: undefined,
+      isAscii,
+      isClassic: true,
+    };
     const arrivedAtMs = this.#environment.clock.monotonicMs();
     const queueId = parts.queueId === ANY_QUEUE ? undefined : parts.queueId;
     const { clientId } = producer;
@@ -252,7 +257,7 @@ export class PlainSends {
         firstChecks: NO_CHECKS,
       },
       quotaUser: this.#environment.quotas?.isOn ? user : undefined,
-      plainId: isAscii ? id : null,
+      plainId: id,
       id,
       context,
       onResult: (result) => this.#answer(send, result),

@@ -88,7 +88,7 @@ test('waiting polls hold a bounded memory in their requests, and keep no send ou
   const brief = gzipSync(requestSerialize({ longPollingTimeout: { seconds: 0 } }));
   socket.write(compressedCall(99, path, Buffer.concat([packed, brief])));
   await bed.until(() => heard.stream(99).isEnded, 'a poll in the room that became free');
-  match(heard.body(99).toString(), /No message is there/);
+  match(heard.body(99).toString(), /No message is available/);
 });
 
 test('the poll of a client that does not read is refused, and its message loses no attempt', async (t) => {

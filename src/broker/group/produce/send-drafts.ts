@@ -1,7 +1,6 @@
 /** Reads and validates the drafts of a request (protocol/message-draft.ts). Plain ones are not decoded. */
 import { viewOf } from '../../../base/bytes.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
-import type { ByteRange } from '../../../protocol/message/message-index-fields.ts';
 import { type MessageLayout, QUEUE_ID_AT } from '../../../protocol/message/message-record.ts';
 import { ANY_QUEUE, hasPlainHead } from '../../../protocol/message-draft.ts';
 import { IndexTerms, idHashOf } from '../../../store/state/tables/messages/index-terms.ts';
@@ -15,7 +14,7 @@ import { refuse } from './proposed-sends.ts';
 
 interface DraftsToSend extends SendDraftsRequest {
   /** Where the id lies within each draft, if this process wrote and validated the drafts. The codec does not carry it. */
-  readonly checkedIds?: readonly (ByteRange | null)[];
+  readonly checkedIds?: readonly (PlainProperties | null)[];
   /** Refusals by user, from this leader's own check of principals (cluster/rule-versions.ts). The codec does not carry them. */
   readonly refusals?: ReadonlyMap<string, BrokerError>;
 }
@@ -68,7 +67,7 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
         checkPlainTopic(topic);
         const idHash = idHashOf(idTerm.readId(bytes, view, id));
         send.attempts = [
-          new Attempt({ view, layout, id, idHash, isClassic: drafted?.isClassic ?? true }),
+          new Attempt({ view, layout, id, idHash, isClassic: drafted?.isClassic ?? id.isClassic }),
         ];
       } else if (drafted === undefined) throw invalidDraft('is not a plain message');
       else
@@ -97,11 +96,11 @@ function isUnchanged({ count }: DraftedSend, layout: MessageLayout): boolean {
 function plainIdOf(
   view: DataView,
   layout: MessageLayout,
-  known?: ByteRange | null,
+  known?: PlainProperties | null,
 ): PlainProperties | null {
   if (known) {
-    const [from, to] = [layout.at + known.from, layout.at + known.to];
-    return { from, to, messageGroup: undefined, isAscii: true };
+    const { from, to, messageGroup, isAscii, isClassic } = known;
+    return { from: layout.at + from, to: layout.at + to, messageGroup, isAscii, isClassic };
   }
   const end = layout.at + layout.sizeBytes;
   return hasPlainHead(view, layout) ? plainPropertiesIn(view, layout.propertiesAt, end) : null;
