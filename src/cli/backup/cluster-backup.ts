@@ -22,7 +22,7 @@ export async function groupsOfBackup(
   const bytes = await disk.read(path, 0, Math.min(sizeBytes, SIZE_BYTES_MAX));
   const names = namesIn(new TextDecoder().decode(bytes));
   if (Array.isArray(names) && names.length > 0 && names.every(isGroupName)) return names;
-  throw new CorruptionError(`${CLUSTER_FILE} is no list of broker groups`);
+  throw new CorruptionError(`${CLUSTER_FILE} is not a list of broker groups`);
 }
 
 function namesIn(text: string): unknown {
@@ -54,7 +54,7 @@ export async function beginClusterBackup(
 }
 
 const LOSS =
-  'a delayed or transactional message that one group passed to another in between can be in neither';
+  'a delayed or transactional message that moved between broker groups meanwhile can be missing from both';
 
 /** When the backup of each broker group ended. Missing ones are left out, and so are damaged ones, which are never restored. */
 async function endsOf(disk: BackupDisk, directory: string, brokerGroups: readonly string[]) {

@@ -44,7 +44,7 @@ interface InitOptions {
 export const initVerb: Verb = {
   name: 'init',
   short: 'init',
-  description: 'write a commented configuration for each founder of a new group',
+  description: 'write a commented configuration for each founder of a new broker group',
   help: `Every founder lists all of them. Later members are not founders: add them with
 mq-raft member add.
 
@@ -152,7 +152,9 @@ function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {
   if (isTwice(({ nodeId }) => nodeId)) throw usageError('--voters names a node twice');
   if (isTwice(({ raftAddress }) => raftAddress)) throw usageError('--voters has an address twice');
   if (voters.length === 0 || voters.length > VOTER_COUNT_MAX) {
-    throw usageError(`--voters names ${voters.length} nodes, 1 to ${VOTER_COUNT_MAX} make a group`);
+    throw usageError(
+      `--voters names ${voters.length} nodes, a broker group requires 1 to ${VOTER_COUNT_MAX}`,
+    );
   }
   if (voters.length % 2 === 0 && allowEven !== true) {
     throw new CliError({

@@ -61,9 +61,9 @@ interface ImportOptions extends ImportTarget, SourceFlags {
 }
 
 const HELP = `Copies topics, consumer groups and messages, keeps copying new messages and
-topics, and carries over the offsets of each group. It prints what to do next:
+topics, and carries over the consumer offsets. It prints what to do next:
 
-  1. stop the consumers of a group there, start them here; group by group
+  1. stop each consumer group there and start it here, one at a time
   2. move the producers, one by one; leave one there for open transactions
   3. switch RocketMQ off when nothing is left there
 
@@ -83,15 +83,14 @@ Examples:
 export function addImportCommand(program: Command, run: Run): Command {
   const command = program
     .command('import')
-    .description('import topics, groups, messages and offsets of a running RocketMQ cluster')
+    .description(
+      'import topics, consumer groups, messages and offsets of a running RocketMQ cluster',
+    )
     .argument('<namesrv>', 'its name servers, host:port,...')
     .option('--topic <name>', 'only this topic; repeatable', collected, [])
     .option('--without-topic <name>', 'not this topic; repeatable', collected, [])
     .addOption(
-      new Option(
-        '--from <which>',
-        'messages that some group has still to consume, all, or new ones',
-      )
+      new Option('--from <which>', 'unconsumed messages, all messages, or only new ones')
         .choices(BEGINNINGS)
         .default('unconsumed'),
     )
@@ -245,5 +244,5 @@ async function brokerGroupOf(
   const otherGroups = names.filter((name) => name !== (options.group ?? name));
   if (options.group !== undefined) return { brokerGroup: options.group, otherGroups };
   if (names.length === 1) return { brokerGroup: names[0] ?? '', otherGroups };
-  throw usageError(`there are broker groups ${names.join(', ')}`, 'name one with --group');
+  throw usageError(`there are broker groups ${names.join(', ')}`, 'name one with --broker-group');
 }

@@ -111,7 +111,7 @@ export function requireUnderstood(
   const isForeign = retriesOf !== null && isForeignRetry(message, retriesOf);
   if (flags.length === 0 && !isForeign) return;
   const problem = isForeign
-    ? `is not a retry of ${retriesOf}, but of a group whose retry topic has the same name`
+    ? `is not a retry of ${retriesOf}, but of a consumer group whose retry topic has the same name`
     : `has the flag ${flags.join(', ')}, which the import does not know`;
   throw blockerError({
     subject: `topic ${queue.topic}`,
@@ -170,7 +170,7 @@ function groupRemarks({ group, hasOddDelays, hasForbiddenTopics }: SourceGroup):
     },
     hasForbiddenTopics && {
       problem: 'it is barred from some topics, which is not carried over',
-      todo: `deny them by a rule of its user, or pause it whole: mq-raft group pause ${group}`,
+      todo: `deny them by a rule of its user, or pause it: mq-raft group pause ${group}`,
     },
   ].filter((each) => each !== undefined);
 }
@@ -211,7 +211,7 @@ function brokerBlockers(
   const createsNone = settings.get('autoCreateSubscriptionGroup') === 'false';
   return [
     (own?.isPaused ?? createsNone) && {
-      problem: `the import reads as the group ${IMPORT_GROUP}, which ${own === undefined ? 'it does not create (autoCreateSubscriptionGroup=false)' : 'is paused'}`,
+      problem: `the import reads as consumer group ${IMPORT_GROUP}, which ${own === undefined ? 'it does not create (autoCreateSubscriptionGroup=false)' : 'is paused'}`,
       todo: REMEDY.group,
     },
     (Number(settings.get('brokerPermission') ?? MAY_READ) & MAY_READ) === 0 && {

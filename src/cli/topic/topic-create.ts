@@ -111,7 +111,7 @@ async function createTopic(
   return CLI_EXIT.ok;
 }
 
-/** null also if the user may create the topic but not read it. */
+/** null also if the topic cannot be read. That must not prevent the change, which reports its own errors. */
 async function describedOrNull(
   { client, signal }: Invocation,
   name: string,
@@ -119,8 +119,7 @@ async function describedOrNull(
   try {
     return await client().topicDescribe(name, { signal });
   } catch (error) {
-    if (error instanceof BrokerError && ['topicNotFound', 'forbidden'].includes(error.code))
-      return null;
+    if (error instanceof BrokerError) return null;
     throw error;
   }
 }

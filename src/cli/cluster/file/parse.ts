@@ -88,7 +88,7 @@ function archiverOf(part: Part, settings: ClusterFile['settings']): ClusterFile[
   const [host, port] = optional(part, 'a machine', splitAddress) ?? [];
   if (host === undefined) return undefined;
   const url = settings.find(({ key }) => key === 'archive')?.value ?? '';
-  if (port !== '') part.fail('archiver is a machine, without a port');
+  if (port !== '') part.fail('archiver must be a host without a port');
   // The URL becomes a word of a unit and of a script.
   if (!/^s3:\/\/[\w./-]+$/.test(url) && !isDataDir(url))
     part.fail(`archiver needs the setting archive: s3://BUCKET/PREFIX, or ${DATA_DIR_RULE}`);
@@ -136,7 +136,7 @@ function machinesOf(part: Part): Machines {
         );
     }
     const address =
-      splitAddress(machine.name) ?? machine.fail(`${machine.name} is no host name or address`);
+      splitAddress(machine.name) ?? machine.fail(`${machine.name} is not a host name or address`);
     return [address?.filter((each) => each !== '').join(':') ?? '', at] as const;
   });
   return new Map(all);
@@ -198,7 +198,7 @@ function groupOf(
     });
   if (voters.length === 0 || voters.length > VOTER_COUNT_MAX)
     part.fail(
-      `${name} has ${voters.length} voters; 1 to ${VOTER_COUNT_MAX} make a group, usually 3 or 5`,
+      `${name} has ${voters.length} voters; a broker group requires 1 to ${VOTER_COUNT_MAX}, usually 3 or 5`,
     );
   const nodes = [
     ...nodesOf(voters, false),
