@@ -276,6 +276,7 @@ test('restore names only the name servers of its flag, and says what is paused',
   equal(await terminal.run('restore', '/b', '--to', '/one', '--node', MEMBERS), 0);
   equal(terminal.stdout.text.includes('10.0.0.7'), false);
   match(terminal.stdout.text, /^paused +nothing is deleted by age or size, until: mq-raft resume/m);
+  match(terminal.stdout.text, /\n {2}mq-raft resume --endpoints \S+\n$/);
   const flags = ['--paused', '--namesrv', '10.0.0.8:9876', '-o', 'json'];
   equal(await terminal.run('restore', '/b', '--to', '/two', '--node', MEMBERS, ...flags), 0);
   const { paused, start } = lastJson(terminal.stdout.text);
