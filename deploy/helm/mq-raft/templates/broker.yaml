@@ -9,9 +9,10 @@ spec:
   ports: [{ name: grpc, port: 8081 }]
 {{- $seen := dict "client" true "namesrv" true "archive" true }}
 {{- range $at, $group := $groups }}
-{{- if and $at (hasKey $seen $group.id) }}{{ fail (printf "groups: the id %s is taken" $group.id) }}{{ end }}
-{{- $_ := set $seen $group.id true }}
-{{- $name := ternary $.Values.name (print $.Values.name "-" $group.id) (eq $at 0) }}
+{{- $plainId := replace "@" "-" $group.id }}
+{{- if and $at (hasKey $seen $plainId) }}{{ fail (printf "groups: the id %s is taken" $group.id) }}{{ end }}
+{{- $_ := set $seen $plainId true }}
+{{- $name := ternary $.Values.name (print $.Values.name "-" $plainId) (eq $at 0) }}
 {{- $broker := mergeOverwrite (deepCopy $.Values.broker) $group }}
 {{- $suffix := include "mq-raft.clientSuffix" (list $ $name) }}
 ---
