@@ -16,7 +16,7 @@ import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
 import { messageIdOf } from '../clients/grpc-producer.ts';
 import { hasEvent, wasRemovedSince } from '../model/copies.ts';
 import { TOPICS } from '../world/world.ts';
-import type { Feature } from './feature.ts';
+import type { Feature, Stage } from './feature.ts';
 import { insist, newContents } from './sends.ts';
 
 const ARCHIVED_HOST = '10.9.0.3:1';
