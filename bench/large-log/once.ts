@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { MIB } from '../../src/base/sizes.ts';
 import { ClassicSender } from '../classic-sender.ts';
-import { median } from '../median.ts';
+import { medianBy } from '../median.ts';
 import { cpuSecondsOf, ownBytesOf, threadsOf } from '../process-stats.ts';
 import { fill, NODE, SPAN_MS } from './fill.ts';
 import { keyOf, ONE_KEYED_TOPIC, topicOf } from './messages.ts';
@@ -120,7 +120,7 @@ async function measureSends(): Promise<void> {
   printHead(['Classic send', 'CPU us', 'Of that, the main thread', '% of the first row']);
   for (const { mainMicros, micros, name, sender } of kinds) {
     const shares = micros.map((each, round) => (100 * each) / plain.micros[round]!); // of one length
-    printRow([name, median(micros), median(mainMicros), median(shares)]);
+    printRow([name, ...[micros, mainMicros, shares].map((values) => medianBy(values, Number))]);
     sender.close();
   }
 }

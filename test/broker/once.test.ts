@@ -4,14 +4,16 @@ import { randomUUID } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { CorruptionError } from '../../src/base/errors.ts';
-import { Term } from '../../src/base/units.ts';
+import { advance, Term } from '../../src/base/units.ts';
 import type { Decision, SendReceipt } from '../../src/broker/common/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
+import { Proposer } from '../../src/broker/group/leader/proposer.ts';
 import { recordOf } from '../../src/cli/archive/replay-records.ts';
 import {
   encodeMessageRecord,
   type StoredMessage,
 } from '../../src/protocol/message/message-record.ts';
+import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import type { ArchivedMessage } from '../../src/store/archive/read/messages.ts';
 import { classicSend } from './both-ports.ts';
 import { GROUP, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
@@ -206,6 +208,23 @@ test('a message that was stored without a look-up moves the start of the memory'
   await rejects(scene.send(since('a', bornTimestampMs)), /ONCE_TOO_OLD/);
 });
 
+test('keys that leave the log early move the start of the memory', async (t) => {
+  const { clock, replica, send } = await open(t);
+  const atMs = clock.wallMs();
+  for (const key of 'ab') await send(keyed(key));
+  const { index: firstIndex, payloadOffset } = replica.applied.at(-1)!;
+  const start = { physicalOffset: advance(payloadOffset, -ENTRY_HEADER_SIZE_BYTES), firstIndex };
+  const cut = {
+    kind: 'advanceLogStart',
+    ...start,
+    reason: 'loss',
+    storeTimestampMs: 0,
+    atMs,
+  } as const;
+  await new Proposer(replica).proposeCommand(replica.term(), cut);
+  await rejects(send(since('a', atMs)), /ONCE_TOO_OLD/);
+});
+
 test('a damaged first message or a deposed leader gives no answer about a key', async (t) => {
   const scene = await open(t);
   await scene.send(keyed('a'));
@@ -244,7 +263,10 @@ test('a dead letter is copied into its topic on purpose, and takes no key', asyn
   const scene = await open(t);
   const first = await scene.send(keyed('a'));
   const [{ handle } = { handle: '' }] = await scene.receive();
-  await scene.serve({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle }, 'deadLettered');
+  await scene.serve(
+    { kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId: '' },
+    'deadLettered',
+  );
   match((await runAt(scene, 'dlq', 'replay', GROUP, '--all', '--copy-to', TOPIC)).stdout, /1 /);
   deepEqual(await scene.send(keyed('a')), repeated(first));
   equal(keysAt(scene), 'a,a');

@@ -161,6 +161,8 @@ export async function dropExpired(
   const { groupId: here, state } = context;
   const { topic, placement, held, survey } = facts;
   if (survey.silences.length > 0 || [...held.values()].some(({ hasNewSpan }) => hasNewSpan)) return;
+  // A broker group that knows a shorter period would give its keys up too early.
+  if ([...held.values()].some(({ onceMs = 0 }) => onceMs < (facts.onceMs ?? 0))) return;
   const hasExpired = ({ queueId, epoch, brokerGroup }: Span): boolean => {
     if (state.rows(brokerGroups).get({ brokerGroup })?.heir) return true;
     if (survey.heard.get(brokerGroup)?.awaitsConsumers) return false;

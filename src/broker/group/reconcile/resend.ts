@@ -25,7 +25,7 @@ import type { GroupContext } from '../context.ts';
 import { recallHold } from '../holds/recall-message.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
-import { storeNothing, storeUnlessTaken } from '../once/old-keys.ts';
+import { needsKey, storeNothing, storeUnlessTaken } from '../once/old-keys.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import {
   checkOldMessage,
@@ -202,7 +202,10 @@ class Resend {
     const { messageId, topic } = lost.contents;
     const copy = await resentCopyOf(this.#context, lost, this.#request);
     const heir = state.listedGroup(groupId)?.heir;
-    if (copy === undefined) return heir ? this.#passOn(heir, lost) : 'withdrawn';
+    const storing = needsKey(state, lost.message)
+      ? await this.#storing.of(lost.message, true)
+      : heir || groupId;
+    if (copy === undefined) return storing === groupId ? 'withdrawn' : this.#passOn(storing, lost);
     const holdId = isHeld(copy) ? holds.nameOf(topic, copy.physicalOffset) : null;
     const hold = holdId === null ? null : holds.get(topic, holdId);
     if (!isHeld(copy) || hold?.holdKind === HOLD_KIND.outbound || isPassedOn(hold?.outcome))

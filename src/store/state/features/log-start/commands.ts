@@ -13,6 +13,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { occasionOf, removeOldest } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
 import { isAnyKeptBefore } from '../keeping/needs.ts';
+import { noteKeysLeaving } from '../messages/once-times.ts';
 
 const advanceLogStartFormat = commandFormat('advanceLogStart', 8, {
   /** Offset of the header of the first retained entry: the start of a segment's entries. */
@@ -60,6 +61,7 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
       messageCount += removed.messageCount;
       deliveryCount += removed.deliveryCount;
     }
+    noteKeysLeaving(tables, offset);
     tables.messageList.advanceFirst(offset);
     tables.keys.forgetRepeats(offset);
     tables.topics.forgetDeleted(offset);

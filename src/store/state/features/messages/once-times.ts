@@ -1,4 +1,6 @@
 /** How recent the once keys of a topic are in this broker group. Retention, moves and `ONCE_SINCE` depend on that. */
+
+import type { PhysicalOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { numberedTable } from '../../kv/key-codec.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -16,7 +18,7 @@ export const onceTimes = defineTable({
 export interface OnceTimes {
   /** No record with a key was stored later; 0 without one. */
   readonly newestMs: number;
-  /** When the last message was sent whose `ONCE_KEY` was stored as an ordinary property; 0 without one. */
+  /** When the last key was sent that no look-up finds: it was stored as an ordinary property, or has left the log. */
   readonly uncheckedMs: number;
 }
 
@@ -45,4 +47,19 @@ export function noteUncheckedKey(tables: Tables, topicNumber: number, sentMs: nu
   const times = onceTimesOf(tables, topicNumber);
   if (sentMs > times.uncheckedMs)
     tables.of(onceTimes).put({ topicNumber, ...times, uncheckedMs: sentMs });
+}
+
+/**
+ * Call this before the log start moves. Keys can leave within their period: in a disaster recovery, or if this broker
+ * group has not heard that the period is longer now.
+ */
+export function noteKeysLeaving(tables: Tables, logStart: PhysicalOffset): void {
+  const { messageList, topics } = tables;
+  const first = messageList.numberAt(logStart);
+  if (first === messageList.first || tables.admin.featureLevel < onceTimes.since) return;
+  const goneMs = messageList.storeTimestampMs(first - 1);
+  for (const { newestMs, topicNumber } of [...tables.of(onceTimes).rows()]) {
+    if (topics.byNumber(topicNumber) !== null)
+      noteUncheckedKey(tables, topicNumber, Math.min(newestMs, goneMs));
+  }
 }
