@@ -15,7 +15,7 @@ import type { Invocation, Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled } from '../output/log-words.ts';
-import { cell, tableLines } from '../output/text.ts';
+import { cell, tableLines, wrap } from '../output/text.ts';
 import { configImportVerb } from './config-import.ts';
 
 type ServerName = 'broker' | 'namesrv';
@@ -160,6 +160,9 @@ function validateFile(invocation: Invocation, path: string, options: ServerOptio
   return CLI_EXIT.ok;
 }
 
+/** A longer value, such as the delay levels, continues on the next line. */
+const VALUE_COLUMNS = 30;
+
 function showSettings(
   invocation: Invocation,
   path: string | null,
@@ -183,11 +186,13 @@ function showSettings(
     return CLI_EXIT.ok;
   }
   const columns = ['setting', 'value', 'from'].map((title) => ({ title, align: 'left' as const }));
-  const cells = rows.map(({ key, value, origin }) => [
-    cell(key),
-    cell(settingText(value)),
-    cell(origin, origin === 'default' ? 'dim' : 'plain'),
-  ]);
+  const cells = rows.flatMap(({ key, value, origin }) => {
+    const [first = '', ...rest] = wrap(settingText(value), VALUE_COLUMNS);
+    return [
+      [cell(key), cell(first), cell(origin, origin === 'default' ? 'dim' : 'plain')],
+      ...rest.map((line) => [cell(''), cell(line), cell('')]),
+    ];
+  });
   print(`${tableLines(columns, cells, paint).join('\n')}\n`);
   return CLI_EXIT.ok;
 }
