@@ -1,7 +1,7 @@
 /**
  * What a send costs on a topic with millions of keys in its period, beside sends to a topic without one on the same node.
  *
- *   node dist/bench/large-log/once.js --dir FOLDER [--millions 20] [--rounds 9] [--seconds 1]
+ *   node dist/bench/large-log/once.js --dir FOLDER [--millions 20] [--rounds 9] [--seconds 1] [--sends-only]
  */
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -17,6 +17,7 @@ import { evictFromPageCache, printDiskUse } from './starts.ts';
 
 const { values: options } = parseArgs({
   options: {
+    'sends-only': { type: 'boolean', default: false },
     dir: { type: 'string' },
     millions: { type: 'string', default: '20' },
     rounds: { type: 'string', default: '9' },
@@ -27,7 +28,7 @@ if (options.dir === undefined) throw new Error('Name a folder with --dir. A late
 
 const KEYED = topicOf(0);
 const IN_FLIGHT = 256;
-const WARM_UP_ROUNDS = 3;
+const WARM_UP_SECONDS = 5;
 const REPEAT_COUNT = 500;
 /** The old bodies are tiny, because no look-up of a new key reads one. */
 const plan = {
@@ -41,16 +42,16 @@ const plan = {
 
 await fill(plan);
 printDiskUse(plan.directory);
-evictFromPageCache(plan.directory);
+if (!options['sends-only']) evictFromPageCache(plan.directory);
 const node = await BenchNode.plan(plan);
 try {
   await node.start();
-  printHead(['Start, nothing cached', 'CPU s', 'Anonymous MiB']);
+  printHead(['Start', 'CPU s', 'Anonymous MiB']);
   printRow(['ready', cpuSecondsOf(node.pid), ownBytesOf(node.pid) / MIB]);
   const change = { mayCreate: true, messageTypes: [] };
   await node.client.topicChange({ ...change, topic: KEYED, onceMs: 10 * SPAN_MS });
   await node.client.topicChange({ ...change, topic: 'plain', queueCount: 4 });
-  await measureRepeats();
+  if (!options['sends-only']) await measureRepeats();
   await measureSends();
   console.log(`\nAnonymous memory after the load: ${Math.round(ownBytesOf(node.pid) / MIB)} MiB`);
 } finally {
@@ -107,7 +108,11 @@ async function measureSends(): Promise<void> {
     await open('no period, the key in a user property', 'plain', 'ORDER_ID'),
     await open('a new ONCE_KEY', KEYED, 'ONCE_KEY'),
   ];
-  for (let round = -WARM_UP_ROUNDS; round < Number(options.rounds); round++) {
+  for (
+    let round = -Math.ceil(WARM_UP_SECONDS / Number(options.seconds));
+    round < Number(options.rounds);
+    round++
+  ) {
     for (const { mainMicros, micros, sender } of round % 2 === 0 ? kinds : kinds.toReversed()) {
       const before = threadsOf(node.pid);
       const { sentCount } = await sender.run(IN_FLIGHT, Number(options.seconds));

@@ -21,6 +21,7 @@ import {
   splitKeys,
   VALUE_END_BYTE,
 } from '../../protocol/message/message-properties.ts';
+import { ONCE_PROPERTY } from '../../protocol/message/once-key.ts';
 import { REGION, REGION_PROPERTY, RESERVED_PROPERTIES } from '../../protocol/message-contents.ts';
 import type { PlainProperties } from '../../protocol/message-draft.ts';
 import { MESSAGE_LIMITS } from './limits/messages.ts';
@@ -35,8 +36,18 @@ const BACKSLASH = 0x5c;
 const BAR = 0x7c;
 const DELETE = 0x7f;
 
-/** Bits for the system properties that a plain message may have, each at most once. */
-const HAS = { id: 1, keys: 2, tag: 4, sender: 8, region: 16, type: 32, group: 64 } as const;
+/** Bits for the well-known properties that a plain message may have, each at most once. */
+const HAS = {
+  id: 1,
+  keys: 2,
+  tag: 4,
+  sender: 8,
+  region: 16,
+  type: 32,
+  group: 64,
+  onceKey: 128,
+  onceSince: 256,
+} as const;
 const ASCII_KINDS = HAS.id | HAS.sender;
 const NAME = {
   id: new KnownText(MESSAGE_PROPERTY.uniqueKey),
@@ -46,6 +57,8 @@ const NAME = {
   region: new KnownText(REGION_PROPERTY),
   type: new KnownText(MESSAGE_PROPERTY.messageType),
   group: new KnownText(MESSAGE_GROUP_PROPERTY),
+  onceKey: new KnownText(ONCE_PROPERTY.key),
+  onceSince: new KnownText(ONCE_PROPERTY.since),
 } as const;
 const OWN_REGION = new KnownText(REGION);
 const FIFO = new KnownText(FIFO_TYPE);
@@ -144,6 +157,8 @@ function kindOf(view: DataView, from: number, to: number): Kind {
   if (NAME.sender.isAt(view, from, to)) return HAS.sender;
   if (NAME.region.isAt(view, from, to)) return HAS.region;
   if (NAME.type.isAt(view, from, to)) return HAS.type;
+  if (NAME.onceKey.isAt(view, from, to)) return HAS.onceKey;
+  if (NAME.onceSince.isAt(view, from, to)) return HAS.onceSince;
   return NAME.group.isAt(view, from, to) ? HAS.group : OTHER;
 }
 
@@ -174,6 +189,8 @@ function isPlainValue(
     case HAS.type:
       return FIFO.isAt(view, from, to);
     case HAS.group:
+    case HAS.onceKey:
+    case HAS.onceSince:
     case OTHER:
       return true;
     default:

@@ -31,14 +31,14 @@ export const HASHED_KEYS_MAX = 4;
 export const INDEX_KEY_SIZE_BYTES_MAX = 255;
 
 /**
- * The filter over once keys. With 3 bytes a key, a full generation mistakes about one new key in 5,000 for a known one.
- * The largest generations take 288 MiB together, for 100 million keys.
+ * The filter over once keys. A new key that it takes for a known one costs as much as a hundred sends, hence 4 bytes a key.
+ * The largest generations take 320 MiB together, for 84 million keys.
  */
 export const PRINT_FILTER = {
   keysMin: 2 ** 15,
   keysMax: 2 ** 23,
-  keySizeBytes: 3,
-  generationsMax: 12,
+  keySizeBytes: 4,
+  generationsMax: 10,
 };
 /** What one look-up adds to a filter that is not whole yet: about two milliseconds. */
 export const PRINT_ROWS = { warmedMax: 64, loadedKeysMax: 32_768 } as const;

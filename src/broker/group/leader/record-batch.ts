@@ -2,6 +2,7 @@
 import { viewOf } from '../../../base/bytes.ts';
 import { KIB } from '../../../base/sizes.ts';
 import { Slab } from '../../../base/slab.ts';
+import { makeKeyed } from '../../../protocol/message/keyed-record.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
   type MessageLayout,
@@ -41,6 +42,11 @@ export interface EncodedRecord {
   readonly bytes: Uint8Array;
 }
 
+export interface DraftLayout extends MessageLayout {
+  /** The draft was admitted by its once key. */
+  isKeyed?: true;
+}
+
 export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
   #bytes: Uint8Array;
@@ -67,12 +73,12 @@ export class RecordBatch {
     this.#count++;
   }
 
-  addDraft(drafts: DataView, draft: MessageLayout, place: DraftPlace): void {
+  addDraft(drafts: DataView, draft: DraftLayout, place: DraftPlace): void {
     const sizeBytes = placedSizeOf(draft, place.storeHost);
     this.#reserve(sizeBytes);
     writePlacedDraft({ bytes: this.#bytes, view: this.#view }, this.#at, drafts, draft, place);
     this.#messageRecordAt.push(this.#at);
-    this.#at += sizeBytes;
+    this.#at += draft.isKeyed ? makeKeyed(this.#bytes, this.#view, this.#at) : sizeBytes;
     this.#count++;
   }
 

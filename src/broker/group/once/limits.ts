@@ -4,8 +4,6 @@ export const ONCE = {
   askedKeysMax: 1_024,
   /** Look-ups that read the index or a record at one time. Each may hold a body. */
   searchesMax: 16,
-  /** Keyed drafts share blocks of this size. */
-  blockSizeBytes: 256 * 1024,
   /** An `ONCE_SINCE` further ahead has the wrong unit, and would never refuse anything. */
   sinceAheadMsMax: 24 * 60 * 60 * 1_000,
 } as const;

@@ -6,7 +6,7 @@
  */
 import { PRINT_FILTER } from '../../limits.ts';
 
-const BLOCK_WORDS = 8;
+const BLOCK_WORDS = 16;
 const BLOCK_SIZE_BYTES = 4 * BLOCK_WORDS;
 const GROWTH = 16;
 /** An odd factor, whose powers spread a fingerprint over the words. */
