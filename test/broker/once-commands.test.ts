@@ -3,9 +3,9 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { DAY_MS, dayOf } from '../../src/protocol/requests/account.ts';
 import { TOPIC } from './broker-fixture.ts';
-import { runAt } from './broker-terminal.ts';
+import { runAt, terminalAt } from './broker-terminal.ts';
 import { openScene } from './keeping-scene.ts';
-import { keyed } from './once-scene.ts';
+import { keyed, keysAt } from './once-scene.ts';
 
 async function open(t: TestContext) {
   const scene = await openScene(t);
@@ -68,4 +68,15 @@ test('a search by key finds the message of a once key, and lists it once', async
     countMax: 9,
   } as const;
   equal((await serve(search, 'messagesSearched')).matches.length, 1);
+});
+
+test('a JSON line has its own key', async (t) => {
+  const scene = await open(t);
+  const terminal = terminalAt(scene);
+  terminal.inputs.set(
+    'f',
+    [...'aba'].map((key) => Buffer.from(`{"body":"x","onceKey":"${key}"}\n`)),
+  );
+  equal(await terminal.run('send', TOPIC, '@f', '--each', 'json'), 0);
+  equal(keysAt(scene), 'a,b');
 });

@@ -16,6 +16,7 @@ import {
   messageIdOf,
   type StoredMessage,
 } from '../../protocol/message/message-record.ts';
+import { ONCE_PROPERTY } from '../../protocol/message/once-key.ts';
 import { propertiesOf } from '../../protocol/message-contents.ts';
 import type { OutgoingMessage } from './broker-api.ts';
 import { RECENT_SENDS } from './limits/produce.ts';
@@ -145,8 +146,18 @@ export function isSameMessage(a: MessageIdentity, b: MessageIdentity): boolean {
     a.isCompressed === b.isCompressed &&
     a.userFlag === b.userFlag &&
     Buffer.compare(a.body, b.body) === 0 &&
-    hasSameContents(a.properties, b.properties)
+    hasSameContents(withStoredKey(a.properties), withStoredKey(b.properties))
   );
+}
+
+/** A topic with a period renames the key, and the period may be turned on or off between a send and its retry. */
+function withStoredKey(properties: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  const key = properties.get(ONCE_PROPERTY.key);
+  if (key === undefined) return properties;
+  const renamed = new Map(properties).set(ONCE_PROPERTY.stored, key);
+  renamed.delete(ONCE_PROPERTY.key);
+  renamed.delete(ONCE_PROPERTY.since);
+  return renamed;
 }
 
 /** A fingerprint: equal for the same message, rarely for different ones. @param who sender or origin */

@@ -209,3 +209,14 @@ test('quotas are checked, applied, exported and pruned', async () => {
     { scope: 'topic', name: '*', measure: 'send-bytes', limit: 1024 },
   ]);
 });
+
+test('a period is applied to a new and an existing topic, and its export applies elsewhere', async () => {
+  const { terminal } = await defined();
+  equal(await apply(terminal, 'topics: [{ name: orders, once: 7d }, { name: pay, once: 1h }]'), 0);
+  const text = await exported(terminal, '--only', 'topics');
+  match(text, /once: 7d.*once: 1h/s);
+  for (const other of [new ClusterTerminal(await openBroker()), (await defined()).terminal]) {
+    equal(await apply(other, text), 0, other.stderr.text);
+    equal(await exported(other, '--only', 'topics'), text);
+  }
+});

@@ -4,10 +4,11 @@ import type { Listed } from '../../base/assert.ts';
 import type { PhysicalOffset } from '../../base/units.ts';
 import type { TraceCursor, TraceEvent } from '../../protocol/broker-api.ts';
 import { OUTCOME_KNOWN_MS } from '../../protocol/message/hold-handle.ts';
+import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { isHeld } from '../../protocol/message/message-record.ts';
 import type { Command } from '../state/features/commands.ts';
-import { SKIPPED_BY_RESET } from '../state/features/holds/commands.ts';
+import { PURGED, SKIPPED_BY_RESET } from '../state/features/holds/commands.ts';
 import type { DeliverCommand } from '../state/tables/consumers/formats.ts';
 
 type Track = TraceCursor['tracks'][number];
@@ -81,7 +82,9 @@ export class CommandEvents {
   #aboutHeld(copy: StoredMessage, command: Command): Finding | null {
     const holdId = () => this.#facts.holdIdOf(copy);
     if (command.kind === 'holdPostpone' || command.kind === 'holdPark') {
-      if (command.holdId !== holdId()) return null;
+      // A delayed message is postponed only after a purge, to keep its once key.
+      if (command.holdId !== holdId() || !copy.properties.has(MESSAGE_PROPERTY.transactional))
+        return null;
       return { event: command.kind === 'holdPark' ? 'parked' : 'checked' };
     }
     if (command.kind !== 'holdEnd') return null;
@@ -185,7 +188,7 @@ function topicOf(command: Command): string | null {
 }
 
 function timeOf(command: Command): number | null {
-  if (command.kind === 'holdEnd' && command.knownUntilMs > 0)
+  if (command.kind === 'holdEnd' && command.knownUntilMs > 0 && command.outcome !== PURGED)
     return command.knownUntilMs - OUTCOME_KNOWN_MS;
   return 'atMs' in command ? (command.atMs ?? null) : null;
 }

@@ -1,5 +1,7 @@
 /** Each program of docs/developing.md repeats its outbox and its pipeline after a kill, and nothing is stored twice. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/bin/library.ts';
 import { aWorkingDirectory, CommandProcess, mqRaft } from '../helpers/dev-process.ts';
@@ -68,4 +70,13 @@ test("the package's client takes the key, and the metrics count its repeats and 
       const countOf = (kind: string) => metrics?.get(`mqraft_once_${kind}_total{topic="payments"}`);
       return (countOf('repeats') === 1 && countOf('conflicts') === 1) || null;
     });
+  }));
+
+test('the cluster file changes a period and creates a topic', () =>
+  owning(async (owner) => {
+    const { directory, run } = await open(owner);
+    const text = (await run('cluster export')).replace('once: 7d', 'once: 1d');
+    writeFileSync(join(directory, 'c.yaml'), `${text}  refunds: { once: 2d }\n`);
+    await run('cluster apply c.yaml --yes');
+    deepEqual((await run('cluster export')).match(/(?<=once: ).*/g), ['1d', '7d', '2d']);
   }));

@@ -20,6 +20,7 @@ export interface CommandEnd {
 }
 
 export class OperatorCli {
+  readonly #network: Network;
   readonly #endpoints: readonly string[];
   readonly #nameServers: readonly string[];
   readonly #credentials: readonly string[];
@@ -31,6 +32,7 @@ export class OperatorCli {
     nameServers: readonly string[],
     keyPath: string | null,
   ) {
+    this.#network = network;
     this.#nameServers = nameServers;
     this.#credentials = keyPath === null ? [] : ['--credentials', keyPath];
     this.#endpoints = nodes.map((node) => network.forClients(node).raft);
@@ -59,6 +61,12 @@ export class OperatorCli {
     return runProgram([...words, '--endpoints', this.#endpoints.join(','), ...this.#credentials]);
   }
 
+  /** Without access control, most administration is allowed only from a broker's machine. */
+  async atNode(node: string, ...words: readonly string[]): Promise<CommandEnd> {
+    const { raft } = this.#network.addressesOf(node);
+    return runProgram([...words, '--endpoints', raft], this.#network.launcherOf(node));
+  }
+
   /** A command for all broker groups. */
   async inCluster(...words: readonly string[]): Promise<CommandEnd> {
     return runProgram([...words, '--namesrv', this.#nameServers.join(','), ...this.#credentials]);
@@ -71,9 +79,13 @@ export class OperatorCli {
   }
 }
 
-function runProgram(args: readonly string[]): Promise<CommandEnd> {
+function runProgram(
+  args: readonly string[],
+  launcher: readonly string[] = [],
+): Promise<CommandEnd> {
+  const [file = '', ...words] = [...launcher, process.execPath, PROGRAM, ...args];
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, [PROGRAM, ...args], {
+    const child = spawn(file, words, {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     let output = '';

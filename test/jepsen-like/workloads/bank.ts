@@ -10,7 +10,7 @@ import { Prng } from '../../prng.ts';
 import { until } from '../harness/cluster.ts';
 import { BANK_TOPICS } from '../history/bank.ts';
 import { DRAIN_TIMEOUT_MS } from '../limits.ts';
-import { succeed, told } from './keyed.ts';
+import { told } from './keyed.ts';
 import type { Workload, WorkloadContext } from './workload.ts';
 
 const ACCOUNT_COUNT = 8;
@@ -31,8 +31,19 @@ export const bankWorkload: Workload = {
     const prepared = await bankProgram();
     if (typeof prepared === 'string') throw new Error(`This workload ${prepared}`);
     program = prepared;
-    for (const topic of Object.values(BANK_TOPICS))
-      await succeed(cluster, 'topic', 'create', topic, '--queues', '4', '--once', '1d');
+    for (const topic of Object.values(BANK_TOPICS)) {
+      const { code, output } = await cluster.operator.atNode(
+        cluster.nodes[0]!.nodeId,
+        'topic',
+        'create',
+        topic,
+        '--queues',
+        '4',
+        '--once',
+        '1d',
+      );
+      if (code !== 0) throw new Error(`Cannot create topic ${topic}: ${output}`);
+    }
   },
   run: async (context) => {
     const random = new Prng(context.seed, 'bank');

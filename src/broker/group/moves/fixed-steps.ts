@@ -4,6 +4,8 @@
  * Invariant: no step rests on memory. A span that its owner has sealed is handed over, whether or not a move is planned.
  * So a new leader catches up with the groups' own spans, one epoch in each round.
  */
+
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { Wait } from '../../../protocol/requests/moves.ts';
 import type { Span } from '../../../protocol/requests/placement.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -89,13 +91,15 @@ function waitsBeforeSeal(
   if (error !== '') {
     return [{ what: `broker group ${to}, which ${error}`, remedy: `mq-raft check --group ${to}` }];
   }
+  const behind = needed.filter((group) => held.get(group)?.topicId !== placement.topicId);
+  if (behind.length > 0) return behind.map((group) => placementWait(topic, group));
   // An owner that lacks the period would store a key again.
-  const lacksPeriod = (group: string) =>
-    [from, to].includes(group) && (held.get(group)?.onceMs ?? 0) !== onceMs;
-  const behind = needed.filter(
-    (group) => held.get(group)?.topicId !== placement.topicId || lacksPeriod(group),
-  );
-  return behind.map((group) => placementWait(topic, group));
+  return [from, to]
+    .filter((group) => (held.get(group)?.onceMs ?? 0) !== onceMs)
+    .map((group) => ({
+      what: `broker group ${group} to apply the period of ${topic}, which requires feature level ${LEVEL_OF.once}`,
+      remedy: 'finish its upgrade, or see mq-raft catalogue show',
+    }));
 }
 
 export function placementWait(topic: string, brokerGroup: string): Wait {

@@ -1,6 +1,7 @@
 /** What a broker group tells the catalogue's leader about its topics. Nothing here writes. */
 
 import { QueueOffset } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { Holding, Holdings, TopicLoad } from '../../../protocol/requests/moves.ts';
 import { isFixed, type QueueLayout } from '../../../protocol/topic-layout.ts';
 import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
@@ -183,7 +184,8 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     transactionCount: heldCountOf(state, topic, transaction, parked),
     ...(progressOf(state, topic).length > 0 && { isImported: true }),
     ...(unexportedCount > 0 && { unexportedCount }),
-    ...(once.onceMs > 0 && once),
+    // Below its feature level, a broker group has a copy of the period that it cannot enforce.
+    ...(once.onceMs > 0 && state.featureLevel >= LEVEL_OF.once && once),
     outboundCount: heldCountOf(state, topic, outbound),
     keptMs: config.minRetentionMs > 0 ? Math.max(0, Math.ceil(keptMs)) : 0,
   };

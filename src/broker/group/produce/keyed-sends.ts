@@ -1,7 +1,8 @@
-/** The sends of one turn to one topic with a period. Their keys decide what is a repeat; their ids do not matter. */
+/** The sends of one turn to one topic with a period. Their keys decide what is a repeat. */
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import type { KeyHolder } from '../../../protocol/requests/once-keys.ts';
 import { onceTimesOf } from '../../../store/state/features/messages/once-times.ts';
+import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
 import { quoted } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { contentsDigestOf } from '../once/contents.ts';
@@ -17,6 +18,8 @@ export interface KeyedSendsOptions
 }
 
 export class KeyedSends {
+  /** The period is new, so a retry's first attempt may have been stored without a look-up. Only its id can find that. */
+  readonly needsIds: boolean;
   readonly #options: KeyedSendsOptions;
   readonly #attempts: KeyedAttempts;
   readonly #ownership: Ownership;
@@ -34,6 +37,10 @@ export class KeyedSends {
     this.#ownership = options.keys.ownershipOf(topic);
     this.#nowMs = options.time.nowMs();
     this.#afterMs = this.#nowMs - periodMsOf(options.state, topic);
+    this.needsIds =
+      onceTimesOf(options.state.tables, this.#ownership.topicNumber).uncheckedMs > 0 &&
+      coveredFromMs(options.state, topic, this.#nowMs) >
+        Math.max(this.#afterMs, this.#nowMs - DEDUP_WINDOW_MS);
     this.#settled = new Promise((resolve) => {
       this.#onSettled = resolve;
     });
@@ -60,6 +67,7 @@ export class KeyedSends {
     for (const attempt of attempts) {
       const holder = attempt.finding?.holder;
       if (holder) attempt.first = this.#receiptFor(attempt, holder);
+      else if (attempt.first !== null) attempt.first = { ...attempt.first, isOfKey: true };
       else if (attempt.sinceMs !== null) this.#checkSince(attempt.key, attempt.sinceMs);
     }
     const fresh: Attempt[] = [];

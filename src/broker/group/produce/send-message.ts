@@ -169,7 +169,12 @@ export class SendMessage {
         const keyed = this.#keyedOf(send.topic, keyedByTopic, refusal);
         if (keyed !== null) {
           const searches = keyed.waitsOf(send);
-          if (!this.#lines.holds(send, admission, () => this.#waitsOf(send, searches)))
+          const waitsOf = () =>
+            this.#waitsOf(
+              send,
+              keyed.needsIds ? [...searches, ...this.#idSearchesOf(send)] : searches,
+            );
+          if (!this.#lines.holds(send, admission, waitsOf))
             this.#accept(send, { layout, refusal, keyed }, proposed);
           continue;
         }
@@ -246,6 +251,15 @@ export class SendMessage {
     const firstWord = this.#options.standbys.waitOf(send.attempts.length);
     if (firstWord !== null) waits.push(firstWord);
     return keySearches === undefined ? this.#searchesOf(send.attempts, waits) : waits;
+  }
+
+  /** A classic application can send one message object in two transactions, so its id proves nothing. */
+  #idSearchesOf({ topic, attempts: all }: PendingSend): readonly Promise<void>[] {
+    const attempts = all.filter(
+      ({ isClassic, type }) => !isClassic || type !== MESSAGE_TYPES.transaction,
+    );
+    this.#parts.recent.markKnownIds([{ topic, attempts }]);
+    return this.#searchesOf(attempts);
   }
 
   #searchesOf(attempts: readonly Attempt[], waits: Promise<void>[] = []): readonly Promise<void>[] {

@@ -100,7 +100,9 @@ export const holdPostpone = defineCommand(holdPostponeFormat, {
   apply: (tables, { topic, holdId, dueMs }): HoldPostponedResult => {
     const number = tables.topics.get(topic)?.number ?? null;
     const found = number === null ? null : tables.holds.get(number, holdId);
-    if (number === null || found === null || found.holdKind === HOLD_KIND.ended) {
+    // The outcome of a purge is kept only for the message's once key, whose period can grow.
+    const isFinal = found?.holdKind === HOLD_KIND.ended && found.outcome !== PURGED;
+    if (number === null || found === null || isFinal) {
       return { kind: 'holdPostponed', rounds: 0 };
     }
     const rounds = found.rounds + 1;
