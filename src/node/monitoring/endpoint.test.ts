@@ -117,7 +117,7 @@ class ScriptedNode implements NodeView {
     topic: (name: string) => TOPICS.find(({ topic }) => topic === name) ?? null,
     group: (name: string) => GROUPS.find(({ group }) => group === name) ?? null,
     topicCount: () => TOPICS.length,
-    topics: () => [],
+    keyedTopics: () => [{ topic: 'pay', repeats: 3, conflicts: 1 }],
     groupCount: () => GROUPS.length,
     groups: () => GROUPS.map((each) => ({ ...each, isPaused: true as const })),
   };
@@ -540,6 +540,8 @@ test('the leader tells of topics and consumer groups, under the names of RocketM
     [`rocketmq_consumer_group_number{${NODE}}`]: '1',
     [`rocketmq_timing_messages{${NODE}}`]: '2',
     'mqraft_consumer_group_paused{consumer_group="billing"}': '1',
+    'mqraft_once_repeats_total{topic="pay"}': '3',
+    'mqraft_once_conflicts_total{topic="pay"}': '1',
     mqraft_metrics_series_left_out: '0',
   };
   for (const [name, value] of Object.entries(expected)) equal(seen.get(name), value, name);

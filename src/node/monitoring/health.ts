@@ -140,7 +140,10 @@ export function healthText(
 
 /** The part of a Replica that the HTTP endpoint reads. */
 export interface NodeView extends Pick<Replica, 'leadership' | 'onRoleChange'> {
-  readonly state: Pick<DerivedState, 'topic' | 'group' | 'topicCount' | 'groupCount' | 'groups'> & {
+  readonly state: Pick<
+    DerivedState,
+    'topic' | 'group' | 'topicCount' | 'groupCount' | 'groups' | 'keyedTopics'
+  > & {
     readonly admin: Pick<DerivedState['admin'], 'paused'>;
     readonly holds: Pick<HoldsView, 'total' | 'earliestMs'>;
   };

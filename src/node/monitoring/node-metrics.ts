@@ -11,7 +11,6 @@ import {
   transactionCounts,
 } from '../../broker/group/admin/view/node-report.ts';
 import type { Capacity } from '../../broker/group/metadata/capacity.ts';
-import { periodMsOf } from '../../broker/group/once/period.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
 import type { RetentionOutlook } from '../../broker/group/retention/outlook.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
@@ -23,7 +22,6 @@ import type { ReplicaStatus } from '../../replica/replica.ts';
 import type { ReplicaMetrics } from '../../replica/replica-options.ts';
 import { servingPeersOf } from '../../replica/replica-status.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
-import { keyRepeatsOf } from '../../store/state/features/account/key-repeats.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
 import { writeArchive } from './archive-metrics.ts';
 import { writeCapacity } from './capacity-metrics.ts';
@@ -339,10 +337,7 @@ export class NodeMetrics {
       topicCount: state.topicCount(),
       consumerGroupCount: state.groupCount(),
       pausedGroups: state.groups().flatMap(({ group, isPaused }) => (isPaused ? group : [])),
-      keyed: state
-        .topics()
-        .filter(({ topic }) => periodMsOf(state, topic) > 0)
-        .map(({ topic }) => ({ topic, ...keyRepeatsOf(state.tables, state.topicNumber(topic)) })),
+      keyed: state.keyedTopics(),
       openTransactionCount: transactionCounts(this.#replica).openCount,
       delayedCount: state.holds.total(HOLD_KIND.delivery),
     };

@@ -6,6 +6,7 @@ import { advance } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../raft/incarnation.ts';
+import { type KeyRepeats, keyRepeatsOf } from './features/account/key-repeats.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
 import { Forks } from './features/forks/forks.ts';
 import { ShownQueue } from './features/forks/shown-queue.ts';
@@ -18,6 +19,7 @@ import {
 } from './features/placement/broker-groups.ts';
 import { Layouts } from './features/placement/layouts.ts';
 import { closedGroups, placements } from './features/placement/placements.ts';
+import { topicSetting } from './features/settings/settings.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
 import type { LogStart } from './meta-row.ts';
@@ -175,6 +177,15 @@ export abstract class StateReader {
 
   groups(): readonly GroupConfig[] {
     return this.tables.groups.all();
+  }
+
+  /** The topics that have a period for once keys, with their totals. */
+  keyedTopics(): readonly (KeyRepeats & { readonly topic: string })[] {
+    const { tables } = this;
+    return tables.topics
+      .all()
+      .filter(({ number }) => topicSetting(tables, number, 'onceMs') > 0)
+      .map(({ config: { topic }, number }) => ({ topic, ...keyRepeatsOf(tables, number) }));
   }
 
   topicCount(): number {
