@@ -205,8 +205,6 @@ test('a classic batch gets the first offset id of each key, and a committed tran
       producerGroup: 'shop',
       msgId,
       transactionId: fields.get('transactionId')!,
-      tranStateTableOffset: 0,
-      commitLogOffset: String(BigInt(`0x${fields.get('msgId')?.slice(16)}`)),
       commitOrRollback: TRANSACTION.commit,
     });
     equal(code, 0, `${remark}`);

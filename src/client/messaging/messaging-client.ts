@@ -44,6 +44,7 @@ export interface MessagingOptions extends ChannelOptions {
 interface SendAnswer extends Answer {
   readonly entries: readonly {
     readonly status: Status | null;
+    readonly messageId: string;
     readonly transactionId: string;
     readonly recallHandle: string;
   }[];
@@ -170,7 +171,8 @@ export class MessagingClient {
       // The message's own status is more specific.
       return { status: entries[0]?.status ?? status, entry: entries[0] };
     });
-    return { messageId, entry: answer.entry };
+    // The repeat of a once key gets the id of the first message.
+    return { messageId: answer.entry?.messageId || messageId, entry: answer.entry };
   }
 
   async #end(
