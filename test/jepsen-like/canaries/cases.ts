@@ -256,8 +256,8 @@ export const CANARIES: readonly CanaryCase[] = [
     bug: 'The look-up of an ONCE_KEY misses the keys that are already in the log',
     finds: ['wrong-balance'],
     workloads: ['bank'],
-    seconds: 35,
-    steps: [12_000, 20_000, 28_000].map((atMs) => [
+    seconds: 30,
+    steps: [10_000, 22_000].map((atMs) => [
       atMs,
       { kind: 'powerCut', target: leader, downMs: 300, staggerMs: 0 },
     ]),

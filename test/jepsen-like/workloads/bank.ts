@@ -17,10 +17,12 @@ const ACCOUNT_COUNT = 8;
 const AMOUNT_MAX = 1_000;
 /** The outbox gains a row this often. */
 const TRANSFER_PERIOD_MS = 50;
+/** The outbox waits for a branch that is this far behind. Killed handlers leave fewer transfers invisible. */
+const BACKLOG_MAX = 80;
 /** Rows that a restarted branch sends again although they were acknowledged. */
 const REPEATED_COUNT = 10;
 /** A process handles between one and two times this many new transfers. */
-const LIFE_TRANSFER_COUNT = 50;
+const LIFE_TRANSFER_COUNT = 40;
 
 let program: ForeignProgram;
 
@@ -49,20 +51,23 @@ export const bankWorkload: Workload = {
     const random = new Prng(context.seed, 'bank');
     const account = () => `a${random.below(ACCOUNT_COUNT)}`;
     const outbox: string[] = [];
-    const timer = setInterval(
-      () =>
-        outbox.push(`t${outbox.length}:${account()}:${account()}:${1 + random.below(AMOUNT_MAX)}`),
-      TRANSFER_PERIOD_MS,
-    );
-    context.stopping.addEventListener('abort', () => clearInterval(timer));
     const branches = (['classic', 'grpc'] as const).map(
       (each) => new Branch(context, each, outbox),
     );
-    await Promise.all(branches.map((branch) => branch.run()));
+    // However slow the machine is, each handler is killed at least once.
+    const isClosed = () => context.stopping.aborted && branches.every(({ wasKilled }) => wasKilled);
+    const timer = setInterval(() => {
+      if (isClosed() || branches.some(({ backlog }) => backlog >= BACKLOG_MAX)) return;
+      outbox.push(`t${outbox.length}:${account()}:${account()}:${1 + random.below(AMOUNT_MAX)}`);
+    }, TRANSFER_PERIOD_MS);
+    await Promise.all(branches.map((branch) => branch.run(isClosed))).finally(() =>
+      clearInterval(timer),
+    );
   },
 };
 
 class Branch {
+  wasKilled = false;
   readonly #context: WorkloadContext;
   readonly #protocol: 'classic' | 'grpc';
   readonly #outbox: readonly string[];
@@ -76,7 +81,12 @@ class Branch {
     this.#random = new Prng(context.seed, `bank-${protocol}`);
   }
 
-  async run(): Promise<void> {
+  get backlog(): number {
+    return this.#outbox.length - Math.min(this.#handled.size, this.#relayedCount);
+  }
+
+  /** @param isClosed whether the outbox has its last row */
+  async run(isClosed: () => boolean): Promise<void> {
     const { recorder, stopping } = this.#context;
     let isOver = false;
     const keepRunning = async (): Promise<void> => {
@@ -84,8 +94,7 @@ class Branch {
     };
     const finish = async (): Promise<void> => {
       await until('the end of the faults', Infinity, async () => stopping.aborted || null);
-      const isDone = async () =>
-        Math.min(this.#handled.size, this.#relayedCount) === this.#outbox.length || null;
+      const isDone = async () => (isClosed() && this.backlog === 0) || null;
       await told(recorder, 'bank', 'consume', () =>
         until(`the ${this.#protocol} branch to book every transfer`, DRAIN_TIMEOUT_MS, isDone),
       );
@@ -114,13 +123,14 @@ class Branch {
         if (kind === 'stored' || kind === 'unknown') this.#recordSend(fields);
         if (kind === 'hanging') isHanging = true;
         const isLast = kind === 'handled' && this.#handled.add(transfer).size === hangAtCount;
-        if (isLast && !stopping.aborted) client.tell('hang');
+        if (isLast && !(stopping.aborted && this.wasKilled)) client.tell('hang');
       });
       await until('the end of the process', Infinity, async () => {
         while (next < this.#outbox.length) client.tell(this.#outbox[next++]!);
         return isHanging || isOver() || !client.isRunning || null;
       });
       if (isHanging) await told(recorder, 'bank', 'killHandler', () => client.kill());
+      this.wasKilled ||= isHanging;
     });
   }
 
