@@ -5,6 +5,7 @@ import {
   LIST_COMMAND,
   type Offer,
   offeringFlags,
+  switchPlaces,
   valuedNames,
   WHERE_FLAGS,
 } from './command-nodes.ts';
@@ -18,6 +19,7 @@ _mq_raft() {
   COMPREPLY=()
   for ((i = 1; i < COMP_CWORD; i++)); do
     word="\${COMP_WORDS[i]}"
+    case "$path|$word" in ${switchPlaces(nodes).join('|')}) continue ;; esac
     case "$word" in
       ${WHERE_FLAGS.join('|')}) where+=("$word" "\${COMP_WORDS[i+1]}"); ((i++)) ;;
       ${valuedNames(nodes).join('|')}) ((i++)) ;;

@@ -58,10 +58,21 @@ export function commandNodes(program: Command): readonly CommandNode[] {
   return nodes;
 }
 
-/** Flags that take a value in any command. Such a flag is assumed to take one in every command. */
+/** Flags that take a value in any command. {@link switchPlaces} has the exceptions. */
 export function valuedNames(nodes: readonly CommandNode[]): readonly string[] {
   const valued = nodes.flatMap(({ flags }) => flags).filter(({ value }) => value !== null);
   return [...new Set(valued.flatMap(({ names }) => names))].sort();
+}
+
+/** A quoted `COMMAND|FLAG` for each switch whose name takes a value in another command, such as --once. */
+export function switchPlaces(nodes: readonly CommandNode[]): readonly string[] {
+  const valued = valuedNames(nodes);
+  return nodes.flatMap(({ path, flags }) =>
+    flags
+      .flatMap(({ names, value }) => (value === null ? names : []))
+      .filter((name) => valued.includes(name))
+      .map((name) => `'${path.join(' ')}|${name}'`),
+  );
 }
 
 /** Flags whose values can be completed, each with its command, because a flag such as --to differs between commands. */

@@ -1,9 +1,9 @@
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { equal, match, ok } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import { buildProgram } from '../main.ts';
-import { commandNodes, valuedNames } from './command-nodes.ts';
+import { commandNodes } from './command-nodes.ts';
 import { SHELLS, type Shell } from './completion.ts';
 
 const aTerminal = () => new MemoryTerminal((_, address) => reportOf(address));
@@ -111,6 +111,8 @@ const CASES: readonly (readonly [string, readonly string[], string])[] = [
   ['nothing for a new name', ['member', 'add', ''], ''],
   ['nothing for a value that only the user knows', ['member', 'add', 'n4', '--addr', ''], ''],
   ['names of the cluster that the line names', ['--namesrv', 'a:1', '--context', ''], 'there'],
+  ['flags after a switch that takes a value elsewhere', ['export', '--once', '--dry'], '--dry-run'],
+  ['nothing for the value of that flag', ['topic', 'set', 'a', '--once', '--dry'], ''],
   ['files where a file is meant', ['config', 'validate', 'biome.j'], 'biome.json'],
 ];
 
@@ -123,16 +125,6 @@ for (const shell of SHELLS) {
     });
   }
 }
-
-test('a flag takes a value everywhere or nowhere: scripts step over values by the name of the flag', () => {
-  const flags = commandNodes(program).flatMap((node) => node.flags);
-  const valued = valuedNames(commandNodes(program));
-  const without = flags.filter(({ value }) => value === null).flatMap(({ names }) => names);
-  deepEqual(
-    without.filter((name) => valued.includes(name)),
-    [],
-  );
-});
 
 test('names are listed for completion, and who is away has none', async () => {
   const terminal = aTerminal();

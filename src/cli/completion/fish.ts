@@ -5,6 +5,7 @@ import {
   LIST_COMMAND,
   type Offer,
   offeringFlags,
+  switchPlaces,
   valuedNames,
   WHERE_FLAGS,
 } from './command-nodes.ts';
@@ -25,6 +26,7 @@ function __mq_raft_offer
             set flag ''
             continue
         end
+        contains -- "$at|$word" ${switchPlaces(nodes).join(' ')}; and continue
         switch $word
             case ${valuedNames(nodes).join(' ')}
                 set flag $word

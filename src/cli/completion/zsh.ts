@@ -5,6 +5,7 @@ import {
   LIST_COMMAND,
   type Offer,
   offeringFlags,
+  switchPlaces,
   valuedNames,
   WHERE_FLAGS,
 } from './command-nodes.ts';
@@ -18,6 +19,7 @@ _mq_raft() {
   local -a offered flags where
   for ((i = 2; i < CURRENT; i++)); do
     word="\${words[i]}"
+    case "$at|$word" in ${switchPlaces(nodes).join('|')}) continue ;; esac
     case "$word" in
       ${WHERE_FLAGS.join('|')}) where+=("$word" "\${words[i+1]}"); ((i++)) ;;
       ${valuedNames(nodes).join('|')}) ((i++)) ;;
