@@ -1,14 +1,13 @@
 /**
  * What a send costs on a topic with millions of keys in its period, beside sends to a topic without one on the same node.
  *
- *   node dist/bench/large-log/once.js --dir FOLDER [--millions 20] [--rounds 9] [--seconds 1] [--sends-only]
+ *   node dist/bench/large-log/once.js --dir FOLDER [--millions 20] [--rounds 30] [--seconds 1] [--sends-only]
  */
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { MIB } from '../../src/base/sizes.ts';
 import { ClassicSender } from '../classic-sender.ts';
-import { medianBy } from '../median.ts';
 import { cpuSecondsOf, ownBytesOf, threadsOf } from '../process-stats.ts';
 import { fill, NODE, SPAN_MS } from './fill.ts';
 import { keyOf, ONE_KEYED_TOPIC, topicOf } from './messages.ts';
@@ -20,7 +19,7 @@ const { values: options } = parseArgs({
     'sends-only': { type: 'boolean', default: false },
     dir: { type: 'string' },
     millions: { type: 'string', default: '20' },
-    rounds: { type: 'string', default: '9' },
+    rounds: { type: 'string', default: '30' },
     seconds: { type: 'string', default: '1' },
   },
 });
@@ -58,7 +57,7 @@ try {
   await node.close();
 }
 
-/** The first look-ups also load the filter. */
+/** The filter is loaded during the first of them. */
 async function measureRepeats(): Promise<void> {
   printHead([
     `${REPEAT_COUNT} repeats of old keys`,
@@ -100,8 +99,9 @@ async function measureSends(): Promise<void> {
       1024,
       property,
     );
-    return { name, sender, micros: [] as number[], mainMicros: [] as number[] };
+    return { name, sender, sentCount: 0, allMs: 0, mainMs: 0 };
   };
+  let slowestMs = 0;
   const plain = await open('no period, the key in KEYS', 'plain', 'KEYS');
   const kinds = [
     plain,
@@ -113,19 +113,24 @@ async function measureSends(): Promise<void> {
     round < Number(options.rounds);
     round++
   ) {
-    for (const { mainMicros, micros, sender } of round % 2 === 0 ? kinds : kinds.toReversed()) {
+    // The order rotates, because a part of a round's background work falls into the next.
+    const first = Math.abs(round) % kinds.length;
+    for (const kind of [...kinds.slice(first), ...kinds.slice(0, first)]) {
       const before = threadsOf(node.pid);
-      const { sentCount } = await sender.run(IN_FLIGHT, Number(options.seconds));
+      const { maxMs, sentCount } = await kind.sender.run(IN_FLIGHT, Number(options.seconds));
       const { mainMs, othersMs } = threadsOf(node.pid);
+      slowestMs = Math.max(slowestMs, maxMs);
       if (round < 0) continue;
-      mainMicros.push((1_000 * (mainMs - before.mainMs)) / sentCount);
-      micros.push((1_000 * (mainMs + othersMs - before.mainMs - before.othersMs)) / sentCount);
+      kind.sentCount += sentCount;
+      kind.mainMs += mainMs - before.mainMs;
+      kind.allMs += mainMs + othersMs - before.mainMs - before.othersMs;
     }
   }
+  console.log(`\nThe slowest send, with the warm-up: ${Math.round(slowestMs)} ms`);
   printHead(['Classic send', 'CPU us', 'Of that, the main thread', '% of the first row']);
-  for (const { mainMicros, micros, name, sender } of kinds) {
-    const shares = micros.map((each, round) => (100 * each) / plain.micros[round]!); // of one length
-    printRow([name, ...[micros, mainMicros, shares].map((values) => medianBy(values, Number))]);
+  for (const { allMs, mainMs, name, sender, sentCount } of kinds) {
+    const share = allMs / sentCount / (plain.allMs / plain.sentCount);
+    printRow([name, (1_000 * allMs) / sentCount, (1_000 * mainMs) / sentCount, 100 * share]);
     sender.close();
   }
 }

@@ -50,13 +50,13 @@ export interface QueueKeys {
   /** The producer's choice. */
   readonly queueId: number | undefined;
   readonly messageGroup: string | undefined;
-  readonly messageId: string;
+  readonly messageId: string | Uint8Array;
 }
 
 /** The result is the same on every node and for every retry, so a retry goes to the queue of its first attempt. */
 export function fixedQueueOf({ placement }: TopicLayout, keys: QueueKeys): number {
   const { fixedCount, orderedCount } = placement;
   if (keys.queueId !== undefined) return keys.queueId % fixedCount;
-  if (keys.messageGroup === undefined) return crc32(Buffer.from(keys.messageId)) % fixedCount;
+  if (keys.messageGroup === undefined) return crc32(keys.messageId) % fixedCount;
   return queueOfGroup(keys.messageGroup, Math.min(orderedCount || fixedCount, fixedCount));
 }

@@ -91,6 +91,7 @@ export class SendBatcher {
     this.#enter({
       send,
       number,
+      place: 0,
       fixedId: undefined,
       hopCount: 0,
       refusal: null,
@@ -241,6 +242,9 @@ export class SendBatcher {
   async #run(call: Call): Promise<void> {
     const { ask, groupId, locate } = this.#options;
     const sends = ([] as QueuedSend[]).concat(...call.shares.map((share) => share.sends));
+    // In the order of their arrival, the drafts of several fixed queues are adjacent and need no copy.
+    if (call.isFixed && call.mayOverlap) sends.sort((a, b) => a.number - b.number);
+    for (let at = 0; at < sends.length; at++) sends[at]!.place = at; // below the length
     const { topic, key } = call.shares[0]!.lane; // a call is made for a send
     const context = this.#contextOf(call, sends);
     let results: readonly (SendResult | null)[];
@@ -254,11 +258,7 @@ export class SendBatcher {
       if (!(error instanceof Error)) throw error;
       results = sends.map(() => error);
     }
-    let at = 0;
-    for (const share of call.shares) {
-      this.#settle(share, results.slice(at, at + share.sends.length));
-      at += share.sends.length;
-    }
+    for (const share of call.shares) this.#settle(share, results);
   }
 
   #contextOf({ isFixed: isOfQueues }: Call, sends: readonly QueuedSend[]): CallContext {
@@ -277,8 +277,8 @@ export class SendBatcher {
     let newer: Owner | null = null;
     let isRefused = false;
     if (!isOfQueue) lane.hint = null;
-    for (const [at, queued] of sends.entries()) {
-      const result = results[at] ?? null;
+    for (const queued of sends) {
+      const result = results[queued.place] ?? null;
       const refusal = result instanceof BrokerError ? result : null;
       const elsewhere = refusal?.elsewhere;
       // A repetition is safe, because the next owner asks the earlier ones.
@@ -348,8 +348,15 @@ export class SendBatcher {
   }
 }
 
-function queueOf(layout: TopicLayout, { drafts, drafted }: EncodedSend): number {
-  return fixedQueueOf(layout, queueKeysOf(drafts, drafted));
+function queueOf(layout: TopicLayout, { drafts, drafted, plainId }: EncodedSend): number {
+  if (plainId === null || drafted.queueId !== undefined)
+    return fixedQueueOf(layout, queueKeysOf(drafts, drafted));
+  const { from, messageGroup, to } = plainId;
+  return fixedQueueOf(layout, {
+    queueId: undefined,
+    messageGroup,
+    messageId: drafts.subarray(from, to),
+  });
 }
 
 function isSameTarget(a: Target, b: Target): boolean {

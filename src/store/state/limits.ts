@@ -40,8 +40,8 @@ export const PRINT_FILTER = {
   keySizeBytes: 4,
   generationsMax: 10,
 };
-/** What one look-up adds to a filter that is not whole yet: about two milliseconds. */
-export const PRINT_ROWS = { warmedMax: 64, loadedKeysMax: 32_768 } as const;
+/** What one turn adds to a filter that is loading, some milliseconds of work; and the misses that are remembered. */
+export const PRINT_ROWS = { warmedMax: 64, loadedKeysMax: 32_768, absentMax: 4_096 } as const;
 
 /** LOG. Lines of the audit trail that are kept: years of an operator's work, read into memory at start. */
 export const AUDIT_LINES_MAX = 1_000;

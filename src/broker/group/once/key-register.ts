@@ -4,7 +4,6 @@
  * Invariant: a key is claimed in a turn in which this broker group owns every queue of the topic, the earlier owners have
  * denied the key since it does, and no record or claim here has it. The claim lasts until the record is applied.
  */
-import { InFlightMap } from '../../../base/in-flight-map.ts';
 import type { KeyHolder } from '../../../protocol/requests/once-keys.ts';
 import { noSoleOwner } from '../../../protocol/stored-elsewhere.ts';
 import { isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
@@ -50,7 +49,7 @@ export class KeyRegister {
   readonly #own: OwnKeys;
   readonly #earlier = new WeakMap<TopicLayout, EarlierKeys>();
   /** By key alone: the same key in another topic only waits for one commit. */
-  readonly #claims = new InFlightMap<string, Promise<void>>();
+  readonly #claims = new Map<string, Promise<void>>();
 
   constructor(context: GroupContext) {
     this.#context = context;

@@ -27,6 +27,7 @@ import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { originOf, withoutEntryMark } from '../../common/message-identity.ts';
 import { quoted } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
 import { heldPlaceOf } from '../messages/hold-records.ts';
 import { readRecordAt } from '../messages/message-reader.ts';
 import { contentsDigestOf } from './contents.ts';
@@ -55,6 +56,10 @@ export class OwnKeys {
 
   constructor(context: GroupContext) {
     this.#context = context;
+    // A follower loads the filter too, so that it has it when it is elected.
+    context.replica.onApplied(() => {
+      if (context.state.tables.onceKeys.awaitsLoad) this.#loadFilter();
+    });
   }
 
   /** @throws BrokerError if it cannot be known */
@@ -79,11 +84,22 @@ export class OwnKeys {
     return offsets;
   }
 
+  #loadFilter(): void {
+    const { onceKeys } = this.#context.state.tables;
+    runInBackground(() =>
+      onceKeys.load().catch((error: unknown) => {
+        // The node stops, or has another database with a filter of its own.
+        if (!(error instanceof ViewRevoked)) throw error;
+      }),
+    );
+  }
+
   async #search(topic: string, { key, afterMs }: SoughtKey): Promise<Found> {
     const { proposer, replica, state } = this.#context;
     proposer.requireTerm();
     const topicNumber = state.topicNumber(topic);
     const holds = state.tables.of(heldMessages);
+    this.#loadFilter();
     await state.tables.onceKeys.warm(topicNumber, key);
     const offsets = this.offsetsOf(topic, key);
     const newestOffset = offsets[0] ?? -1;

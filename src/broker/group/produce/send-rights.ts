@@ -18,6 +18,9 @@ export class SendRights {
   readonly #options: SendRightsOptions;
   readonly #isLeaving: boolean;
   readonly #successor: string;
+  /** The last fixed topic of the turn, and those of its queues that were found open. */
+  #layout: TopicLayout | null = null;
+  readonly #openQueueIds = new Set<number>();
 
   constructor(options: SendRightsOptions) {
     const own = options.state.rows(brokerGroups).get({ brokerGroup: options.groupId });
@@ -58,8 +61,13 @@ export class SendRights {
 
   #refusalOfFixed(send: PendingSend, layout: TopicLayout): BrokerError | null {
     if (needsSpread(send)) return brokerError('fixedTopicType', { topic: send.topic });
+    if (layout !== this.#layout) this.#openQueueIds.clear();
+    this.#layout = layout;
+    if (this.#openQueueIds.size === layout.queues.length) return null;
     const queueId = fixedQueueOfSend(layout, send);
+    if (this.#openQueueIds.has(queueId)) return null;
     const owner = this.#options.fence.ownerElsewhere(send.topic, queueId);
+    if (owner === null) this.#openQueueIds.add(queueId);
     return owner && queueElsewhere(send.topic, queueId, owner);
   }
 

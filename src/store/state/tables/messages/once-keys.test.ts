@@ -71,8 +71,12 @@ test('after a restart, keys are found while the filter loads, and only warmed ro
   const kv = Object.assign(new MemoryKvStore(), { warm });
   const { log } = await filled(kv, 70_000);
   const state = await open(kv);
+  let loading = Promise.resolve();
   for (let round = 0; round < 4; round++) {
+    if (round === 0) equal(await countOf(state, 70_000), 0);
+    if (round === 1) loading = state.tables.onceKeys.load();
     state.apply(addKeys(log, 70_000 + round, 1));
+    equal(await countOf(state, 70_000 + round), 1);
     const get = kv.get.bind(kv);
     const { mock } = t.mock.method(kv, 'get', (key: string) =>
       warmed.has(key) ? get(key) : fail(`a cold row of ${key[0]}`),
@@ -80,6 +84,7 @@ test('after a restart, keys are found while the filter loads, and only warmed ro
     equal(await countOf(state, 23_000 * round), 1);
     mock.restore();
   }
+  await loading;
   const mayHave = (_: unknown, n: number) =>
     state.tables.onceKeys.mayHave(state.topicNumber('a'), `k${n}`);
   equal(Array.from({ length: 70_005 }, mayHave).indexOf(false), 70_004);

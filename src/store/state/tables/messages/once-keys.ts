@@ -2,10 +2,11 @@
  * Finds the records of a once key (ADR-33). The hash index has them, but a miss there reads dozens of rows, and nearly
  * every key is new. So each key's fingerprint is also appended to a row, and a filter in memory is made from those rows.
  *
- * A start reads none of them. Each look-up loads a part of the filter, and uses the hash index until it is whole.
+ * A start reads none of them. The filter is loaded in the background, and look-ups use the hash index until it is whole.
  */
 import { ByteBuilder } from '../../../../base/byte-builder.ts';
 import { viewOf } from '../../../../base/bytes.ts';
+import { LruCache } from '../../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { numberedTable, readU64Key, u64Key } from '../../kv/key-codec.ts';
@@ -49,7 +50,9 @@ export class OnceKeys {
   readonly #filter = new PrintFilter();
   /** The filter has the rows before this one; infinite once it has all and follows new messages. */
   #loadedRows = 0;
-  #loading: Promise<void> = Promise.resolve();
+  #hasLoadBegun = false;
+  /** Hashes that the hash index has denied, so that the later steps of a look-up need not ask it again. */
+  readonly #absent = new LruCache<number, true>(PRINT_ROWS.absentMax);
   readonly #tail = new ByteBuilder();
   #tailRow = -1;
   #isDirty = false;
@@ -75,7 +78,20 @@ export class OnceKeys {
     const low = termHash(~topicNumber, view, onceAt, sizeBytes);
     this.#tail.u32(high).u32(low);
     this.#isDirty = true;
+    this.#absent.delete(high | 0);
     if (this.#isLoaded) this.#filter.add(high | 0, low | 0, number);
+  }
+
+  /** Whether a key has been applied since the start, and `load` has not been called. */
+  get awaitsLoad(): boolean {
+    return this.#tailRow >= 0 && !this.#hasLoadBegun;
+  }
+
+  /** Builds the filter, in many turns of the event loop. A second call does nothing. @throws ViewRevoked */
+  async load(): Promise<void> {
+    if (this.#hasLoadBegun) return;
+    this.#hasLoadBegun = true;
+    while (!this.#isLoaded) await this.#loadSome();
   }
 
   /** If false, no record of the topic has the key. Reads nothing from the database. */
@@ -88,10 +104,6 @@ export class OnceKeys {
 
   /** Brings the pages that `offsetsOf` will read into memory, on another thread. */
   async warm(topicNumber: number, key: string): Promise<void> {
-    if (!this.#isLoaded) {
-      this.#loading = this.#loading.then(() => this.#loadSome());
-      await this.#loading;
-    }
     if (!this.mayHave(topicNumber, key)) return;
     const hash = hashOf(topicNumber, key);
     await this.#hashes.warm(hash);
@@ -135,15 +147,16 @@ export class OnceKeys {
   }
 
   #numbersOf(hash: number): readonly number[] | null {
+    if (this.#absent.get(hash | 0)) return [];
     const numbers: number[] = [];
     for (const number of this.#hashes.numbersOf(hash)) {
       if (numbers.push(number) > HASH_COLLISIONS_MAX) return null;
     }
+    if (numbers.length === 0) this.#absent.set(hash | 0, true);
     return numbers;
   }
 
   async #loadSome(): Promise<void> {
-    if (this.#isLoaded) return;
     let row = Math.max(this.#loadedRows, rowOf(this.#messageList.first));
     const end = Math.min(row + PRINT_ROWS.warmedMax, rowOf(this.#messageList.next) + 1);
     await this.#overlay.warm(Array.from({ length: end - row }, (_, at) => rowKey(row + at)));

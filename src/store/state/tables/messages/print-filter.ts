@@ -47,6 +47,13 @@ export class PrintFilter {
   }
 
   mayHave(high: number, low: number): boolean {
+    // Touching all blocks first lets their cache misses overlap. A block with an empty word has no key.
+    let touched = 0;
+    for (const { words } of this.#generations) {
+      const from = blockOf(words, high);
+      touched |= words[from]! | words[from + BLOCK_WORDS - 1]!; // within the block
+    }
+    if (touched === 0) return false;
     for (const { words } of this.#generations) if (hasBits(words, high, low)) return true;
     return false;
   }
