@@ -14,7 +14,7 @@ import type { Program } from './program.ts';
 const POLL_SECONDS = 10;
 const POLL_MS = 13_000;
 /** The code of a denial also stands for a topic that is closed. */
-const DENIAL = /^(There is no user|User "|The secret of user)/;
+const DENIAL = /^(There is no user|User "|The secret of user|This broker group has no users)/;
 
 type Heard = { readonly isServed: boolean; readonly words: string; readonly bornMs?: number };
 type Element = { readonly status?: Status | null; readonly message?: WireMessage | null };
