@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/bin/library.ts';
+import { LEVEL_OF } from '../../../src/protocol/level-of.ts';
 import { aWorkingDirectory, CommandProcess, mqRaft } from '../helpers/dev-process.ts';
 import { exampleProgram } from '../helpers/foreign-programs.ts';
 import { testWith } from '../helpers/foreign-scenes.ts';
@@ -23,6 +24,10 @@ async function open(owner: Owner) {
     equal(end.code, 0, end.stderr);
     return end.stdout;
   };
+  await waitFor(
+    'the feature level',
+    async () => JSON.parse(await run('features -o json')).level >= LEVEL_OF.once || null,
+  );
   for (const topic of TOPICS) await run(`topic create ${topic} --once 7d`);
   return { cluster, directory, run };
 }

@@ -3,13 +3,14 @@
  * relay the same outbox of transfers. One books the debits and the other the credits. Each is killed again and again between
  * a handler's send and its acknowledgement, and then repeats the end of the outbox.
  */
+import { LEVEL_OF } from '../../../src/protocol/level-of.ts';
 import { ForeignClient } from '../../interop/helpers/foreign-client.ts';
 import { bankProgram, type ForeignProgram } from '../../interop/helpers/foreign-programs.ts';
 import { owning } from '../../interop/helpers/owner.ts';
 import { Prng } from '../../prng.ts';
 import { until } from '../harness/cluster.ts';
 import { BANK_TOPICS } from '../history/bank.ts';
-import { DRAIN_TIMEOUT_MS } from '../limits.ts';
+import { DRAIN_TIMEOUT_MS, HEAL_TIMEOUT_MS } from '../limits.ts';
 import { told } from './keyed.ts';
 import type { Workload, WorkloadContext } from './workload.ts';
 
@@ -33,9 +34,14 @@ export const bankWorkload: Workload = {
     const prepared = await bankProgram();
     if (typeof prepared === 'string') throw new Error(`This workload ${prepared}`);
     program = prepared;
+    const { nodeId } = cluster.nodes[0]!;
+    await until('the feature level', HEAL_TIMEOUT_MS, async () => {
+      const { output } = await cluster.operator.atNode(nodeId, 'features', '-o', 'json');
+      return Number(/"level":(\d+)/.exec(output)?.[1]) >= LEVEL_OF.once || null;
+    });
     for (const topic of Object.values(BANK_TOPICS)) {
       const { code, output } = await cluster.operator.atNode(
-        cluster.nodes[0]!.nodeId,
+        nodeId,
         'topic',
         'create',
         topic,
