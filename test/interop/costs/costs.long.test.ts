@@ -1,8 +1,8 @@
 /**
  * Bounds what three brokers together spend on a message of 1 KiB, with TLS and access control, when clients talk to a follower.
  * These are counts, not times. A slow machine only adds to them, through heartbeats and batches that fall apart, so each is the
- * lowest of many rounds. The brokers are cold, and allocate more than compiled code does. The bounds leave room for a third more
- * bytes, but not for one more promise or system call for each message. Lower them when a path gets cheaper.
+ * lowest of many rounds. The brokers are cold, and allocate more than compiled code does. The bounds are a third more bytes,
+ * one promise and one system call above the counts of an overloaded machine. Lower them when a path gets cheaper.
  */
 import { deepEqual, equal } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
