@@ -15,6 +15,7 @@ import { newMessage } from '../clients/classic-message.ts';
 import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
 import { messageIdOf } from '../clients/grpc-producer.ts';
 import { hasEvent, wasRemovedSince } from '../model/copies.ts';
+import type { Copy } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';
 import { insist, newContents } from './sends.ts';
@@ -103,8 +104,9 @@ export const OFFSET_IDS: Feature = {
     const originals = send.copies.filter(({ role }) => role === 'original');
     const lastOfTries = new Map(originals.map((copy) => [copy.bornMs, copy]));
     const isGone =
-      [...lastOfTries.values()].some((copy) => wasRemovedSince(copy, askedMs)) ||
-      originals.some((copy) => hasEvent(copy, 'siteLoss'));
+      [...lastOfTries.values()].some(
+        (copy) => wasRemovedSince(copy, askedMs) || hasEnded(stage, copy),
+      ) || originals.some((copy) => hasEvent(copy, 'siteLoss'));
     const failed = answers.includes(null) ? 'lookUpFailed' : null;
     if (!ledger.judges('an offset id finds its message', isGone ? 'goneBeforeLookUp' : failed))
       return false;
@@ -114,3 +116,8 @@ export const OFFSET_IDS: Feature = {
     return true;
   },
 };
+
+/** Whether the copy's broker group has retired or was declared lost. The ledger hears of that only later. */
+function hasEnded({ cluster }: Stage, { brokerGroup }: Copy): boolean {
+  return cluster.groups.some(({ options }) => options.log.state.listedGroup(brokerGroup)?.heir);
+}
