@@ -235,7 +235,7 @@ const table = {
       .multipleOf(SEGMENT_HEADER_SIZE_BYTES, `must be a multiple of ${SEGMENT_HEADER_SIZE_BYTES}`),
     standard: SEGMENT_SIZE_BYTES_DEFAULT,
     help: 'size of each log file',
-    more: 'Fixed when the directory is created, and the same on all nodes of a group. Retention deletes whole files, so use small segments on small disks.',
+    more: 'Fixed when the directory is created, and the same on all nodes of a group. Retention deletes whole files, so use small segments on small disks. A message must fit into one.',
     example: '268435456',
   }),
   'disk-reserve-bytes': setting({

@@ -12,6 +12,8 @@ import { pollOnce, pollRequest, rawClient, rawMessage, trySend } from '../helper
 import { waitFor } from '../helpers/test-cluster.ts';
 
 const TOPIC = 'strict';
+/** A record must fit into one segment, also one with the largest body. */
+const SEGMENT_SIZE_BYTES = 8 * 1024 * 1024;
 const PRODUCER = 1;
 const OK = 20000;
 
@@ -161,7 +163,11 @@ const POLLS: readonly (readonly [...Refusal, request: object])[] = [
 suite('requests that ask for what may not be', { timeout: 280_000 }, () => {
   let hostile: HostileCluster;
   before(async () => {
-    hostile = await HostileCluster.start({ nodeCount: 1, autoCreateTopics: false });
+    hostile = await HostileCluster.start({
+      nodeCount: 1,
+      autoCreateTopics: false,
+      segmentSizeBytes: SEGMENT_SIZE_BYTES,
+    });
     const client = clientOf(hostile.cluster);
     await client.topicPut(TOPIC, 1).finally(() => client.close());
   });

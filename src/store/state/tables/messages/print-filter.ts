@@ -11,6 +11,8 @@ const BLOCK_SIZE_BYTES = 4 * BLOCK_WORDS;
 const GROWTH = 16;
 /** An odd factor, whose powers spread a fingerprint over the words. */
 const SPREAD = 0x9e37_79b1;
+/** The five highest bits choose one of the 32 bits of a word. */
+const BIT_NUMBER_SHIFT = 27;
 
 interface Generation {
   readonly words: Int32Array;
@@ -40,7 +42,7 @@ export class PrintFilter {
     const from = blockOf(words, high);
     for (let at = from, bits = low; at < from + BLOCK_WORDS; at++) {
       bits = Math.imul(bits, SPREAD);
-      words[at]! |= 1 << (bits >>> 27); // within the block
+      words[at]! |= 1 << (bits >>> BIT_NUMBER_SHIFT); // within the block
     }
     generation.count++;
     generation.lastNumber = Math.max(generation.lastNumber, number);
@@ -95,7 +97,7 @@ function hasBits(words: Int32Array, high: number, low: number): boolean {
   const from = blockOf(words, high);
   for (let at = from, bits = low; at < from + BLOCK_WORDS; at++) {
     bits = Math.imul(bits, SPREAD);
-    if ((words[at]! & (1 << (bits >>> 27))) === 0) return false; // within the block
+    if ((words[at]! & (1 << (bits >>> BIT_NUMBER_SHIFT))) === 0) return false; // within the block
   }
   return true;
 }
