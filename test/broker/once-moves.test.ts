@@ -5,7 +5,7 @@ import { TOPIC } from './broker-fixture.ts';
 import { diskOf, reconcile } from './lost-site.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { keyed, keysAt, OTHER } from './once-scene.ts';
-import { backUp, finishAll, restore } from './restore-scene.ts';
+import { backUp, finishAll, rejoin, restore } from './restore-scene.ts';
 
 const PERIOD_MS = 60_000;
 const CHANGE = {
@@ -110,4 +110,46 @@ test('an earlier owner that has forgotten passing a held message on makes no sec
   await finishAll(scene, [await restore(t, groups, 'broker-a', kept, 1)]);
   await run(5_000);
   equal(keysAt(groups.named('broker-a'), b), ' | d');
+});
+
+for (const last of ['broker-a', 'broker-c']) {
+  test(`held messages that a failover brings back are not queued again in ${last}, their third owner`, async (t) => {
+    const scene = await open(t);
+    const { a, ask, b, c, carryOut, groups, run, send } = scene;
+    await send(a, keyed('d', { delayMs: 5_000 }));
+    await send(a, keyed('late', { delayMs: 25_000 }));
+    const [half] = await send(a, keyed('t', { isTransactional: true }));
+    const transactionId = half!.recallHandle!;
+    const commit = () =>
+      ask(
+        { kind: 'transactionEnd', topic: TOPIC, transactionId, decision: 'commit' },
+        groups.named('broker-a'),
+      );
+    const kept = backUp(a);
+    await carryOut(moveTo('broker-b'));
+    await commit();
+    await run(5_000);
+    await carryOut(moveTo(last));
+    const survivor = await restore(t, groups, 'broker-a', kept, 1);
+    await finishAll(scene, [survivor]);
+    await commit();
+    await run(20_000);
+    await send(b, keyed('late'));
+    equal(keysAt(survivor, b, c), last === 'broker-a' ? 'late | t,d | ' : ' | t,d | late');
+  });
+}
+
+test('an owner that passes on a message which it has had before still reports the first one', async (t) => {
+  const { a, b, c, carryOut, groups, run, send } = await open(t);
+  await send(a, keyed('d', { delayMs: 5_000 }));
+  await carryOut(moveTo('broker-b'));
+  b.isSilent = true;
+  await run(5_000);
+  const kept = backUp(a);
+  b.isSilent = false;
+  await run(5_000);
+  await carryOut(moveTo('broker-c'));
+  await rejoin(groups, await restore(t, groups, 'broker-a', kept));
+  await run(5_000);
+  equal(keysAt(b, c), 'd | ');
 });

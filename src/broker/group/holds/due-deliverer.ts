@@ -25,6 +25,7 @@ import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { queueOfHeld, releasedRecordOf } from '../messages/hold-records.ts';
 import { nearQueueOf } from '../messages/queue-choice.ts';
+import { appendReleased } from '../once/released-keys.ts';
 import { allOutcomes, firstEntryOf, sizeBytesOf } from './hold-batch.ts';
 
 interface DueMessage {
@@ -142,21 +143,21 @@ export class DueDeliverer {
     queueId: number,
     due: readonly DueMessage[],
   ): Promise<void> {
-    const { appender, counters, state, time } = this.#context;
+    const { counters, state, time } = this.#context;
     const { topic } = config;
     const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
     const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
     const command = commandRecord(end);
     // Nobody has the offset id of a retry.
     const isRetry = groupOfRetryTopic(topic) !== null;
-    await appender.append(topic, queueId, {
+    const release = { topic, queueId, holds };
+    await appendReleased(this.#context, release, {
       term,
       messages: due.map(({ hold, record }) =>
         isRetry ? record : releasedRecordOf(state, record, hold.holdId),
       ),
       commands: [command],
       sizeBytes: due.reduce((sum, { hold }) => sum + hold.sizeBytes, command.bytes.length),
-      whenMoved: 'passOn',
     });
     counters.deliveredLater += due.length;
     const earliestMs = Math.min(...due.map(({ hold: { dueMs } }) => dueMs));

@@ -103,6 +103,7 @@ export class OwnKeys {
     await state.tables.onceKeys.warm(topicNumber, key);
     const offsets = this.offsetsOf(topic, key);
     const newestOffset = offsets[0] ?? -1;
+    let leaving: KeyHolder | null = null;
     for (const physicalOffset of offsets) {
       const record = await readRecordAt(replica.log, physicalOffset);
       if (record === null) break;
@@ -120,8 +121,12 @@ export class OwnKeys {
         tries: stage === 'undecided' && hold !== null ? triesOf(this.#context, message, hold) : [],
         contents: await contentsDigestOf(this.#context.bodies, contentsOf(message)),
       };
-      return { holder, newestOffset };
+      // A restored broker group may have passed on a message again that is in a queue here.
+      if (stage === 'outbound' || stage === 'passed') leaving ??= holder;
+      else if (leaving === null || (!isHeld(message) && leaving.contents === holder.contents))
+        return { holder, newestOffset };
     }
+    if (leaving !== null) return { holder: leaving, newestOffset };
     // A held message may have been delivered or carried forward during the reads.
     const isOutdated = offsets.length > 0 && (this.offsetsOf(topic, key)[0] ?? -1) > newestOffset;
     return isOutdated ? this.#search(topic, { key, afterMs }) : { holder: null, newestOffset };

@@ -36,6 +36,7 @@ import { nearQueueOf } from '../messages/queue-choice.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { periodMsOf } from '../once/period.ts';
+import { appendReleased } from '../once/released-keys.ts';
 
 /** These values are stored in the log, so they must never change. */
 export const OUTCOMES: Readonly<Record<Decision, string>> = {
@@ -112,7 +113,7 @@ export class EndTransaction {
     { holdId, physicalOffset, rounds, sizeBytes }: Hold,
     { decision, transactionId }: TransactionEndRequest,
   ): Promise<string | null> {
-    const { appender, counters, gate, proposer, storeHost } = this.#context;
+    const { counters, gate, proposer, storeHost } = this.#context;
     const term = proposer.requireTerm();
     const end = this.#endOf(config.topic, holdId, decision);
     if (decision === 'rollback') {
@@ -128,11 +129,11 @@ export class EndTransaction {
     const layout = this.#context.state.layout(config.topic);
     const queueId = queueOfHeld(config, message) ?? nearQueueOf(config, layout, this.#nextQueue++);
     const record = encodeMessageRecord(committed({ ...message, storeHost }, transactionId, rounds));
-    const { others } = await appender.append(config.topic, queueId, {
+    const release = { topic: config.topic, queueId, holds: end.holds };
+    const { others } = await appendReleased(this.#context, release, {
       term,
       sizeBytes,
       commands: [commandRecord(end)],
-      whenMoved: 'passOn',
       messages: [releasedRecordOf(this.#context.state, record, holdId)],
     });
     const [result] = others;
