@@ -63,7 +63,7 @@ export interface Questions extends ClusterQuestions {
   message: { asks: MessageQuery; answer: WholeMessage };
   trace: { asks: TraceQuery; answer: MessageTrace };
   row: { asks: RowQuery; answer: FoundView };
-  search: { asks: SearchQuery; answer: SearchStep };
+  rows: { asks: SearchQuery; answer: SearchStep };
   letters: { asks: LetterQuery; answer: LetterPage };
   waiting: { asks: Nothing; answer: Waiting };
   account: {

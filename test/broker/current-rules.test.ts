@@ -384,10 +384,17 @@ test('only diagnosis and the steps of a failover are decided without a time boun
     changes.filter((change) => purposeOfAdmin(change) === 'diagnosis'),
     [{ kind: 'lift' }],
   );
-  const pages = ['/metrics', '/api/overview', '/api/topics', '/api/search'];
+  const pages = [
+    '/metrics',
+    '/api/overview',
+    '/api/topics',
+    '/api/browse',
+    '/api/search',
+    '/api/rows',
+  ];
   deepEqual(
     pages.map((path) => purposeOfPage('GET', path)),
-    ['diagnosis', 'diagnosis', 'read', 'any'],
+    ['diagnosis', 'diagnosis', 'read', 'any', 'any', 'any'],
   );
 });
 

@@ -8,7 +8,8 @@ import { WholeCluster } from '../../src/broker/cluster/whole-cluster.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { TOKEN_HEADER } from '../../src/broker/front/http/api/callers.ts';
 import { PageApi } from '../../src/broker/front/http/api/page-api.ts';
-import type { Changes, Questions } from '../../src/page/api.ts';
+import type { Changes } from '../../src/page/api.ts';
+import type { ServedQuestions } from '../../src/page/api-released.ts';
 import { AdminError } from '../../src/protocol/admin/admin.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
 
@@ -21,10 +22,10 @@ interface Told<Answer> {
 
 interface Page {
   readonly broker: Fixture;
-  ask<N extends keyof Questions>(
+  ask<N extends keyof ServedQuestions>(
     name: N,
-    asks: Questions[N]['asks'],
-  ): Promise<Questions[N]['answer']>;
+    asks: ServedQuestions[N]['asks'],
+  ): Promise<ServedQuestions[N]['answer']>;
   change<N extends keyof Changes>(
     name: N,
     order: Changes[N]['asks'],

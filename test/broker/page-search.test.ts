@@ -19,7 +19,7 @@ const withIds = (ids: readonly string[]) => ids.map((messageId) => ({ messageId 
 
 async function openSearch(t: TestContext, other?: Fixture, own?: Fixture) {
   const page = await openPage(t, other, own);
-  const step = (query: Partial<SearchQuery> = {}) => page.ask('search', { topic: TOPIC, ...query });
+  const step = (query: Partial<SearchQuery> = {}) => page.ask('rows', { topic: TOPIC, ...query });
   const steps = async (query: Partial<SearchQuery>) => {
     const all: SearchStep[] = [];
     while (all.at(-1)?.reachedMs !== null)
@@ -72,7 +72,7 @@ test('a message must pass every filter', async (t) => {
   }
   equal((await step({ key: 'k0' })).readCount, 3);
   for (const odd of ['sql=amount+>', 'cursor=g1:-1', 'cursor=x', 'toMs=soon'])
-    equal((await raw(`search?topic=${TOPIC}&${odd}`)).status, 400, odd);
+    equal((await raw(`rows?topic=${TOPIC}&${odd}`)).status, 400, odd);
 });
 
 test('a key that is too frequent for the index is found in the queues', async (t) => {

@@ -32,6 +32,7 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   groupQuotaOnSends: '消费者组不发送消息。请为用户或主题设置 {measure}。',
   userExists: '用户 {user} 已存在。',
   usersHidden: '只有超级用户，或在 Broker 所在的机器上，才能查看用户。',
+  searchTextEmpty: '请输入要搜索的内容。',
   messageGone: '消息 {messageId} 已不在存储中。',
   searchesBusy: '该节点正在执行其他搜索。请重试。',
   notWholeNumber: '“{text}”不是整数。',

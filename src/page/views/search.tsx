@@ -35,7 +35,7 @@ function useSearch(query: SearchQuery, isLive: boolean) {
     const step: AskStep = async (asks) => {
       for (; ; await pause()) {
         try {
-          return await ask('search', asks, leaving.signal);
+          return await ask('rows', asks, leaving.signal);
         } catch (failure) {
           if (!(failure instanceof AskFailed) || leaving.signal.aborted) throw failure;
           setError(failure);

@@ -70,6 +70,7 @@ export const ACCESS = {
   ],
   userExists: ['badRequest', 'User {user} exists already.'],
   usersHidden: ['forbidden', "Users are shown to super users, and on the broker's machine."],
+  searchTextEmpty: ['badRequest', 'Give a text to search for.'],
   messageGone: ['badRequest', 'Message {messageId} is no longer stored.'],
   searchesBusy: ['busy', 'Other searches are running on this node. Try again.'],
   notWholeNumber: ['badRequest', '"{text}" is not an integer.'],

@@ -23,11 +23,12 @@ const PUBLIC = new Set([
   '/api/signOut',
 ]);
 
+/** These queries show messages of the topic that they name. */
+const OF_TOPIC = ['find', 'message', 'trace', 'browse', 'search', 'row', 'rows'];
+
 /** These paths show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(
-  ['find', 'message', 'trace', 'row', 'search', 'letters', 'waiting', 'audit', 'users'].map(
-    (name) => `/api/${name}`,
-  ),
+  [...OF_TOPIC, 'letters', 'waiting', 'audit', 'users'].map((name) => `/api/${name}`),
 );
 
 /** These paths report the state of a group that has no leader. */
@@ -55,8 +56,7 @@ export function needsOfMessages({ pathname, searchParams }: URL): Needs | null {
     return [onCluster('get'), onGroup(searchParams.getAll('group').at(-1) ?? '', 'sub')];
   // These two look in all topics, and their handlers leave out what the user may not read.
   if (name === 'waiting' || (name === 'find' && topic === '')) return [onCluster('get')];
-  const isOfTopic = ['find', 'message', 'trace', 'row', 'search'].includes(name);
-  return isOfTopic ? [onCluster('get'), onTopic(topic, 'sub')] : null;
+  return OF_TOPIC.includes(name) ? [onCluster('get'), onTopic(topic, 'sub')] : null;
 }
 
 export function principalOfRequest(access: AccessGate, request: IncomingMessage): Principal {

@@ -105,7 +105,7 @@ export async function wholeMessage(
   };
 }
 
-function plainBody(
+export function plainBody(
   { bodies }: PageSources,
   { body, bodyEncoding }: MessageContents,
 ): Promise<Uint8Array> {

@@ -9,6 +9,7 @@ import { API_LIMITS } from '../limits.ts';
 import { accountQuestions } from './account-questions.ts';
 import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
+import { ContentSearch } from './content-search.ts';
 import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
 import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
@@ -30,7 +31,8 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
   const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
   const status = () => shared.get('status', () => sources.status());
-  const search = new TopicSearch(sources);
+  const search = new ContentSearch(sources);
+  const table = new TopicSearch(sources);
   const transactions = () => shared.get('stranded', () => strandedOf(sources), restPerWork);
   return {
     session: (_asks, { session }) => session,
@@ -67,6 +69,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       const { answer, silent } = await cluster.askAll(request, callMs);
       return { group: answer.group, silent };
     },
+    rows: (query) => table.step(query),
     search: (query) => search.step(query),
     ...clusterQuestions(sources, shared),
     ...messageQuestions(sources, topics),

@@ -34,7 +34,7 @@ export class TopicSearch {
 
   /** @throws BrokerError */
   async step(query: SearchQuery): Promise<SearchStep> {
-    if (this.#runningCount >= LIMITS.searchesMax) throw brokerError('searchesBusy');
+    if (this.#runningCount >= LIMITS.tableStepsMax) throw brokerError('searchesBusy');
     this.#runningCount++;
     try {
       return await searchStep(this.#sources, query);

@@ -1,7 +1,8 @@
 /** Who is using the page: signing in and out, and what the visitor may do. */
 import type { IncomingMessage } from 'node:http';
 import * as z from 'zod';
-import type { Questions, Session } from '../../../../page/api.ts';
+import type { Session } from '../../../../page/api.ts';
+import type { ServedQuestions } from '../../../../page/api-released.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { onCluster, onTopic } from '../../../../protocol/security/access.ts';
 import { parseToken } from '../../../../protocol/security/access-token.ts';
@@ -26,10 +27,10 @@ const SIGN_IN = { kind: 'signIn' };
 const signInForm = z.object({ user: z.string().trim(), secret: z.string() });
 
 export type QuestionHandlers = {
-  readonly [Name in keyof Questions]: (
-    asks: Questions[Name]['asks'],
+  readonly [Name in keyof ServedQuestions]: (
+    asks: ServedQuestions[Name]['asks'],
     visitor: Visitor,
-  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
+  ) => Promise<ServedQuestions[Name]['answer']> | ServedQuestions[Name]['answer'];
 };
 
 export class Visitors {
