@@ -71,7 +71,10 @@ export async function putBack(stage: Stage, topic: string, addressee?: string): 
   ledger.tried(send, brokerGroup, null);
   const answer = await operator.ask(request, brokerGroup);
   // The operator has repeated the request until now.
-  if (operator.repeatedMs >= send.firstTryMs) send.lastTryMs = ledger.nowMs();
+  if (operator.repeatedMs >= send.firstTryMs) {
+    send.lastTryMs = ledger.nowMs();
+    send.isPutBackAgain = true;
+  }
   if (answer !== null) send.okMs = ledger.nowMs();
   ledger.tell(
     send,

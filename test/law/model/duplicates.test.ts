@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeDuplicates } from './duplicates.ts';
-import { Story } from './test-story.ts';
+import { ALWAYS, Story, TOPIC } from './test-story.ts';
 
 /** A classic send whose tries were all made at broker-a, and stored in these broker groups. */
 function storedIn(...brokerGroups: readonly string[]) {
@@ -33,4 +33,17 @@ test('tries at one broker group reach two only in a fixed topic', () => {
   deepEqual(verdictOf(true, 'broker-b'), []);
   deepEqual(verdictOf(false, 'broker-b'), ['twice']);
   deepEqual(verdictOf(true, 'broker-a'), ['twice']);
+});
+
+test('a put-back reaches two broker groups only if it is repeated while its topic opens in one', () => {
+  const verdictOf = (isRepeated: boolean, isOpened: boolean) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-b');
+    Object.assign(copies[1]!, { bornMs: copies[0]!.bornMs });
+    send.port = 'grpc';
+    if (isRepeated) send.isPutBackAgain = true;
+    if (isOpened) story.ledger.openings.push({ topic: TOPIC, ...ALWAYS });
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual(verdictOf(true, true), []);
+  deepEqual([verdictOf(false, true), verdictOf(true, false)], [['twice'], ['twice']]);
 });

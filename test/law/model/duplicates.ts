@@ -70,12 +70,16 @@ export function judgeDuplicates(ledger: Ledger): void {
       const isTwice =
         standing.length >= (promised === 'one copy' ? 1 : groupCountMax(ledger, send)) ||
         standing.some(
-          (each) =>
-            each.first.brokerGroup === later.first.brokerGroup && !wereApart(send, each, later),
+          (each) => takerOf(send, each) === takerOf(send, later) && !wereApart(send, each, later),
         );
       if (isTwice) violate(ledger, send, [...standing, later]);
     }
   }
+}
+
+/** The broker group that took the try for a new message. */
+function takerOf({ isPutBackAgain }: Send, { copy, first }: Stored): string {
+  return (isPutBackAgain ? copy : first).brokerGroup;
 }
 
 /** One excuse for each copy that rightly follows another one of the same try. */

@@ -45,6 +45,8 @@ export interface Send extends Contents {
   passedOnCount: number;
   /** A node that was asked had the topic as a fixed one, although its deletion may have begun. */
   hasMetFixedTopic?: true;
+  /** An operator has repeated the request that puts it back, so its tries share one born time. */
+  isPutBackAgain?: true;
   /** The nodes that were asked. */
   readonly nodes: Set<string>;
   readonly failures: Failure[];
