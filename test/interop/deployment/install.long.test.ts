@@ -22,7 +22,7 @@ const TIMEOUT_MS = 840_000;
 const PROGRAMS = ['mq-raft', 'broker', 'namesrv'].map((name) => `dist/src/bin/${name}.js`);
 const TYPES = ['library', 'testing'].map((name) => `dist/src/bin/${name}.d.ts`);
 const NOTICES = 'dist/src/bundles/THIRD-PARTY-NOTICES.txt';
-const TEST_PATTERN = /test(?!ing\.)|fixture|memory-(disk|cluster|gateway)/;
+const TEST_PATTERN = /(?<!la)test(?!ing\.)|fixture|memory-(disk|cluster|gateway)/;
 
 async function outputOf(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
   return (await promisify(execFile)(program, args, { cwd, timeout: TIMEOUT_MS })).stdout;
