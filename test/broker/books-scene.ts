@@ -102,7 +102,7 @@ export function booksOf(fixture: Fixture) {
     },
     audit: () => {
       const model = new AccountModel();
-      model.follow(replica.applied);
+      model.follow(replica);
       deepEqual(differences(replica.state, model), []);
     },
   };

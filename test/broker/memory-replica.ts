@@ -74,6 +74,8 @@ export class MemoryReplica implements Replica {
   bootId = 'boot-n1';
   readonly bootIds = new Map<NodeId, string>();
   readonly applied: CommittedEntry[] = [];
+  /** By index: the results of the entries in which an `idCheck` has refused commands. */
+  readonly refusals = new Map<number, readonly RecordResult[]>();
   readonly #payloads: Payload[] = [];
   /** The first of `applied`, encoded when they are asked for. */
   readonly #stored: StoredEntry[] = [];
@@ -338,6 +340,8 @@ export class MemoryReplica implements Replica {
     this.#payloads.push({ index, at, bytes });
     this.applied.push(entry);
     const results = this.state.apply(entry);
+    if (results.some((each) => each.kind === 'idsChecked' && each.refusedCount > 0))
+      this.refusals.set(index, results);
     for (const listener of this.#onApplied) listener(entry, results);
     return results;
   }

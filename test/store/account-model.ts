@@ -6,10 +6,10 @@
 import { viewOf } from '../../src/base/bytes.ts';
 import { messageIndexFieldsAt } from '../../src/protocol/message/message-index-fields.ts';
 import type { GroupCounts, TopicCounts } from '../../src/protocol/requests/account.ts';
-import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
+import type { MemoryReplica } from '../broker/memory-replica.ts';
 import { Model } from './model.ts';
 import { type ModelTopic, orderKeyOfMessage, progressOf } from './model-topic.ts';
 
@@ -70,11 +70,12 @@ export class AccountModel {
   readonly #model = new Model(NO_WINDOW);
   readonly #books = new Map<ModelTopic, Books>();
 
-  /** @param entries the whole log; its counting begins before its first topic */
-  follow(entries: readonly CommittedEntry[]): void {
-    for (const { index, payload, payloadOffset, type } of entries.slice(this.appliedCount)) {
+  /** Needs the whole log, whose counting begins before its first topic. The model has no ids, so the log says what they refused. */
+  follow({ applied, refusals }: Pick<MemoryReplica, 'applied' | 'refusals'>): void {
+    for (const { index, payload, payloadOffset, type } of applied.slice(this.appliedCount)) {
       this.appliedCount++;
-      for (const record of type === 'data' ? recordsOf(payload) : []) {
+      for (const [at, record] of [...(type === 'data' ? recordsOf(payload) : [])].entries()) {
+        if (refusals.get(index)?.[at]?.kind === 'idsChecked') continue;
         const offset = payloadOffset + record.at;
         if (record.kind === 'message') this.#store(payload, record.at, offset);
         else this.#command(record.command, { index, offset, end: offset + record.sizeBytes });

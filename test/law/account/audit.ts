@@ -17,7 +17,7 @@ export function auditAccounts({ cluster, ledger }: Stage): void {
   for (const { log, name } of cluster.everStarted.map(({ options }) => options)) {
     const model = MODELS.get(log) ?? new AccountModel();
     MODELS.set(log, model);
-    model.follow(log.applied);
+    model.follow(log);
     for (const sentence of differences(log.state, model)) {
       ledger.violate('miscounted', `in ${name}, ${sentence}`, null, null);
     }
