@@ -1,7 +1,7 @@
 /** One message kills its consumer again and again. It alone becomes a dead letter. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { QueueOffset } from '../../src/base/units.ts';
+import { QueueOffset, Term } from '../../src/base/units.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { NO_BROKER_GROUPS } from '../../src/broker/common/broker-groups.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../src/broker/common/limits/consume.ts';
@@ -15,6 +15,7 @@ const GOOD = Array.from({ length: 40 }, (_, at) => `good ${at}`);
 const INVISIBLE_MS = 10_000;
 const PUSH: Poll = { autoRenew: true };
 const SIMPLE: Poll = { invisibleMs: INVISIBLE_MS };
+const SHORT: Poll = { invisibleMs: 1_000 };
 
 async function open(maxAttempts: number, options?: Parameters<typeof openBroker>[0]) {
   const fixture = await openBroker(options);
@@ -157,20 +158,33 @@ test('an invisible time that ends before the death is known makes no other dead 
   deepEqual(ids(consumed), GOOD.toSorted());
 });
 
-for (const [fate, laterCount] of [
-  ['has died silently', 3],
-  ['lives', 2],
+for (const [fate, laterCount, poll, electionRound] of [
+  ['has died silently', 3, SHORT, -1],
+  ['has died silently before an election', 3, SHORT, 0],
+  ['has died silently, and a late election', 3, SHORT, 10],
+  ['has died silently beside a push consumer', 3, PUSH, -1],
+  ['lives', 2, SHORT, -1],
+  ['lives through an election', 2, SHORT, 0],
 ] as const) {
   test(`after a short invisible time at a consumer that ${fate}, ${laterCount} of 3 attempts are left`, async () => {
-    const fixture = await open(3);
-    const { clock, receive, send } = fixture;
-    await send({ messageId: 'a' }, { messageId: 'b' });
-    await receive({ invisibleMs: 1_000, clientId: 'first' });
+    let fixture = await open(3);
+    const { clock } = fixture;
+    await fixture.send({ messageId: 'a' }, { messageId: 'b' });
+    await fixture.receive({ ...SHORT, clientId: 'first' });
     const failed: DeliveredMessage[] = [];
-    for (let round = 0; round < 30; round++) {
+    for (let round = 0; round < 40; round++) {
       await clock.advanceSettling(2_000);
-      failed.push(...(await receive({ invisibleMs: 1_000 })));
-      if (fate === 'lives') await receive({ clientId: 'first', group: 'other' });
+      for (const each of await fixture.receive(poll))
+        failed.push(poll === PUSH ? await change(fixture, each, 1_000) : each);
+      if (round === electionRound) {
+        const { replica } = fixture;
+        replica.loseLeadership(null);
+        const survives = { entries: replica.applied, term: Term(replica.term() + 1) };
+        fixture = await openBroker({ clock, survives });
+        // A follower takes the poll that was waiting to the new leader.
+        await fixture.receive({ clientId: 'first', group: 'other' }, { isRetry: true });
+      }
+      if (fate.startsWith('lives')) await fixture.receive({ clientId: 'first', group: 'other' });
     }
     equal(failed.length, 2 * laterCount);
     deepEqual((await deaths(fixture)).sort(), [

@@ -77,6 +77,10 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
                   deliveryId: aName,
                   isSameAttempt: fc.constantFrom(true, undefined),
                   isSuspect: fc.constantFrom(true, undefined),
+                  doubts: fc.constantFrom(
+                    [{ clientId: 'c', deliveryId: 'd', invisibleUntilMs: 1 }],
+                    undefined,
+                  ),
                 },
                 PLAIN,
               ),

@@ -73,6 +73,8 @@ export const SUSPECTS = {
   turnMs: 1_500,
   /** Deliveries about which the leader remembers something. Without that, they use no attempt. */
   rememberedMax: 100_000,
+  /** Maximum attempts of one message that are in doubt. Its next delivery waits until one is decided. */
+  doubtsMax: 8,
 } as const;
 
 /** Bounds for remembering what polls were given, in case an answer is lost. */

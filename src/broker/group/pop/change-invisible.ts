@@ -85,6 +85,8 @@ export class ChangeInvisible {
     const inFlight = deliveryOf(state, handle);
     const group = state.group(handle.group);
     if (typeof inFlight === 'string' || group === null || !inFlight.autoRenew) return false;
+    // An earlier attempt may yet be given back (suspects.ts).
+    if (inFlight.doubts !== undefined) return false;
     return isExhausted(nextAttemptOf(inFlight), group, handle.topic === deadLetterTopicOf(group));
   }
 

@@ -52,5 +52,6 @@ function deliveryOf({ again, attempt, queueOffset }: PickedMessage, deliveryId: 
     ...delivery,
     ...(attempt !== nextAttemptOf(again.expired) && { isSameAttempt: true }),
     ...(again.isSuspect && { isSuspect: true }),
+    ...(again.doubts.length > 0 && { doubts: again.doubts }),
   };
 }

@@ -93,7 +93,8 @@ export class ReceiveMessage {
     const { retries, turns, lite } = this.#options;
     checkReceive(asked);
     const matcher = this.#matchers.of(asked);
-    clients.seen(asked.clientId);
+    // A node repeats a waiting poll after an election, also if its client has died silently.
+    if (!context.isRetry) clients.seen(asked.clientId);
     checkReadable(replica.state.topic(asked.topic), asked.topic);
     const request = await lite.pollOf(asked);
     const topic = replica.state.topic(request.topic);

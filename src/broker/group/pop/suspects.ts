@@ -11,8 +11,8 @@
  *
  * A suspect whose consumer vanishes again is delivered alone (trials.ts), which ends the doubt.
  *
- * A client that is silent but still connected is taken to be alive, and the attempt is counted. If it proves to have
- * vanished with others too, a later failure of the message is not counted instead.
+ * A client that is silent but still connected is taken to be alive, and the attempt is counted. The next delivery logs
+ * that doubt. If the client proves to have vanished with others too, any leader leaves a later failure uncounted instead.
  *
  * Only the leader's memory proves that a message was held alone. Without that proof, a death makes no dead letter.
  */
@@ -21,11 +21,11 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { GroupConfig, InFlight } from '../../../store/state/derived-state.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
+import type { Doubt } from '../../../store/state/tables/values.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../common/limits/consume.ts';
 import { firstIdOf, isFirstOfDelivery, isGivenBack, termOf } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import type { ExpiredDelivery } from '../dead-letters/dead-letter-mover.ts';
-import { messageKey } from '../leader/message-locks.ts';
 import { deliveriesTo } from '../messages/in-flight.ts';
 
 /** What follows an expired delivery. */
@@ -35,6 +35,7 @@ export interface Redelivery {
   readonly isSuspect: boolean;
   /** It goes to a consumer that has nothing else. */
   readonly isTrial: boolean;
+  readonly doubts: readonly Doubt[];
 }
 
 /** What a client has left to expire since it was last heard. */
@@ -45,14 +46,6 @@ interface Remains {
   isCounted: boolean;
 }
 
-/** An attempt that was counted before its client had shown that it lives. */
-interface Doubt {
-  readonly expired: InFlight;
-  readonly remains: Remains;
-  /** The later delivery that uses no attempt instead. */
-  refundedId?: string;
-}
-
 export class Suspects {
   readonly #context: Pick<GroupContext, 'clients' | 'replica' | 'state' | 'time'>;
   /** Deliveries whose client was reported as gone. Another process may use that client id by now. */
@@ -60,8 +53,6 @@ export class Suspects {
   /** Deliveries that their client is known to have had alone. */
   readonly #alone = new LruCache<string, true>(SUSPECTS.rememberedMax);
   readonly #remains = new LruCache<string, Remains>(SUSPECTS.rememberedMax);
-  /** By message, then by delivery id. */
-  readonly #doubts = new LruCache<string, Map<string, Doubt>>(SUSPECTS.rememberedMax);
 
   constructor(context: GroupContext) {
     this.#context = context;
@@ -83,39 +74,51 @@ export class Suspects {
   }
 
   /** @returns null while that depends on a sign of life that may still come */
-  judge({ group, inFlight, queueId, topic }: ExpiredDelivery, nowMs: number): Redelivery | null {
-    const { attempt, deliveryId, queueOffset } = inFlight;
-    const key = messageKey(group.group, topic.topic, queueId, queueOffset);
-    // A reset or a replay has begun the count again.
-    if (attempt === 1) this.#doubts.delete(key);
-    const doubts = this.#doubts.get(key);
-    // A delivery is judged again until it is replaced.
-    doubts?.delete(deliveryId);
-    const next = this.#judgeByClient(key, inFlight, group, nowMs);
-    if (doubts === undefined || next === null || next.attempt === attempt) return next;
-    const open = [...doubts.values()].filter(
-      ({ expired, refundedId = deliveryId, remains }) =>
-        expired !== inFlight &&
-        refundedId === deliveryId &&
-        remains.deliveryId === null &&
-        !this.#isOutlived(expired, nowMs),
+  judge({ group, inFlight }: ExpiredDelivery, nowMs: number): Redelivery | null {
+    const next = this.#judgeByClient(inFlight, group, nowMs);
+    if (next === null || inFlight.doubts === undefined) return next;
+    const { attempt } = inFlight;
+    const open = inFlight.doubts.filter((doubt) => this.#isOpen(doubt, inFlight, nowMs));
+    const doubts = [...open, ...next.doubts];
+    if (next.attempt === attempt) return { ...next, doubts };
+    const proven = open.find(({ clientId }) => !this.#mayLive(clientId));
+    if (proven !== undefined)
+      return {
+        ...next,
+        attempt,
+        isSuspect: true,
+        doubts: doubts.filter((each) => each !== proven),
+      };
+    const isLast = open.length > 0 && attempt >= group.maxAttempts;
+    return isLast || doubts.length > SUSPECTS.doubtsMax ? null : { ...next, doubts };
+  }
+
+  /** Whether the client may have vanished with more than this message. */
+  #isOpen(doubt: Doubt, latest: InFlight, nowMs: number): boolean {
+    const { clientId } = doubt;
+    // Only the latest deadline moves when the time is set back.
+    const invisibleUntilMs = Math.min(doubt.invisibleUntilMs, latest.invisibleUntilMs);
+    if (this.#isOutlived({ ...doubt, invisibleUntilMs }, nowMs)) return false;
+    return !this.#isOnlyRemainder(
+      doubt,
+      () => 1 + deliveriesTo(this.#context.state, clientId).length,
     );
-    const proven = open.find(({ expired }) => !this.#mayLive(expired.clientId));
-    if (proven === undefined) return open.length > 0 && attempt >= group.maxAttempts ? null : next;
-    for (const each of open) delete each.refundedId;
-    proven.refundedId = deliveryId;
-    return { ...next, attempt, isSuspect: true };
   }
 
   #judgeByClient(
-    key: string,
     expired: InFlight,
     { maxAttempts }: GroupConfig,
     nowMs: number,
   ): Redelivery | null {
     const { state } = this.#context;
     const { attempt, autoRenew, clientId, deliveryId, isSuspect = false } = expired;
-    const cleared = { expired, attempt: nextAttemptOf(expired), isSuspect: false, isTrial: false };
+    const cleared = {
+      expired,
+      attempt: nextAttemptOf(expired),
+      isSuspect: false,
+      isTrial: false,
+      doubts: [],
+    };
     const isAnswered = clientId === '' || isGivenBack(deliveryId);
     if (isAnswered || state.featureLevel < LEVEL_OF.suspects) return cleared;
 
@@ -124,20 +127,20 @@ export class Suspects {
     if ((!isOrphan && this.#isOutlived(expired, nowMs)) || (autoRenew && mayLive)) {
       const isOverdue = nowMs - expired.firstDeliveredAtMs >= AUTO_RENEW.totalMsMax;
       if (!autoRenew || isOverdue) return cleared;
-      return { expired, attempt, isSuspect, isTrial: isSuspect };
+      return { ...cleared, attempt, isSuspect, isTrial: isSuspect };
     }
     // A connected client is taken to be alive, since waiting for proof would delay every retry. Suspects and last attempts wait.
     if (mayLive && !isSuspect && attempt < maxAttempts) {
-      const doubt = { expired, remains: this.#remainsWith(expired) };
-      this.#doubts.set(key, (this.#doubts.get(key) ?? new Map()).set(deliveryId, doubt));
-      return cleared;
+      const doubt = { clientId, deliveryId, invisibleUntilMs: expired.invisibleUntilMs };
+      this.#remainsWith(doubt);
+      return { ...cleared, doubts: [doubt] };
     }
     const isAlone =
       this.#alone.get(firstIdOf(deliveryId)) === true ||
       (!isOrphan && this.#isOnlyRemainder(expired, () => deliveriesTo(state, clientId).length));
     if (mayLive && !isAlone) return null;
     return {
-      expired,
+      ...cleared,
       attempt: isAlone ? attempt + 1 : attempt,
       isSuspect: true,
       isTrial: isSuspect,
@@ -160,12 +163,12 @@ export class Suspects {
   }
 
   /** Whether the client was heard after the deadline. */
-  #isOutlived({ clientId, invisibleUntilMs }: InFlight, nowMs: number): boolean {
+  #isOutlived({ clientId, invisibleUntilMs }: Doubt, nowMs: number): boolean {
     return this.#context.clients.silenceMsOf(clientId) <= nowMs - invisibleUntilMs;
   }
 
   /** @param count the deliveries that the client has now; it reads all that is in flight */
-  #isOnlyRemainder(delivery: InFlight, count: () => number): boolean {
+  #isOnlyRemainder(delivery: Doubt, count: () => number): boolean {
     const remains = this.#remainsWith(delivery);
     // An earlier leader may have given the others to another client.
     if (termOf(delivery.deliveryId) !== this.#context.replica.leadership()?.term) return false;
@@ -175,7 +178,7 @@ export class Suspects {
   }
 
   /** Without this record, the last delivery of a batch to be taken from its client would seem to have been the only one. */
-  #remainsWith({ clientId, deliveryId }: InFlight): Remains {
+  #remainsWith({ clientId, deliveryId }: Doubt): Remains {
     const heardAtMs = this.#context.clients.heardAtMsOf(clientId);
     let remains = this.#remains.get(clientId);
     if (remains === undefined || remains.heardAtMs !== heardAtMs) {

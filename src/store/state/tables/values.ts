@@ -88,7 +88,12 @@ export interface InFlight {
   readonly isSuspended: boolean;
   /** The consumer of an earlier delivery vanished with the message. Absent unless true. */
   readonly isSuspect?: true;
+  /** Absent unless there are some. */
+  readonly doubts?: readonly Doubt[];
 }
+
+/** An earlier delivery that was counted as an attempt before its client had shown that it lives. */
+export type Doubt = Pick<InFlight, 'clientId' | 'deliveryId' | 'invisibleUntilMs'>;
 
 /** What a group has consumed of one queue. */
 export interface QueueProgress {

@@ -187,7 +187,8 @@ export class ConsumerOffsetTable {
     const finishedBefore = finishedCount(state, min);
     let nextOffset = QueueOffset(Math.max(firstNew, Math.min(queue.nextOffset, queueNext)));
     const accepted: boolean[] = [];
-    for (const { queueOffset, attempt, deliveryId, isSameAttempt, isSuspect } of queue.deliveries) {
+    for (const each of queue.deliveries) {
+      const { queueOffset, attempt, deliveryId, doubts, isSameAttempt, isSuspect } = each;
       const earlier = state.inFlight.at(queueOffset);
       const isNew =
         earlier === null &&
@@ -209,7 +210,8 @@ export class ConsumerOffsetTable {
         relay: command.relay,
         isSuspended: false,
       };
-      this.#putInFlight(state, isSuspect ? { ...delivery, isSuspect } : delivery);
+      const marked = isSuspect ? { ...delivery, isSuspect } : delivery;
+      this.#putInFlight(state, doubts ? { ...marked, doubts } : marked);
       if (isNew) state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
       if (nextOffset <= queueOffset) nextOffset = advance(queueOffset, 1);
     }

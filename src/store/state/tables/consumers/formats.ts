@@ -22,6 +22,12 @@ export function traceTimeField(number: number) {
   return field(number, optional(u64), { since: LEVEL_OF.traceTime });
 }
 
+const doubts = list({
+  clientId: field(1, text),
+  deliveryId: field(2, text),
+  invisibleUntilMs: field(3, u64),
+});
+
 export const deliveries = list({
   queueOffset: field(1, queueOffset),
   /** 1 for the first delivery. */
@@ -31,6 +37,7 @@ export const deliveries = list({
   /** The delivery before this one has not used its attempt. */
   isSameAttempt: field(4, optional(flag), { since: LEVEL_OF.suspects }),
   isSuspect: field(5, optional(flag), { since: LEVEL_OF.suspects }),
+  doubts: field(6, optional(doubts), { since: LEVEL_OF.suspects }),
 });
 
 const waiting = list({

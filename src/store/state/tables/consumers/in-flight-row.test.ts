@@ -20,3 +20,13 @@ test('the marks of a delivery share one byte, in which a suspension keeps its re
     deepEqual(decodeInFlight(row, delivery.queueOffset), delivery);
   }
 });
+
+test('a row keeps the attempts that are in doubt', () => {
+  const doubts = ['shop', '商店'].map((clientId) => ({
+    clientId,
+    deliveryId: '1.2',
+    invisibleUntilMs: 3,
+  }));
+  const row = encodeInFlight(new RowWriter(), { ...PLAIN, doubts });
+  deepEqual(decodeInFlight(row, PLAIN.queueOffset), { ...PLAIN, doubts });
+});
