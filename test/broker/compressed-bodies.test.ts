@@ -112,6 +112,16 @@ for (const way of ['pop', 'pull'] as const) {
   });
 }
 
+test('a classic pull has no message behind a body that its client may fail to expand', async (t) => {
+  const bodies = [SMALL, ZLIB.subarray(0, 100), SMALL, deflateSync(TOO_LARGE), SMALL, SMALL];
+  const answers = await answersOf((await start(t, bodies)).pull);
+  deepEqual(
+    answers.map((answer) => answer.map(messageIdOf).join()),
+    ['m0,m1', 'm2,m3', 'm4,m5'],
+  );
+  ok(answers.flat().every(({ body, sysFlag }, at) => sysFlag === 1 && bodies[at]!.equals(body)));
+});
+
 test('a classic search is limited by the size after expansion', async (t) => {
   const { client } = await start(t, times(20, GZIP));
   const asked = { topic: TOPIC, key: 'k', maxNum: 32, beginTimestamp: 0, endTimestamp: 2 ** 50 };

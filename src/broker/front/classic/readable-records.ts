@@ -4,7 +4,9 @@ import type { QueueOffset } from '../../../base/units.ts';
 import {
   decodeMessageRecords,
   encodePlacedRecord,
+  isBodyCompressed,
   messageLayoutAt,
+  type StoredMessage,
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
 import { stampGroupNumber } from '../../../protocol/remoting/shown-offset.ts';
@@ -28,16 +30,25 @@ export async function pulledRecords(
   storeHost?: string,
 ): Promise<PulledRecords> {
   const { bodies } = tools;
-  if (storeHost === undefined && !hasForeignBody(records)) {
+  if (storeHost === undefined && !needsExpansion(records)) {
     return { records: asDelivered(records, tools), restOffset: null };
   }
   const messages = decodeMessageRecords(records);
-  const fitting = await bodies.fit(messages, 'classic');
+  const fitting = await untilUnverified(await bodies.fit(messages, 'classic'), tools);
   const shown = storeHost === undefined ? fitting : fitting.map((each) => ({ ...each, storeHost }));
   return {
     records: asDelivered(concatBytes(shown.map(encodePlacedRecord)), tools),
     restOffset: messages[fitting.length]?.queueOffset ?? null,
   };
+}
+
+/** The Java client stops decoding at a damaged body, and saves an offset past the whole answer. So such a body comes last. */
+async function untilUnverified(messages: readonly StoredMessage[], { bodies }: Tools) {
+  const compressed = messages.slice(0, -1).filter(isBodyCompressed);
+  if (compressed.length === 0) return messages;
+  const stored = compressed.map(({ body }) => body);
+  const unverified = compressed[(await bodies.expand(stored, 'classic')).length];
+  return unverified === undefined ? messages : messages.slice(0, messages.indexOf(unverified) + 1);
 }
 
 /**
@@ -66,15 +77,15 @@ export async function foundRecords(
 }
 
 /** Runs on every pull, so it does not decode the records. */
-function hasForeignBody(records: Uint8Array): boolean {
+function needsExpansion(records: Uint8Array): boolean {
   const view = viewOf(records);
   for (let at = 0; at < records.length; ) {
     const { bodyAt, bodySizeBytes, sizeBytes } = messageLayoutAt(view, at);
     const sysFlag = view.getInt32(at + SYS_FLAG_AT);
     at += sizeBytes;
-    if (sysFlag === 0) continue;
+    if (!isBodyCompressed({ sysFlag })) continue;
     const body = records.subarray(bodyAt, bodyAt + bodySizeBytes);
-    if (isForeign({ body, sysFlag }, 'classic')) return true;
+    if (at < records.length || isForeign({ body, sysFlag }, 'classic')) return true;
   }
   return false;
 }
