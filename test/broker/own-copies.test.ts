@@ -65,13 +65,29 @@ test('a retry that was handed to gRPC consumers comes again after a restore of i
   deepEqual(await awaitRetry(restored), ['failing']);
 });
 
-test('a copy waits for the broker group of its message, and for no other', async (t) => {
-  const { a, b, c, sendCopy, storing } = await open(t);
+for (const [other, userProperties] of [
+  ['an equal message', {}],
+  ['the message as its listener has changed it', { lap: '2' }],
+] as const) {
+  test(`a retry outlives a restore of a broker group that has ${other}`, async (t) => {
+    const { c, groups, member, run, sendCopy, storing } = await open(t);
+    await c.send({ messageId: 'failing', userProperties });
+    const backup = backUp(c);
+    await sendCopy(c, { userProperties });
+    deepEqual(storing(), ['broker-b', 'broker-c']);
+    await member.save(TOPIC, 1);
+    await rejoin(groups, await restore(t, groups, 'broker-c', backup));
+    await run(RETRY_MS);
+    equal((await member.take(member.retryTopic)).length, 1);
+  });
+}
+
+test('no copy is stored while a broker group is silent, even if another has an equal message', async (t) => {
+  const { b, c, sendCopy, storing } = await open(t);
+  await c.send({ messageId: 'failing' });
   b.isSilent = true;
   await rejects(sendCopy(c), { code: 'busy', message: /broker-b/ });
-  [a.isSilent, b.isSilent] = [true, false];
-  await sendCopy(c);
-  deepEqual(storing(), ['broker-b']);
+  deepEqual(storing(), []);
 });
 
 test('the copy of a retry, and one that the listener has changed, find their broker group too', async (t) => {
@@ -83,9 +99,12 @@ test('the copy of a retry, and one that the listener has changed, find their bro
   deepEqual(storing(), ['broker-b']);
 });
 
-test('another message with the same id does not attract the copy', async (t) => {
+test('a finished message with the same id does not attract the copy', async (t) => {
   const { c, sendCopy, storing } = await open(t);
-  await c.send({ messageId: 'failing', userProperties: { lap: '2' } });
+  await c.send({ messageId: 'failing' });
+  const other = new PullingMember(c);
+  await other.takeOne(TOPIC);
+  await other.save(TOPIC, 1);
   await sendCopy(c);
   deepEqual(storing(), ['broker-b']);
 });

@@ -1,5 +1,6 @@
 /** Requests of classic consumers, which divide the queues of a topic among themselves. */
 
+import { LEVEL_OF } from '../level-of.ts';
 import { consumes, onGroup, onTopic } from '../security/access.ts';
 import { shownOffset } from '../wire/offset-fields.ts';
 import {
@@ -279,6 +280,8 @@ export const sendBack = defineRequest('sendBack', 65, {
     groupNumber: field(8, groupNumber, { since: 3 }),
     /** The id of the message that the member means, if it tells one. Older versions ignore it. */
     messageId: field(9, optional(text)),
+    /** Another broker group has found that this one must store the copy. */
+    isAtSource: field(10, optional(flag), { since: LEVEL_OF.copySources }),
   },
   answer: answer('sentBack', 65, { isDead: field(1, flag) }),
   routeBy: 'askedGroup',

@@ -32,15 +32,12 @@ export const retryRedeliver = defineRequest('retryRedeliver', 2006, {
   routeBy: 'namedGroup',
 });
 
-/** `sameId`: a listener may have changed its copy. */
-export const COPY_MATCHES = ['none', 'sameId', 'equal'] as const;
-
-/** How well a consumer's own copy matches a message that its consumer group has not finished in the asked broker group. */
+/** Whether the asked broker group may have delivered the message of which a consumer has sent its own copy. */
 export const copySource = defineRequest('copySource', 2007, {
   needs: 'operator',
   since: LEVEL_OF.copySources,
   fields: { group: field(1, text), record: field(2, body) },
-  answer: answer('copySource', 2007, { match: field(1, word(COPY_MATCHES)) }),
+  answer: answer('copySource', 2007, { isSource: field(1, flag) }),
   routeBy: 'namedGroup',
 });
 

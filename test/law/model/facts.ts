@@ -202,7 +202,7 @@ export interface Account {
   /** When the application had first consumed it. */
   doneMs: number;
   /** The reader's own retry or dead letter was lost, and nothing is left to bring the message again. */
-  lostBy?: 'passedAfterBackup' | 'lostWithGroup';
+  lostBy?: 'lostWithGroup';
   /** Until then a retry with a delay that the client chose may wait outside the queues. */
   heldUntilMs: number;
   readonly letters: Letter[];

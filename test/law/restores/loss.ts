@@ -5,7 +5,6 @@ import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { hasEvent, keptCopiesOf, queuedCopiesOf, removalOf } from '../model/copies.ts';
 import type { Copy, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
-import { storedEqualsOf } from '../model/repeats.ts';
 import type { Saved } from './saved.ts';
 
 export interface Comparison {
@@ -52,7 +51,6 @@ function hasMessage({ payload, type }: CommittedEntry): boolean {
 export function noteLost(ledger: Ledger, lostMs: number): void {
   for (const send of ledger.sends) {
     forgetReused(ledger, send);
-    noteLostRetries(ledger, send, lostMs);
     // An OK for a later try is a promise of the restored cluster.
     if (send.lastTryMs > lostMs || send.lostBy !== undefined) continue;
     const originals = send.copies.filter(({ role }) => role === 'original');
@@ -68,32 +66,6 @@ export function noteLost(ledger: Ledger, lostMs: number): void {
     send.lostBy = left.length === 0 ? 'newerThanBackup' : 'passedAfterBackup';
     ledger.tell(send, 'it is newer than what was restored');
   }
-}
-
-/** A consumer's own copy may have gone to a broker group with an equal message, and not to the one that delivered it. */
-function noteLostRetries(ledger: Ledger, send: Send, lostMs: number): void {
-  for (const reader of ledger.readers) {
-    const own = send.copies.filter(({ group }) => (group ?? reader.group) === reader.group);
-    const isPassedOn = (copy: Copy, at: number) => {
-      const before = own.slice(0, at);
-      const source = before.findLast((each) => !hasEvent(each, 'siteLoss'));
-      const isOfConsumer =
-        copy.group !== null && before.every(({ bornMs }) => bornMs !== copy.bornMs);
-      const isElsewhere = source !== undefined && source.brokerGroup !== copy.brokerGroup;
-      return isOfConsumer && isElsewhere && hasEqualBeside(ledger, send, copy);
-    };
-    if (own.some((copy, at) => isLostAt(copy, lostMs) && isPassedOn(copy, at)))
-      ledger.accountOf(reader, send).lostBy = 'passedAfterBackup';
-  }
-}
-
-function hasEqualBeside(ledger: Ledger, send: Send, copy: Copy): boolean {
-  return storedEqualsOf(ledger, send)
-    .flatMap(({ copies }) => copies)
-    .some(
-      ({ brokerGroup, role, storedMs }) =>
-        role === 'original' && brokerGroup === copy.brokerGroup && storedMs <= copy.storedMs,
-    );
 }
 
 function isLostAt({ events }: Copy, lostMs: number): boolean {

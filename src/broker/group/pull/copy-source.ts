@@ -3,7 +3,8 @@
  * message. The copy belongs in the same log as that offset: a restore of another broker group would lose the copy, and
  * nothing would deliver the message again.
  *
- * The copy does not name its source, but the member cannot have finished that yet.
+ * The copy does not name its source, and a listener may have changed its contents. So every broker group that has an
+ * unfinished message with its id stores it.
  */
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
@@ -14,84 +15,82 @@ import {
   messageIdOf,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
-import type { COPY_MATCHES } from '../../../protocol/requests/retries.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { RETRY_HAND_OVER } from '../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
-import { consumedTopicOf, isFinished, isLeftBehind, originalsOf } from './retry-copy.ts';
+import { consumedTopicOf, isFinished, isLeftBehind } from './retry-copy.ts';
 import { otherBrokerGroups } from './retry-hand-over.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
 
-type Match = (typeof COPY_MATCHES)[number];
-
 /**
- * This broker group wins a tie, so a copy that is passed on does not come back.
- * @returns the broker group that has delivered the message; null if any may store the copy
- * @throws BrokerError busy if it may be a broker group that does not answer
+ * @returns the broker groups that may have delivered the message; none if any may store the copy
+ * @throws BrokerError if one that may have to store the copy cannot
  */
-export async function sourceOfCopy(
+export async function sourcesOfCopy(
   context: GroupContext,
   group: string,
   copy: StoredMessage,
-): Promise<string | null> {
+): Promise<readonly string[]> {
   const { groupId, state } = context;
-  const others = otherBrokerGroups(context);
-  if (others.length === 0 || state.featureLevel < LEVEL_OF.copySources) return null;
-  const own = await matchOfCopy(context, group, copy);
-  if (own === 'equal') return groupId;
-  const theirs = await mapBounded(others, GROUPS_AT_ONCE_MAX, (name) =>
-    matchIn(context, name, group, copy),
+  const names = [groupId, ...otherBrokerGroups(context)];
+  if (names.length === 1 || state.featureLevel < LEVEL_OF.copySources) return [];
+  const answers = await mapBounded(names, GROUPS_AT_ONCE_MAX, (name) =>
+    name === groupId ? takesCopy(context, group, copy) : askOther(context, name, group, copy),
   );
-  const firstWith = (match: Match | 'silent') =>
-    [groupId, ...others][[own, ...theirs].indexOf(match)] ?? null;
-  const [equal, silent] = [firstWith('equal'), firstWith('silent')];
-  if (equal !== null || silent === null) return equal ?? firstWith('sameId');
-  throw new BrokerError(
-    'busy',
-    `Broker group ${silent} may have to store this failed message, and does not answer. If it is gone for good, see \`mq-raft cluster declare-lost\`.`,
-  );
+  return names.filter((_, at) => answers[at]);
 }
 
-async function matchIn(
+async function askOther(
   { brokerGroups }: GroupContext,
   brokerGroup: string,
   group: string,
   copy: StoredMessage,
-): Promise<Match | 'silent'> {
+): Promise<boolean> {
   const request = { kind: 'copySource', group, record: encodePlacedRecord(copy) } as const;
   try {
-    return (await brokerGroups().ask(brokerGroup, request, UNREAD_RETRIES.sourceCallMs)).match;
+    return (await brokerGroups().ask(brokerGroup, request, UNREAD_RETRIES.sourceCallMs)).isSource;
   } catch (error) {
-    if (!(error instanceof BrokerError)) throw error;
-    return error.code === 'unsupported' ? 'none' : 'silent';
+    if (!(error instanceof BrokerError) || error.code === 'diskFull') throw error;
+    if (error.code === 'unsupported') return false;
+    throw new BrokerError(
+      'busy',
+      `Broker group ${brokerGroup} may have to store this failed message, and does not answer. If it is gone for good, see \`mq-raft cluster declare-lost\`.`,
+    );
   }
 }
 
-/** Compares the copy with the unfinished messages of its topic, and with their unfinished retries. */
-export async function matchOfCopy(
+/** A full disk refuses here, before any broker group stores the copy. Otherwise each of the client's tries would add one. */
+export async function takesCopy(
   context: GroupContext,
   group: string,
   copy: StoredMessage,
-): Promise<Match> {
-  const { replica, state } = context;
+): Promise<boolean> {
   checkGroupName(group);
   checkTopicName(copy.topic);
+  if (!(await mayHaveSource(context, group, copy))) return false;
+  context.gate.requireRoomForCopy(0);
+  return true;
+}
+
+async function mayHaveSource(context: GroupContext, group: string, copy: StoredMessage) {
+  const { replica, state } = context;
   const mayBeSource = (each: StoredMessage) =>
     !isHeld(each) &&
     consumedTopicOf(group, each) === copy.topic &&
     !isFinished(context, group, each) &&
     !(isFixed(state.layout(each.topic)) && isLeftBehind(context, each));
-  let match: Match = 'none';
   for (const topic of [copy.topic, retryTopicOf(group)]) {
     if (state.topic(topic) === null) continue;
-    if ((await originalsOf(context, topic, copy)).some(mayBeSource)) return 'equal';
-    for (const at of state.findByKey(topic, messageIdOf(copy) ?? '', RETRY_HAND_OVER.sameIdMax)) {
+    const places = state.findByKey(topic, messageIdOf(copy) ?? '', RETRY_HAND_OVER.sameIdMax);
+    // The source may be beyond the limit.
+    if (places.length === RETRY_HAND_OVER.sameIdMax) return true;
+    for (const at of places) {
       const other = await readMessageAt(replica.log, at);
-      if (other !== null && mayBeSource(other)) match = 'sameId';
+      if (other !== null && mayBeSource(other)) return true;
     }
   }
-  return match;
+  return false;
 }

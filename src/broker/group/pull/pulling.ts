@@ -18,7 +18,7 @@ import { firstStoredFrom, queueOf } from '../messages/queues.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { ClusterStarts } from './cluster-starts.ts';
-import { matchOfCopy } from './copy-source.ts';
+import { takesCopy } from './copy-source.ts';
 import { expectReset, formerQueueIdsOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
@@ -220,7 +220,7 @@ export class Pulling {
       retryRedeliver: read((request) => this.#handOver.redeliver(request)),
       copySource: read(async ({ group, record }) => ({
         kind: 'copySource',
-        match: await matchOfCopy(this.#context, group, copyIn(record)),
+        isSource: await takesCopy(this.#context, group, copyIn(record)),
       })),
     };
   }

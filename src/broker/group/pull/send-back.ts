@@ -7,7 +7,9 @@
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
+import { mapBounded } from '../../../base/map-bounded.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { delayMsOfLevel } from '../../../protocol/delay-levels.ts';
 import { retryDelayMs } from '../../../protocol/group-policy.ts';
@@ -42,7 +44,7 @@ import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { holdRecordsOf, unqueuedAt } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../messages/message-reader.ts';
-import { sourceOfCopy } from './copy-source.ts';
+import { sourcesOfCopy } from './copy-source.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
@@ -71,10 +73,17 @@ export class SendBack {
     if (request.copy === null) return this.#store(request, true);
     checkTopicName(request.copy.topic);
     checkMessage(request.copy);
+    if (request.isAtSource === true) return this.#store(request, true);
     const context = this.#context;
-    const source = await sourceOfCopy(context, request.group, await this.#messageOf(request));
-    if (source === null || source === context.groupId) return this.#store(request, source !== null);
-    return (await context.brokerGroups().ask(source, request, UNREAD_RETRIES.callMs)).isDead;
+    const sources = await sourcesOfCopy(context, request.group, await this.#messageOf(request));
+    if (sources.length === 0) return this.#store(request, false);
+    const forwarded = { ...request, isAtSource: true };
+    const areDead = await mapBounded(sources, GROUPS_AT_ONCE_MAX, async (source) =>
+      source === context.groupId
+        ? this.#store(request, true)
+        : (await context.brokerGroups().ask(source, forwarded, UNREAD_RETRIES.callMs)).isDead,
+    );
+    return areDead.includes(true);
   }
 
   async #store(request: SendBackRequest, isDeliveredHere: boolean): Promise<boolean> {
