@@ -8,9 +8,9 @@
  * default, and a record that has it needs the field's level (H31).
  */
 import { assert } from '../../base/assert.ts';
-import { BadField, CorruptionError } from '../../base/errors.ts';
+import { CorruptionError } from '../../base/errors.ts';
 import { LogIndex, NODE_ID, NodeId, PhysicalOffset, QueueOffset } from '../../base/units.ts';
-import { NewerRecord } from './newer-record.ts';
+import { readerOf } from './compiled-reader.ts';
 import {
   type ByteReader,
   type ByteWriter,
@@ -333,12 +333,9 @@ export class MessageShape {
   readonly #slots: readonly Slot[];
   /** The slots that can raise the level. */
   readonly #laterSlots: readonly Slot[];
-  readonly #byTag: (Slot | null)[] = [];
-  /** The default of each slot, by its place. */
-  readonly #absent: readonly unknown[];
   readonly #constants: object;
   // Compiled on first use: a process needs few of the declarations.
-  #valueOf: ReturnType<typeof literalOf> | null = null;
+  #readFields: ReturnType<typeof readerOf> | null = null;
   #writeFields: ReturnType<typeof writerOf> | null = null;
   /** If false, every value is of the first level. */
   readonly hasLevels: boolean;
@@ -353,15 +350,6 @@ export class MessageShape {
       return { name, number, type, since, place, tag: number * 8 + type.wireType };
     });
     this.#slots = slots;
-    for (const slot of slots) {
-      for (const tag of slot.type.tags ?? [slot.tag]) {
-        const { length } = this.#byTag;
-        this.#byTag.length = Math.max(length, tag);
-        this.#byTag.fill(null, length);
-        this.#byTag[tag] = slot;
-      }
-    }
-    this.#absent = slots.map(({ type }) => type.absent);
     this.#constants = constants;
     const names = [...Object.keys(constants), ...Object.keys(fields)];
     for (const name of names) assert(PLAIN_NAME.test(name), 'a field has a plain name');
@@ -393,23 +381,8 @@ export class MessageShape {
   }
 
   readFields(reader: ByteReader, end: number): object {
-    const found = this.#absent.slice();
-    while (reader.at < end) {
-      const tag = reader.varint();
-      const slot = this.#byTag[tag] ?? null;
-      if (slot !== null) {
-        found[slot.place] = slot.type.read(reader, found[slot.place], tag);
-      } else if (reader.purpose === 'call') {
-        reader.passOver(tag);
-      } else throw new NewerRecord(null, 'a field of a command in the log');
-    }
-    if (reader.at !== end) throw new CorruptionError('Record: a message is longer than it says');
-    for (let place = 0; place < found.length; place++) {
-      if (found[place] !== undefined || this.#slots[place]?.type.isOptional) continue;
-      throw new BadField(`Record: ${this.#slots[place]?.name} is missing`);
-    }
-    this.#valueOf ??= literalOf(this.#constants, this.#slots);
-    return this.#valueOf(found);
+    this.#readFields ??= readerOf(this.#constants, this.#slots);
+    return this.#readFields(reader, end);
   }
 
   /** The lowest feature level that understands the value. */
@@ -429,40 +402,20 @@ export class MessageShape {
 
 type Values = Readonly<Record<string, unknown>>;
 
-/**
- * Makes the value of a message from those of its fields. The function is an object literal, compiled once for each
- * declaration, as protobufjs does it: setting each property by its name took as long as reading it.
- */
-function literalOf(
-  constants: object,
-  slots: readonly Slot[],
-): (found: readonly unknown[]) => object {
-  const fixed = Object.entries(constants).map(
-    ([name, value]) => `${name}: ${JSON.stringify(value)}`,
-  );
-  const read = slots.map(({ name, place }) => `${name}: found[${place}]`);
-  return new Function('found', `return { ${[...fixed, ...read].join(', ')} };`) as ReturnType<
-    typeof literalOf
-  >;
-}
-
 /** One statement for each field, so that V8 sees one name and one type at each place. */
 function writerOf(slots: readonly Slot[]): (writer: ByteWriter, message: object) => void {
-  const statements = slots.map(({ name, place, since, tag }) => {
-    const write = `types[${place}].write(writer, ${tag}, message.${name});`;
-    return since === FIRST_LEVEL
-      ? write
-      : `if (!isAbsent(types[${place}], message.${name})) ${write}`;
+  const types = slots.map(({ place }) => `const type${place} = slots[${place}].type;`);
+  const statements = slots.map(({ name, place, since, tag, type }) => {
+    const write = `type${place}.write(writer, ${tag}, message.${name});`;
+    if (type.isOptional) return `if (message.${name} !== undefined) ${write}`;
+    return since === FIRST_LEVEL ? write : `if (!isAbsent(type${place}, message.${name})) ${write}`;
   });
   const make = new Function(
-    'types',
+    'slots',
     'isAbsent',
-    `return (writer, message) => { ${statements.join(' ')} };`,
+    `${types.join(' ')} return (writer, message) => { ${statements.join(' ')} };`,
   );
-  return make(
-    slots.map(({ type }) => type),
-    isAbsent,
-  ) as ReturnType<typeof writerOf>;
+  return make(slots, isAbsent) as ReturnType<typeof writerOf>;
 }
 
 function isAbsent({ absent, isList }: FieldType<unknown>, value: unknown): boolean {
