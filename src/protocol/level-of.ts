@@ -46,6 +46,8 @@ export const LEVEL_OF = {
   stepwiseRemoval: 4,
 
   delayLevels: 5,
+  /** The messages that a poll gets from one queue share a delivery id and a row. */
+  deliveryRuns: 5,
   /** A consumer group has a list of retry delays, or gets all lite topics. */
   groupOptions: 5,
   /** A consumer's own copy of a failed message is stored in the broker group that delivered the message. */

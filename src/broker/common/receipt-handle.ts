@@ -148,10 +148,18 @@ export function isGivenBack(deliveryId: string): boolean {
   return !isFirstOfDelivery(deliveryId) && !deliveryId.endsWith(PROLONGED);
 }
 
-/** The id before any change of the invisible time. */
+/** The id or key before any change of the invisible time. */
 export function firstIdOf(deliveryId: string): string {
   const [base = ''] = deliveryId.split('~');
   return base;
+}
+
+/** Tells one delivery from all others. Its id does not, since the messages that a poll gets from one queue share it. */
+export function deliveryKeyOf({
+  deliveryId,
+  queueOffset,
+}: Pick<ReceiptHandle, 'deliveryId' | 'queueOffset'>): string {
+  return `${queueOffset} ${deliveryId}`;
 }
 
 /** A delivery id begins with the term of its leader. */

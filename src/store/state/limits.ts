@@ -43,6 +43,9 @@ export const PRINT_FILTER = {
 /** What one turn adds to a filter that is loading, some milliseconds of work; and the misses that are remembered. */
 export const PRINT_ROWS = { warmedMax: 64, loadedKeysMax: 32_768, absentMax: 4_096 } as const;
 
+/** LOG. Deliveries that share a row lie within this many offsets. An acknowledgement of one rewrites the row. */
+export const RUN_OFFSETS_MAX = 64;
+
 /** LOG. Lines of the audit trail that are kept: years of an operator's work, read into memory at start. */
 export const AUDIT_LINES_MAX = 1_000;
 /** LOG. Tokens, used and unused: as many as a group may have members. */
@@ -66,6 +69,8 @@ export const ACCOUNT_CACHE_MAX = 16_384;
 export const KEPT_GROUP_NAMES_MIN = 256;
 /** Pairs of group and topic whose set of pulled queues is kept in memory. */
 export const PULLED_CACHE_MAX = 1_024;
+/** Rows of each table with `isCached` that are kept in memory. */
+export const ROW_CACHE_MAX = 4_096;
 /** Pending changes that start a commit. More of them share each page that is written, but handing them over blocks the event loop longer. */
 export const AUTO_FLUSH_CHANGES = 16_384;
 /**

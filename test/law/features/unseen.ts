@@ -1,7 +1,7 @@
 /** Deliveries that no application saw: the neighbours of a message that kills its consumer, and answers that never arrive. */
 
 import { AUTO_RENEW } from '../../../src/broker/common/limits/consume.ts';
-import { isGivenBack } from '../../../src/broker/common/receipt-handle.ts';
+import { deliveryKeyOf, isGivenBack } from '../../../src/broker/common/receipt-handle.ts';
 import {
   deliveriesTo,
   deliveryOf,
@@ -55,7 +55,7 @@ function spareNeighbours(stage: Stage, killer: Delivery, { clientId }: Program):
       const isOpen = !isGivenBack(deliveryId) && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
       if (!isOpen || isKiller(each) || !ledger.judges('a neighbour is spared', excuse)) continue;
       stage.saw('neighbours of a lethal message');
-      onDeath(log, deliveryId, () => {
+      onDeath(log, deliveryKeyOf(each.inFlight), () => {
         const what = `${each.topic} ${each.queueId} at ${each.inFlight.queueOffset} in ${name} died with ${clientId}`;
         ledger.violate('neighbour', what, killer.send, killer.reader);
       });
@@ -63,12 +63,12 @@ function spareNeighbours(stage: Stage, killer: Delivery, { clientId }: Program):
   }
 }
 
-function onDeath(log: MemoryReplica, deliveryId: string, tell: () => void): void {
+function onDeath(log: MemoryReplica, deliveryKey: string, tell: () => void): void {
   log.onApplied((entry) => {
     for (const record of entry.type === 'data' ? recordsOf(entry.payload) : []) {
       if (record.kind !== 'command' || record.command.kind !== 'acknowledge') continue;
       const { deliveries, isDead } = record.command;
-      if (isDead && deliveries.some((each) => each.deliveryId === deliveryId)) tell();
+      if (isDead && deliveries.some((each) => deliveryKeyOf(each) === deliveryKey)) tell();
     }
   });
 }

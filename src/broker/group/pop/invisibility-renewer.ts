@@ -20,6 +20,7 @@ import {
   SUBSCRIPTIONS,
 } from '../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
+import { deliveryKeyOf } from '../../common/receipt-handle.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';
 import { runInBackground } from '../leader/background.ts';
@@ -51,7 +52,7 @@ export class InvisibilityRenewer implements LeaderTask {
   readonly #scans: PeriodicTask;
   #renewing = false;
   /** Deliveries that an earlier sweep of this round tried to move. Those that stay must not starve the others. */
-  #triedIds: ReadonlySet<string> = new Set();
+  #triedKeys: ReadonlySet<string> = new Set();
 
   constructor(context: GroupContext, deadLetterMover: DeadLetterMover, suspects: Suspects) {
     this.#context = context;
@@ -112,14 +113,15 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   #sweep(nowMs: number): void {
-    const triedIds = new Set<string>();
+    const triedKeys = new Set<string>();
     let deadLetters = 0;
     for (const message of this.#messagesDue(nowMs, nowMs)) {
       const { group, topic, inFlight } = message;
       // A dead letter has nowhere left to go.
       if (topic.topic === deadLetterTopicOf(group)) continue;
-      if (this.#triedIds.has(inFlight.deliveryId)) {
-        triedIds.add(inFlight.deliveryId);
+      const key = deliveryKeyOf(inFlight);
+      if (this.#triedKeys.has(key)) {
+        triedKeys.add(key);
         continue;
       }
       if (deadLetters >= DEAD_LETTERS_PER_SWEEP_MAX) continue;
@@ -128,10 +130,10 @@ export class InvisibilityRenewer implements LeaderTask {
       const conditions = isOver ? undefined : this.#ifUnwanted(message, nowMs);
       if (conditions === null) continue;
       deadLetters++;
-      triedIds.add(inFlight.deliveryId);
+      triedKeys.add(key);
       this.#deadLetterMover.moveInBackground(message, conditions);
     }
-    this.#triedIds = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedIds;
+    this.#triedKeys = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedKeys;
   }
 
   /** Without this, each delivery and every ordered message behind it would wait `byMs` longer. */

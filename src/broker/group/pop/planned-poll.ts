@@ -1,5 +1,6 @@
 /** What one poll is about to get, and how the `deliver` command says it. */
 
+import { assert } from '../../../base/assert.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import type { Delivery, QueueDeliveries } from '../../../store/state/tables/consumers/formats.ts';
@@ -43,6 +44,19 @@ export function queuesOf(
       return deliveries.length > 0 || passedCount > 0 || waiting.length > 0;
     })
     .map((queue) => (maySayMoves ? queue : { ...queue, passedCount: 0 }));
+}
+
+/** @param accepted the verdicts of apply, in the order of the command */
+export function acceptedOf(
+  { messages, queues }: PlannedPoll,
+  accepted: readonly boolean[],
+): readonly PlannedMessage[] {
+  assert(messages.length === accepted.length, 'each delivery has its verdict');
+  if (!accepted.includes(false)) return messages;
+  const inOrder = queues.flatMap(({ queueId }) =>
+    messages.filter(({ pick }) => pick.queueId === queueId),
+  );
+  return messages.filter((each) => accepted[inOrder.indexOf(each)]);
 }
 
 function deliveryOf({ again, attempt, queueOffset }: PickedMessage, deliveryId: string): Delivery {

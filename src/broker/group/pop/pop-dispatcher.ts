@@ -35,7 +35,7 @@ import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import type { Closed, OrderGate } from '../spans/order-gate.ts';
 import { mayDeliver, passesGate, type QueueSurvey, surveyQueues } from './delivery-plan.ts';
 import type { LostAnswers } from './lost-answers.ts';
-import { type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
+import { acceptedOf, type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
 import { invisibleMsOf, type Poll, readerOf } from './poll.ts';
 import { wasRewound } from './rewound-plans.ts';
 import type { Suspects } from './suspects.ts';
@@ -286,7 +286,7 @@ export class PopDispatcher {
     for (const [at, each] of changing.entries()) {
       const result = results[at];
       assert(result?.kind === 'delivered', 'a delivery has its own result');
-      this.#answer(term, each, result.accepted);
+      this.#answer(term, each.poll, acceptedOf(each, result.accepted));
     }
   }
 
@@ -305,6 +305,8 @@ export class PopDispatcher {
     const messages: PlannedMessage[] = [];
     const units = plan.picks.map(({ unit }) => unit);
     const stored = await readMessages(this.#context.replica.log, units);
+    const hasRuns = this.#context.state.featureLevel >= LEVEL_OF.deliveryRuns;
+    const idsByQueue: string[] = [];
     for (const [at, pick] of plan.picks.entries()) {
       const message = stored[at] ?? null;
       if (message === null || !poll.matcher.matches(message)) {
@@ -312,7 +314,10 @@ export class PopDispatcher {
         if (pick.again !== null) poll.passOver(pick.queueId, pick.queueOffset);
         continue;
       }
-      const deliveryId = this.#options.nextDeliveryId(term, poll.request.isClassic === true);
+      const deliveryId =
+        idsByQueue[pick.queueId] ??
+        this.#options.nextDeliveryId(term, poll.request.isClassic === true);
+      if (hasRuns) idsByQueue[pick.queueId] = deliveryId;
       messages.push({ pick, message, deliveryId });
     }
     return messages;
@@ -354,13 +359,7 @@ export class PopDispatcher {
     });
   }
 
-  #answer(term: Term, { poll, messages, queues }: PlannedPoll, accepted: readonly boolean[]): void {
-    const inOrder = queues.flatMap(({ deliveries }) => deliveries);
-    assert(inOrder.length === accepted.length, 'each delivery has its verdict');
-    const refused = new Set(
-      inOrder.filter((_, at) => accepted[at] === false).map(({ deliveryId }) => deliveryId),
-    );
-    const given = messages.filter(({ deliveryId }) => !refused.has(deliveryId));
+  #answer(term: Term, poll: Poll, given: readonly PlannedMessage[]): void {
     if (given.length === 0) return;
     // The client may have repeated the attempt while the delivery was being proposed.
     const latest = this.#latestOf(poll);

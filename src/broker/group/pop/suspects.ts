@@ -23,10 +23,16 @@ import type { GroupConfig, InFlight } from '../../../store/state/derived-state.t
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import type { Doubt } from '../../../store/state/tables/values.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../common/limits/consume.ts';
-import { firstIdOf, isFirstOfDelivery, isGivenBack, termOf } from '../../common/receipt-handle.ts';
+import {
+  deliveryKeyOf,
+  firstIdOf,
+  isFirstOfDelivery,
+  isGivenBack,
+  termOf,
+} from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import type { ExpiredDelivery } from '../dead-letters/dead-letter-mover.ts';
-import { deliveriesTo } from '../messages/in-flight.ts';
+import { type DeliveryName, deliveriesTo } from '../messages/in-flight.ts';
 
 /** What follows an expired delivery. */
 export interface Redelivery {
@@ -42,9 +48,11 @@ export interface Redelivery {
 interface Remains {
   readonly heardAtMs: number | null;
   /** null: more than one delivery. */
-  deliveryId: string | null;
+  deliveryKey: string | null;
   isCounted: boolean;
 }
+
+type PlacedDoubt = Doubt & Pick<InFlight, 'queueOffset'>;
 
 export class Suspects {
   readonly #context: Pick<GroupContext, 'clients' | 'replica' | 'state' | 'time'>;
@@ -58,9 +66,10 @@ export class Suspects {
     this.#context = context;
   }
 
-  noteAlone(deliveryId: string, isAlone: boolean): void {
-    if (isAlone) this.#alone.set(firstIdOf(deliveryId), true);
-    else this.#alone.delete(firstIdOf(deliveryId));
+  noteAlone(delivery: DeliveryName | InFlight, isAlone: boolean): void {
+    const key = firstIdOf(deliveryKeyOf(delivery));
+    if (isAlone) this.#alone.set(key, true);
+    else this.#alone.delete(key);
   }
 
   /** @param left all deliveries of a client that is gone */
@@ -68,8 +77,8 @@ export class Suspects {
     const nowMs = this.#context.time.nowMs();
     for (const each of left) {
       if (this.#isOrphan(each) || this.#isOutlived(each, nowMs)) continue;
-      if (this.#isOnlyRemainder(each, () => left.length)) this.noteAlone(each.deliveryId, true);
-      this.#orphans.set(each.deliveryId, true);
+      if (this.#isOnlyRemainder(each, () => left.length)) this.noteAlone(each, true);
+      this.#orphans.set(deliveryKeyOf(each), true);
     }
   }
 
@@ -100,7 +109,7 @@ export class Suspects {
     const invisibleUntilMs = Math.min(doubt.invisibleUntilMs, latest.invisibleUntilMs);
     if (this.#isOutlived({ ...doubt, invisibleUntilMs }, nowMs)) return false;
     return !this.#isOnlyRemainder(
-      doubt,
+      { ...doubt, queueOffset: latest.queueOffset },
       () => 1 + deliveriesTo(this.#context.state, clientId).length,
     );
   }
@@ -132,11 +141,11 @@ export class Suspects {
     // A connected client is taken to be alive, since waiting for proof would delay every retry. Suspects and last attempts wait.
     if (mayLive && !isSuspect && attempt < maxAttempts) {
       const doubt = { clientId, deliveryId, invisibleUntilMs: expired.invisibleUntilMs };
-      this.#remainsWith(doubt);
+      this.#remainsWith(expired);
       return { ...cleared, doubts: [doubt] };
     }
     const isAlone =
-      this.#alone.get(firstIdOf(deliveryId)) === true ||
+      this.#alone.get(firstIdOf(deliveryKeyOf(expired))) === true ||
       (!isOrphan && this.#isOnlyRemainder(expired, () => deliveriesTo(state, clientId).length));
     if (mayLive && !isAlone) return null;
     return {
@@ -158,8 +167,8 @@ export class Suspects {
     return clients.isAlive(clientId) && !clients.isDisconnected(clientId);
   }
 
-  #isOrphan({ deliveryId }: InFlight): boolean {
-    return this.#orphans.get(deliveryId) === true;
+  #isOrphan(delivery: InFlight): boolean {
+    return this.#orphans.get(deliveryKeyOf(delivery)) === true;
   }
 
   /** Whether the client was heard after the deadline. */
@@ -168,24 +177,26 @@ export class Suspects {
   }
 
   /** @param count the deliveries that the client has now; it reads all that is in flight */
-  #isOnlyRemainder(delivery: Doubt, count: () => number): boolean {
+  #isOnlyRemainder(delivery: PlacedDoubt, count: () => number): boolean {
     const remains = this.#remainsWith(delivery);
     // An earlier leader may have given the others to another client.
     if (termOf(delivery.deliveryId) !== this.#context.replica.leadership()?.term) return false;
-    if (remains.deliveryId !== null && !remains.isCounted && count() > 1) remains.deliveryId = null;
+    if (remains.deliveryKey !== null && !remains.isCounted && count() > 1)
+      remains.deliveryKey = null;
     remains.isCounted = true;
-    return remains.deliveryId !== null;
+    return remains.deliveryKey !== null;
   }
 
   /** Without this record, the last delivery of a batch to be taken from its client would seem to have been the only one. */
-  #remainsWith({ clientId, deliveryId }: Doubt): Remains {
+  #remainsWith(delivery: PlacedDoubt): Remains {
+    const [{ clientId }, deliveryKey] = [delivery, deliveryKeyOf(delivery)];
     const heardAtMs = this.#context.clients.heardAtMsOf(clientId);
     let remains = this.#remains.get(clientId);
     if (remains === undefined || remains.heardAtMs !== heardAtMs) {
-      remains = { heardAtMs, deliveryId, isCounted: false };
+      remains = { heardAtMs, deliveryKey, isCounted: false };
       this.#remains.set(clientId, remains);
     }
-    if (remains.deliveryId !== deliveryId) remains.deliveryId = null;
+    if (remains.deliveryKey !== deliveryKey) remains.deliveryKey = null;
     return remains;
   }
 }

@@ -63,12 +63,11 @@ export class Trials {
     if (hearing === undefined) return;
     const nowMs = this.#context.clock.monotonicMs();
     // Two topics were planned at the same time.
-    if (this.#isTrying(hearing, nowMs))
-      this.#suspects.noteAlone(hearing.suspect!.name.deliveryId, false); // it is being tried
+    if (this.#isTrying(hearing, nowMs)) this.#suspects.noteAlone(hearing.suspect!.name, false); // it is being tried
     if (suspect === null || this.#isHeld(hearing.suspect?.name ?? null)) hearing.isClear = false;
     if (suspect === null) return;
     hearing.suspect = { name: suspect, aloneUntilMs: nowMs + SUSPECTS.aloneMsMax };
-    this.#suspects.noteAlone(suspect.deliveryId, hearing.isClear);
+    this.#suspects.noteAlone(suspect, hearing.isClear);
   }
 
   forget(clientId: string): void {

@@ -179,7 +179,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     topicAt: 'first',
     key: 'topic u32, text group, queue u32, queue offset u64',
     value:
-      'text delivery id, attempt u32, invisible until u64, text client, auto-renew u8, text attempt id, first delivered at u64; since level 2, omitted when unset: text boot id of the relaying node, then u8 flags (1: suspended; since level 5, 2: suspect, 4: attempts in doubt follow, each as text client, text delivery id, invisible until u64)',
+      'text delivery id, attempt u32, invisible until u64, text client, auto-renew u8, text attempt id, first delivered at u64; since level 2, omitted when unset: text boot id of the relaying node, then u8 flags (1: suspended; since level 5, 2: suspect, 4: attempts in doubt follow, each as text client, text delivery id, invisible until u64); since level 5, without flag 4: for each lower offset that shares the row, its distance u8 from the offset in the key',
   },
   {
     prefix: TABLE.progress,

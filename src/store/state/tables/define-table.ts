@@ -41,6 +41,8 @@ export interface TableForm {
   readonly isCompared: boolean;
   /** Where the key holds a topic number; null if it has none. The rows of a deleted topic are dead, and are purged. */
   readonly topicAt: 'first' | 'last' | null;
+  /** `RowTable.get` remembers its results until the table changes. For rows that every request reads and few change. */
+  readonly isCached?: true;
 }
 
 /** Writes and reads one column. In keys, the encoding preserves the order of the values. */

@@ -1,8 +1,10 @@
 /** Rows of a table that was declared by its columns (define-table.ts). */
+import { LruCache } from '../../../base/lru-cache.ts';
 import { prefixEnd } from '../kv/key-codec.ts';
 import type { KvKey, KvRow } from '../kv/kv-store.ts';
 import type { Overlay } from '../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../kv/row-codec.ts';
+import { ROW_CACHE_MAX } from '../limits.ts';
 import { type Column, type Columns, type RowForm, type RowOf, textColumn } from './define-table.ts';
 
 export interface RowTableView<Key extends Columns, Value extends Columns> {
@@ -25,6 +27,8 @@ export class RowTable<Key extends Columns, Value extends Columns>
   /** Fixed size, without the bytes of texts. */
   readonly #valueSizeBytes: number;
   readonly #textNames: readonly string[];
+  readonly #cache = new LruCache<KvKey, RowOf<Value> | null>(ROW_CACHE_MAX);
+  #cachedVersion = 0;
 
   constructor(form: RowForm<Key, Value>, overlay: Overlay, rows: RowWriter) {
     this.#form = form;
@@ -47,7 +51,20 @@ export class RowTable<Key extends Columns, Value extends Columns>
   }
 
   get(key: RowOf<Key>): RowOf<Value> | null {
-    const value = this.#overlay.get(this.#keyOf(key));
+    const rowKey = this.#keyOf(key);
+    if (this.#form.isCached !== true) return this.#read(rowKey);
+    const { version } = this;
+    if (version !== this.#cachedVersion) this.#cache.clear();
+    this.#cachedVersion = version;
+    const known = this.#cache.get(rowKey);
+    if (known !== undefined) return known;
+    const row = this.#read(rowKey);
+    this.#cache.set(rowKey, row);
+    return row;
+  }
+
+  #read(key: KvKey): RowOf<Value> | null {
+    const value = this.#overlay.get(key);
     return value === null ? null : this.#valueOf(value, {});
   }
 

@@ -8,8 +8,10 @@ import { commandFormat } from '../../tables/command-format.ts';
 import {
   acknowledgeFormat,
   changeInvisibleFormat,
+  type DeliverCommand,
   deliverFormat,
   type HandleOutcome,
+  type QueueDeliveries,
   traceTimeField,
 } from '../../tables/consumers/formats.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -35,20 +37,9 @@ export const deliver = defineCommand(deliverFormat, {
   summary: 'hands messages to a consumer and hides them from the rest of its group',
   apply: (tables, command): DeliveredResult => {
     tables.calendar.set(command.atMs);
-    const accepted = command.queues.flatMap((queue) => {
-      const topic = topicWithQueue(tables, command.topic, queue.queueId);
-      if (topic === null) return queue.deliveries.map(() => false);
-      const key = { group: command.group, topicNumber: topic.number, queueId: queue.queueId };
-      // The delivery was decided before the queue went to members that pull.
-      if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
-      const range = tables.queues.range(topic.number, queue.queueId);
-      const account = tables.groupAccounts.turn(key);
-      const done = tables.consumerOffsets.deliver(key, command, queue, range);
-      const counted = done.passedCount === 0 ? null : (account ?? tables.groupAccounts.turn(key));
-      if (counted !== null && done.passedCount > 0) counted.filteredOut += done.passedCount;
-      else if (counted !== null) counted.rewound -= done.passedCount;
-      return done.accepted;
-    });
+    const accepted: boolean[] = [];
+    for (const queue of command.queues)
+      for (const isAccepted of deliverQueue(tables, command, queue)) accepted.push(isAccepted);
     return { kind: 'delivered', accepted };
   },
   digest: (words, { accepted }) => {
@@ -56,6 +47,25 @@ export const deliver = defineCommand(deliverFormat, {
     for (const isAccepted of accepted) words.u32(isAccepted ? 1 : 0);
   },
 });
+
+function deliverQueue(
+  tables: Tables,
+  command: DeliverCommand,
+  queue: QueueDeliveries,
+): readonly boolean[] {
+  const topic = topicWithQueue(tables, command.topic, queue.queueId);
+  if (topic === null) return queue.deliveries.map(() => false);
+  const key = { group: command.group, topicNumber: topic.number, queueId: queue.queueId };
+  // The delivery was decided before the queue went to members that pull.
+  if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
+  const range = tables.queues.range(topic.number, queue.queueId);
+  const account = tables.groupAccounts.turn(key);
+  const done = tables.consumerOffsets.deliver(key, command, queue, range);
+  const counted = done.passedCount === 0 ? null : (account ?? tables.groupAccounts.turn(key));
+  if (counted !== null && done.passedCount > 0) counted.filteredOut += done.passedCount;
+  else if (counted !== null) counted.rewound -= done.passedCount;
+  return done.accepted;
+}
 
 export interface AcknowledgedResult {
   readonly kind: 'acknowledged';
@@ -70,14 +80,10 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
       return { kind: 'acknowledged', outcomes: command.deliveries.map(() => 'gone') };
     const { group, atMs } = command;
     if (atMs !== undefined) tables.calendar.set(atMs);
-    const account = tables.groupAccounts.turn({ topicNumber: topic.number, group });
-    let endedCount = 0;
-    const outcomes = command.deliveries.map((delivery): HandleOutcome => {
-      const key = { group, topicNumber: topic.number, queueId: delivery.queueId };
-      const outcome = tables.consumerOffsets.acknowledge(key, delivery);
-      if (outcome === 'ok') endedCount++;
-      return outcome;
-    });
+    const key = { topicNumber: topic.number, group };
+    const account = tables.groupAccounts.turn(key);
+    const outcomes = tables.consumerOffsets.acknowledge(key, command.deliveries);
+    const endedCount = outcomes.filter((outcome) => outcome === 'ok').length;
     if (account !== null && command.isDead === true) account.dead += endedCount;
     else if (account !== null) account.acknowledged += endedCount;
     return { kind: 'acknowledged', outcomes };

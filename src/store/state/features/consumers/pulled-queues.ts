@@ -14,6 +14,7 @@ export const pulledQueues = defineTable({
   name: 'pulled queues',
   since: 2,
   topicAt: 'first',
+  isCached: true,
   keyColumns: { topicNumber: u32Column, group: textColumn, queueId: u32Column },
   valueColumns: { sinceMs: u64Column },
 });

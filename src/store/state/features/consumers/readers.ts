@@ -35,6 +35,7 @@ export const readers = defineTable({
   name: 'readers',
   since: LEVEL_OF.readers,
   topicAt: null,
+  isCached: true,
   /** `clientId` is empty for a clustering group. */
   keyColumns: { group: textColumn, topic: textColumn, clientId: textColumn },
   valueColumns: {

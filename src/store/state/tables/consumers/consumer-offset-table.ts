@@ -10,7 +10,8 @@
 import { assert } from '../../../../base/assert.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, QueueOffset } from '../../../../base/units.ts';
-import { prefixEnd, readU32Key, TABLE, textKey, u32Key, u64Key } from '../../kv/key-codec.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { prefixEnd, readU32Key, TABLE, textKey, u32Key } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { PROGRESS_CACHE_MAX } from '../../limits.ts';
@@ -19,7 +20,14 @@ import type { AdvancedQueue, QueueRange } from '../messages/consume-queues.ts';
 import type { MessageOrder } from '../messages/message-order.ts';
 import { RowTable } from '../row-table.ts';
 import type { InFlight, QueueProgress } from '../values.ts';
-import { type GivenAgain, nextAttemptOf, unclaimedDelivery } from './deliveries.ts';
+import {
+  deliveredBy,
+  type GivenAgain,
+  mayJoin,
+  nextAttemptOf,
+  type Run,
+  unclaimedDelivery,
+} from './deliveries.ts';
 import type {
   AcknowledgedDelivery,
   ChangeInvisibleCommand,
@@ -27,7 +35,7 @@ import type {
   HandleOutcome,
   QueueDeliveries,
 } from './formats.ts';
-import { encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
+import { InFlightTable } from './in-flight-table.ts';
 import { OpenQueues } from './open-queues.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
 import {
@@ -60,8 +68,6 @@ export interface OffsetsContext {
 }
 
 const OFFSET_ROW_SIZE_BYTES = 8;
-/** Size of the queue offset that ends the key of an in-flight row. */
-const QUEUE_OFFSET_SIZE_BYTES = 8;
 const PRESENT = Uint8Array.of(1);
 
 export class ConsumerOffsetTable {
@@ -71,6 +77,7 @@ export class ConsumerOffsetTable {
   /** For each key suffix, a time at or before the first deadline of its deliveries. */
   readonly #due = new DueOrder();
   readonly #open: OpenQueues;
+  readonly #inFlight: InFlightTable;
   readonly #messages: MessageOrder;
   readonly #context: OffsetsContext;
   readonly #waiting: RowTable<
@@ -85,12 +92,7 @@ export class ConsumerOffsetTable {
     this.#rows = rows;
     this.#messages = messages;
     this.#waiting = new RowTable(waitingMessages, overlay, rows);
-    for (const { key, value } of overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))) {
-      const suffix = key.slice(TABLE.inFlight.length, key.length - QUEUE_OFFSET_SIZE_BYTES);
-      this.#due.expect(suffix, invisibleUntilIn(value));
-      this.#open.add(suffix);
-      this.#open.countDeliveries(suffix, 1);
-    }
+    this.#inFlight = new InFlightTable(overlay, rows, this.#due, this.#open);
   }
 
   /** @param queueMin the queue's first offset */
@@ -187,8 +189,14 @@ export class ConsumerOffsetTable {
     const finishedBefore = finishedCount(state, min);
     let nextOffset = QueueOffset(Math.max(firstNew, Math.min(queue.nextOffset, queueNext)));
     const accepted: boolean[] = [];
-    for (const each of queue.deliveries) {
-      const { queueOffset, attempt, deliveryId, doubts, isSameAttempt, isSuspect } = each;
+    const hasRuns = this.#context.featureLevel() >= LEVEL_OF.deliveryRuns;
+    let run: Run | null = null;
+    for (const delivery of queue.deliveries) {
+      const { attempt, isSameAttempt, queueOffset } = delivery;
+      if (run !== null && !(hasRuns && mayJoin(run, delivery))) {
+        this.#inFlight.add(state, run);
+        run = null;
+      }
       const earlier = state.inFlight.at(queueOffset);
       const isNew =
         earlier === null &&
@@ -198,23 +206,13 @@ export class ConsumerOffsetTable {
         earlier !== null && attempt === (isSameAttempt ? earlier.attempt : nextAttemptOf(earlier));
       accepted.push(isNew || isRedelivery);
       if (!isNew && !isRedelivery) continue;
-      const delivery: InFlight = {
-        queueOffset,
-        deliveryId,
-        attempt,
-        invisibleUntilMs: command.invisibleUntilMs,
-        clientId: command.clientId,
-        autoRenew: command.autoRenew,
-        attemptId: command.attemptId,
-        firstDeliveredAtMs: earlier?.firstDeliveredAtMs ?? command.atMs,
-        relay: command.relay,
-        isSuspended: false,
-      };
-      const marked = isSuspect ? { ...delivery, isSuspect } : delivery;
-      this.#putInFlight(state, doubts ? { ...marked, doubts } : marked);
+      if (isRedelivery) this.#inFlight.put(state, deliveredBy(command, delivery, earlier));
+      else if (run !== null) run.offsets.push(queueOffset);
+      else run = { shared: deliveredBy(command, delivery, null), offsets: [queueOffset] };
       if (isNew) state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
       if (nextOffset <= queueOffset) nextOffset = advance(queueOffset, 1);
     }
+    if (run !== null) this.#inFlight.add(state, run);
     this.#setNextOffset(key, state, nextOffset);
     for (const each of waiting) {
       const isGone = each.firstOffset < min;
@@ -241,23 +239,37 @@ export class ConsumerOffsetTable {
     const state = this.#stateOf(key);
     const held = state.inFlight.at(queueOffset);
     if (held !== null && held.attempt < attempts) {
-      this.#putInFlight(state, { ...held, attempt: attempts });
+      this.#inFlight.put(state, { ...held, attempt: attempts });
     }
     if (held !== null || queueOffset >= nextIn(state, queueMin)) return false;
     if (this.#isWaiting(key, state, queueOffset)) return false;
-    this.#putInFlight(state, unclaimedDelivery({ attempts, atMs, queueOffset }));
+    this.#inFlight.put(state, unclaimedDelivery({ attempts, atMs, queueOffset }));
     state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
     this.#context.onRewind(key);
     return true;
   }
 
-  acknowledge(key: ProgressKey, handle: AcknowledgedDelivery): HandleOutcome {
-    const state = this.#stateOf(key);
-    const delivery = state.inFlight.at(handle.queueOffset);
-    if (delivery === null) return 'gone';
-    if (delivery.deliveryId !== handle.deliveryId) return 'stale';
-    this.#end(state, delivery);
-    return 'ok';
+  /** Changes the row of each run once. */
+  acknowledge(
+    { group, topicNumber }: Omit<ProgressKey, 'queueId'>,
+    handles: readonly AcknowledgedDelivery[],
+  ): readonly HandleOutcome[] {
+    const states: State[] = [];
+    const endings = new Map<Run, { readonly state: State; readonly offsets: QueueOffset[] }>();
+    const outcomes = handles.map(({ deliveryId, queueId, queueOffset }): HandleOutcome => {
+      states[queueId] ??= this.#stateOf({ group, topicNumber, queueId });
+      const state = states[queueId];
+      const run = state.inFlight.runAt(queueOffset);
+      if (run === null) return 'gone';
+      const ending = endings.get(run);
+      if (ending?.offsets.includes(queueOffset)) return 'gone';
+      if (run.shared.deliveryId !== deliveryId) return 'stale';
+      if (ending === undefined) endings.set(run, { state, offsets: [queueOffset] });
+      else ending.offsets.push(queueOffset);
+      return 'ok';
+    });
+    for (const { offsets, state } of endings.values()) this.#inFlight.end(state, offsets);
+    return outcomes;
   }
 
   changeInvisible(key: ProgressKey, command: ChangeInvisibleCommand): HandleOutcome {
@@ -276,7 +288,7 @@ export class ConsumerOffsetTable {
       relay: '',
       isSuspended: command.newDeliveryId === null ? delivery.isSuspended : command.isSuspended,
     };
-    this.#putInFlight(state, changed);
+    this.#inFlight.put(state, changed);
     return 'ok';
   }
 
@@ -304,7 +316,7 @@ export class ConsumerOffsetTable {
       isSkipping ? min : offset,
       Number.POSITIVE_INFINITY,
     )) {
-      this.#end(state, delivery);
+      this.#inFlight.end(state, [delivery.queueOffset]);
       if (delivery.queueOffset < nextOffset) passedCount++;
       else rewoundCount--;
     }
@@ -335,7 +347,7 @@ export class ConsumerOffsetTable {
     for (const queueOffset of offsets) {
       const delivery = state.inFlight.at(queueOffset);
       assert(delivery !== null, 'what order knows in flight is in flight');
-      this.#end(state, delivery);
+      this.#inFlight.end(state, [delivery.queueOffset]);
     }
     const min = this.#minOf(key, queueMin);
     const nextOffset = nextIn(state, min);
@@ -370,7 +382,7 @@ export class ConsumerOffsetTable {
     if (!this.#open.has(suffixOf(key))) return 0;
     const state = this.#stateOf(key);
     const gone = state.inFlight.between(QueueOffset(0), min);
-    for (const delivery of gone) this.#end(state, delivery);
+    for (const delivery of gone) this.#inFlight.end(state, [delivery.queueOffset]);
     for (const waiting of state.order.all(this.#context.featureLevel())) {
       if (waiting.firstOffset >= min) continue;
       this.#setWaiting(
@@ -389,7 +401,7 @@ export class ConsumerOffsetTable {
     for (const key of keys) {
       const suffix = key.slice(TABLE.progress.length);
       const state = this.#stateAt(suffix);
-      for (const delivery of [...state.inFlight]) this.#end(state, delivery);
+      for (const delivery of [...state.inFlight]) this.#inFlight.end(state, [delivery.queueOffset]);
       for (const waiting of state.order.all(this.#context.featureLevel())) {
         this.#setWaiting(keyOf(suffix), state, { ...waiting, messageCount: 0 });
       }
@@ -438,34 +450,8 @@ export class ConsumerOffsetTable {
     const rowKey = { ...key, orderKey };
     if (messageCount === 0) this.#waiting.delete(rowKey);
     else this.#waiting.put({ ...rowKey, firstOffset, messageCount });
-    if (messageCount === 0) this.#closeIfDone(state);
+    if (messageCount === 0) this.#inFlight.closeIfDone(state);
     else this.#open.add(state.suffix);
-  }
-
-  #end(state: State, delivery: InFlight): void {
-    state.inFlight.remove(delivery);
-    this.#open.countDeliveries(state.suffix, -1);
-    state.order.end(delivery.queueOffset);
-    state.published = null;
-    this.#overlay.delete(inFlightKey(state, delivery.queueOffset));
-    this.#closeIfDone(state);
-  }
-
-  #closeIfDone({ inFlight, order, suffix }: State): void {
-    if (inFlight.length === 0 && order.waitingCount === 0) this.#open.delete(suffix);
-  }
-
-  #putInFlight(state: State, delivery: InFlight): void {
-    if (state.inFlight.length === 0) this.#open.add(state.suffix);
-    const countBefore = state.inFlight.length;
-    state.inFlight.put(delivery);
-    this.#open.countDeliveries(state.suffix, state.inFlight.length - countBefore);
-    state.published = null;
-    this.#due.expect(state.suffix, delivery.invisibleUntilMs);
-    this.#overlay.put(
-      inFlightKey(state, delivery.queueOffset),
-      encodeInFlight(this.#rows, delivery),
-    );
   }
 
   #stateOf(key: ProgressKey): State {
@@ -480,8 +466,4 @@ export class ConsumerOffsetTable {
     this.#cache.set(suffix, state);
     return state;
   }
-}
-
-function inFlightKey(state: State, queueOffset: QueueOffset): string {
-  return TABLE.inFlight + state.suffix + u64Key(queueOffset);
 }

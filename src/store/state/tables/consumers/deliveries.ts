@@ -1,7 +1,9 @@
 /** A consumer group's deliveries in flight in one queue, found by offset and by deadline. Rows are the truth: in-flight-row.ts. */
 import type { QueueOffset } from '../../../../base/units.ts';
+import { RUN_OFFSETS_MAX } from '../../limits.ts';
 import { SortedList } from '../sorted-list.ts';
 import type { InFlight } from '../values.ts';
+import type { DeliverCommand, Delivery } from './formats.ts';
 
 /** Valid until the next entry is applied. */
 export interface DeliveriesView extends Iterable<InFlight> {
@@ -17,6 +19,27 @@ export interface DeliveriesView extends Iterable<InFlight> {
 /** The number of the delivery that follows this one. */
 export function nextAttemptOf({ attempt, isSuspended }: InFlight): number {
   return isSuspended ? attempt : attempt + 1;
+}
+
+export function deliveredBy(
+  command: DeliverCommand,
+  { attempt, deliveryId, doubts, isSuspect, queueOffset }: Delivery,
+  earlier: InFlight | null,
+): InFlight {
+  const delivery = {
+    queueOffset,
+    deliveryId,
+    attempt,
+    invisibleUntilMs: command.invisibleUntilMs,
+    clientId: command.clientId,
+    autoRenew: command.autoRenew,
+    attemptId: command.attemptId,
+    firstDeliveredAtMs: earlier?.firstDeliveredAtMs ?? command.atMs,
+    relay: command.relay,
+    isSuspended: false,
+  };
+  const marked = isSuspect ? { ...delivery, isSuspect } : delivery;
+  return doubts ? { ...marked, doubts } : marked;
 }
 
 export interface GivenAgain {
@@ -44,11 +67,48 @@ export function unclaimedDelivery({ attempts, atMs, queueOffset }: GivenAgain): 
   };
 }
 
+/** Deliveries that differ only in their offset. Runs may interleave. */
+export interface Run {
+  /** Any one of them, which may have ended. */
+  readonly shared: InFlight;
+  /** Ascending and never empty. */
+  offsets: QueueOffset[];
+}
+
+function firstOf({ offsets }: Run): QueueOffset {
+  return offsets[0]!; // never empty
+}
+
+export function lastOf({ offsets }: Run): QueueOffset {
+  return offsets[offsets.length - 1]!; // never empty
+}
+
+export function mayJoin(run: Run, next: Delivery): boolean {
+  const { attempt, deliveryId, doubts, isSuspect } = run.shared;
+  return (
+    next.deliveryId === deliveryId &&
+    next.attempt === attempt &&
+    next.isSuspect === isSuspect &&
+    (next.doubts ?? doubts) === undefined &&
+    next.queueOffset > lastOf(run) &&
+    next.queueOffset - firstOf(run) < RUN_OFFSETS_MAX
+  );
+}
+
+function memberOf({ shared }: Run, queueOffset: QueueOffset): InFlight {
+  return shared.queueOffset === queueOffset ? shared : { ...shared, queueOffset };
+}
+
+/** A search bound, with only the fields that are compared. */
+function boundAt(queueOffset: number, invisibleUntilMs = 0): Run {
+  return { shared: { invisibleUntilMs }, offsets: [queueOffset] } as Run;
+}
+
 export class Deliveries implements DeliveriesView {
-  readonly #byOffset = new Map<QueueOffset, InFlight>();
-  readonly #offsets = new SortedList<QueueOffset>((a, b) => a - b);
-  readonly #byDeadline = new SortedList<InFlight>(
-    (a, b) => a.invisibleUntilMs - b.invisibleUntilMs || a.queueOffset - b.queueOffset,
+  readonly #byOffset = new Map<QueueOffset, Run>();
+  readonly #byFirst = new SortedList<Run>((a, b) => firstOf(a) - firstOf(b));
+  readonly #byDeadline = new SortedList<Run>(
+    (a, b) => a.shared.invisibleUntilMs - b.shared.invisibleUntilMs || firstOf(a) - firstOf(b),
   );
 
   get length(): number {
@@ -57,60 +117,71 @@ export class Deliveries implements DeliveriesView {
 
   /** The lowest offset in flight. */
   get first(): QueueOffset | null {
-    return this.#offsets.first;
+    return this.#byFirst.first?.offsets[0] ?? null;
   }
 
   /** The earliest deadline. */
   get firstDueMs(): number | null {
-    return this.#byDeadline.first?.invisibleUntilMs ?? null;
+    return this.#byDeadline.first?.shared.invisibleUntilMs ?? null;
   }
 
-  at(queueOffset: QueueOffset): InFlight | null {
+  runAt(queueOffset: QueueOffset): Run | null {
     return this.#byOffset.get(queueOffset) ?? null;
   }
 
-  /** Takes the place of the delivery of the same offset. */
-  put(delivery: InFlight): void {
-    const before = this.#byOffset.get(delivery.queueOffset);
-    if (before === undefined) this.#offsets.add(delivery.queueOffset);
-    else this.#byDeadline.remove(before);
-    this.#byOffset.set(delivery.queueOffset, delivery);
-    this.#byDeadline.add(delivery);
+  at(queueOffset: QueueOffset): InFlight | null {
+    const run = this.runAt(queueOffset);
+    return run === null ? null : memberOf(run, queueOffset);
   }
 
-  remove(delivery: InFlight): void {
-    this.#byOffset.delete(delivery.queueOffset);
-    this.#offsets.remove(delivery.queueOffset);
-    this.#byDeadline.remove(delivery);
+  /** None of its offsets is in flight. */
+  add(run: Run): void {
+    for (const queueOffset of run.offsets) this.#byOffset.set(queueOffset, run);
+    this.#byFirst.add(run);
+    this.#byDeadline.add(run);
   }
 
-  /** The deliveries with from <= offset < to. */
-  between(from: QueueOffset, to: number): readonly InFlight[] {
+  /** @param offsets distinct members of the run. @returns whether any is left */
+  remove(run: Run, offsets: readonly QueueOffset[]): boolean {
+    for (const queueOffset of offsets) this.#byOffset.delete(queueOffset);
+    this.#byFirst.remove(run);
+    this.#byDeadline.remove(run);
+    if (offsets.length === run.offsets.length) return false;
+    run.offsets = run.offsets.filter((each) => !offsets.includes(each));
+    this.#byFirst.add(run);
+    this.#byDeadline.add(run);
+    return true;
+  }
+
+  /** The deliveries with from <= offset < to, ascending. */
+  between(from: number, to: number): readonly InFlight[] {
     const found: InFlight[] = [];
-    for (const queueOffset of this.#offsets.from(from)) {
-      if (queueOffset >= to) break;
-      found.push(this.#byOffset.get(queueOffset)!); // both have the same offsets
+    for (const run of this.#byFirst.from(boundAt(from - RUN_OFFSETS_MAX))) {
+      if (firstOf(run) >= to) break;
+      for (const at of run.offsets) if (at >= from && at < to) found.push(memberOf(run, at));
     }
-    return found;
+    return found.sort((a, b) => a.queueOffset - b.queueOffset);
   }
 
-  *dueUntil(atMs: number): Generator<InFlight> {
-    for (const delivery of this.#byDeadline) {
-      if (delivery.invisibleUntilMs > atMs) return;
-      yield delivery;
+  dueUntil(atMs: number): Iterable<InFlight> {
+    return (this.firstDueMs ?? Infinity) > atMs ? [] : this.#dueUntil(atMs);
+  }
+
+  *#dueUntil(atMs: number): Generator<InFlight> {
+    for (const run of this.#byDeadline) {
+      if (run.shared.invisibleUntilMs > atMs) return;
+      for (const queueOffset of run.offsets) yield memberOf(run, queueOffset);
     }
   }
 
   nextDueAfter(atMs: number): number | null {
-    const bound = { invisibleUntilMs: atMs, queueOffset: Number.POSITIVE_INFINITY };
-    // Only the two fields are compared.
-    for (const { invisibleUntilMs } of this.#byDeadline.from(bound as InFlight)) {
-      return invisibleUntilMs;
-    }
-    return null;
+    const { firstDueMs } = this;
+    if (firstDueMs === null || firstDueMs > atMs) return firstDueMs;
+    const [next] = this.#byDeadline.from(boundAt(Infinity, atMs));
+    return next?.shared.invisibleUntilMs ?? null;
   }
 
-  *[Symbol.iterator](): Generator<InFlight> {
-    for (const queueOffset of this.#offsets) yield this.#byOffset.get(queueOffset)!; // the same offsets
+  [Symbol.iterator](): Iterator<InFlight> {
+    return this.between(0, Infinity).values();
   }
 }

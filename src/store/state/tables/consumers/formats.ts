@@ -32,7 +32,7 @@ export const deliveries = list({
   queueOffset: field(1, queueOffset),
   /** 1 for the first delivery. */
   attempt: field(2, u32),
-  /** Names this delivery in the receipt handle; unique in the group's history. */
+  /** Goes into the receipt handle. With the offset, it is unique in the group's history. */
   deliveryId: field(3, text),
   /** The delivery before this one has not used its attempt. */
   isSameAttempt: field(4, optional(flag), { since: LEVEL_OF.suspects }),

@@ -1,14 +1,19 @@
-/** The row of a delivery that is not acknowledged; its queue offset is in the key. */
+/**
+ * The row of a run of deliveries that are not acknowledged. Its key has the highest offset, which is usually acknowledged
+ * last. No other run has that offset, so keys never clash.
+ */
 import { readU64, viewOf } from '../../../../base/bytes.ts';
-import type { QueueOffset } from '../../../../base/units.ts';
+import { QueueOffset } from '../../../../base/units.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import type { Doubt, InFlight } from '../values.ts';
+import { lastOf, type Run } from './deliveries.ts';
 
-const ATTEMPT_SIZE_BYTES = 4;
-const FIXED_SIZE_BYTES = ATTEMPT_SIZE_BYTES + 8 + 1 + 8 + 1;
+const FIXED_SIZE_BYTES = 4 + 8 + 1 + 8 + 1;
 const MARK = { suspended: 1, suspect: 2, doubts: 4 } as const;
 
-export function encodeInFlight(rows: RowWriter, delivery: InFlight): Uint8Array {
+export function encodeInFlight(rows: RowWriter, run: Run): Uint8Array {
+  const { offsets, shared: delivery } = run;
+  const otherCount = offsets.length - 1;
   const { deliveryId, clientId, attemptId, relay, doubts, isSuspect, isSuspended } = delivery;
   const marks =
     (isSuspended ? MARK.suspended : 0) |
@@ -16,7 +21,7 @@ export function encodeInFlight(rows: RowWriter, delivery: InFlight): Uint8Array 
     (doubts ? MARK.doubts : 0);
   const doubtsBytes = doubts?.reduce((sum, doubt) => sum + sizeOf(doubt), 0) ?? 0;
   const row = rows
-    .begin(FIXED_SIZE_BYTES + doubtsBytes, deliveryId, clientId, attemptId, relay)
+    .begin(FIXED_SIZE_BYTES + doubtsBytes + otherCount, deliveryId, clientId, attemptId, relay)
     .text(deliveryId)
     .u32(delivery.attempt)
     .u64(delivery.invisibleUntilMs)
@@ -25,11 +30,13 @@ export function encodeInFlight(rows: RowWriter, delivery: InFlight): Uint8Array 
     .text(attemptId)
     .u64(delivery.firstDeliveredAtMs);
   // Rows of level 1 end here.
-  if (relay !== '' || marks !== 0) row.text(relay);
-  if (marks !== 0) row.u8(marks);
-  if (doubts !== undefined)
-    for (const each of doubts)
-      row.text(each.clientId).text(each.deliveryId).u64(each.invisibleUntilMs);
+  const hasMarks = marks !== 0 || otherCount > 0;
+  if (relay !== '' || hasMarks) row.text(relay);
+  if (hasMarks) row.u8(marks);
+  // A delivery with doubts has a row of its own.
+  for (const doubt of doubts ?? [])
+    row.text(doubt.clientId).text(doubt.deliveryId).u64(doubt.invisibleUntilMs);
+  for (let at = 0; at < otherCount; at++) row.u8(lastOf(run) - offsets[at]!); // below the length
   return row.finish();
 }
 
@@ -37,7 +44,7 @@ function sizeOf({ clientId, deliveryId }: Doubt): number {
   return 2 + Buffer.byteLength(clientId) + 2 + Buffer.byteLength(deliveryId) + 8;
 }
 
-export function decodeInFlight(value: Uint8Array, queueOffset: QueueOffset): InFlight {
+export function decodeInFlight(value: Uint8Array, queueOffset: QueueOffset): Run {
   const row = new RowReader(value);
   const delivery: InFlight = {
     queueOffset,
@@ -53,15 +60,17 @@ export function decodeInFlight(value: Uint8Array, queueOffset: QueueOffset): InF
   };
   const marks = row.isAtEnd ? 0 : row.u8();
   const doubts = (marks & MARK.doubts) === 0 ? null : readDoubts(row);
-  row.end();
-  if (marks === 0) return delivery;
-  const isSuspended = (marks & MARK.suspended) !== 0;
-  return {
+  const offsets: QueueOffset[] = [];
+  while (!row.isAtEnd) offsets.push(QueueOffset(queueOffset - row.u8()));
+  offsets.push(queueOffset);
+  if (marks === 0) return { shared: delivery, offsets };
+  const shared: InFlight = {
     ...delivery,
-    isSuspended,
+    isSuspended: (marks & MARK.suspended) !== 0,
     ...((marks & MARK.suspect) !== 0 && { isSuspect: true }),
     ...(doubts && { doubts }),
   };
+  return { shared, offsets };
 }
 
 function readDoubts(row: RowReader): readonly Doubt[] {
@@ -71,8 +80,14 @@ function readDoubts(row: RowReader): readonly Doubt[] {
   return doubts;
 }
 
-/** Decodes this field only, for scans of all rows. */
-export function invisibleUntilIn(value: Uint8Array): number {
+/** Decodes no text, for scans of all rows. */
+export function outlineOf(value: Uint8Array): Readonly<Record<'count' | 'dueMs', number>> {
   const view = viewOf(value);
-  return readU64(view, 2 + view.getUint16(0) + ATTEMPT_SIZE_BYTES);
+  const afterText = (at: number): number => at + 2 + view.getUint16(at);
+  const dueAt = afterText(0) + 4;
+  const autoRenewAt = afterText(dueAt + 8);
+  const relayAt = afterText(autoRenewAt + 1) + 8;
+  const marksAt = relayAt < value.length ? afterText(relayAt) : relayAt;
+  const isAlone = marksAt === value.length || (view.getUint8(marksAt) & MARK.doubts) !== 0;
+  return { count: isAlone ? 1 : value.length - marksAt, dueMs: readU64(view, dueAt) };
 }

@@ -93,8 +93,9 @@ export function loadState(
   for (const row of overlay.range(prefix, prefixEnd(prefix))) {
     const queueOffset = QueueOffset(readU64Key(row.key, prefix.length));
     assert(queueOffset < nextOffset, 'in flight is below next');
-    inFlight.put(decodeInFlight(row.value, queueOffset));
-    order.begin(queueOffset, messages.keyAt(key, queueOffset));
+    const run = decodeInFlight(row.value, queueOffset);
+    inFlight.add(run);
+    for (const at of run.offsets) order.begin(at, messages.keyAt(key, at));
   }
   for (const { orderKey, firstOffset, messageCount } of waiting.rows(key)) {
     order.setWaiting({ orderKey, firstOffset: QueueOffset(firstOffset), messageCount });

@@ -1,0 +1,96 @@
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { MemoryKvStore } from '../../../../../test/memory/memory-kv-store.ts';
+import { QueueOffset } from '../../../../base/units.ts';
+import { prefixEnd, TABLE } from '../../kv/key-codec.ts';
+import { Overlay } from '../../kv/overlay.ts';
+import { RowWriter } from '../../kv/row-codec.ts';
+import { ConsumeQueues } from '../messages/consume-queues.ts';
+import { MessageOrder } from '../messages/message-order.ts';
+import { ConsumerOffsetTable } from './consumer-offset-table.ts';
+import { QueueFloors } from './queue-floors.ts';
+
+const KEY = { group: 'g', topicNumber: 1, queueId: 0 };
+const NAMES = { group: 'g', topic: 't', queueId: 0 };
+const RANGE = { min: QueueOffset(0), next: QueueOffset(10_000) };
+const CLIENT = { clientId: 'c', attemptId: 'a', autoRenew: false, relay: '', atMs: 1 };
+
+const aStep = fc.record({
+  kind: fc.constantFrom('deliver', 'again', 'acknowledge', 'change', 'reset', 'drop'),
+  numbers: fc.array(fc.nat(30), { minLength: 1, maxLength: 12 }),
+  id: fc.nat(3),
+});
+type Step = typeof aStep extends fc.Arbitrary<infer T> ? T : never;
+
+function queueAt(featureLevel: number) {
+  const [overlay, rows] = [new Overlay(new MemoryKvStore()), new RowWriter()];
+  const order = new MessageOrder(overlay, new ConsumeQueues(overlay, rows));
+  const open = () =>
+    new ConsumerOffsetTable(overlay, rows, order, {
+      floors: new QueueFloors(overlay, rows),
+      featureLevel: () => featureLevel,
+      onBegin: () => {},
+      onRewind: () => {},
+    });
+  const rowCount = () => [...overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))].length;
+  return { table: open(), open, rowCount };
+}
+
+/** @param step its numbers are the gaps between new deliveries, or else choose among those in flight */
+function take(table: ConsumerOffsetTable, { id, kind, numbers }: Step): unknown {
+  const { inFlight, nextOffset } = table.progress(KEY, RANGE.min);
+  const chosen = numbers.flatMap((number) => inFlight[number % inFlight.length] ?? []);
+  const [first] = chosen;
+  const [deliveryId, invisibleUntilMs] = [`d${id}`, id];
+  if (first === undefined || kind === 'deliver' || kind === 'again') {
+    const again = chosen.map(({ attempt, queueOffset }) => ({ attempt: attempt + 1, queueOffset }));
+    const offsetAt = (at: number) => numbers.slice(0, at).reduce((a, b) => a + b, nextOffset);
+    const fresh = numbers.map((_, at) => ({ attempt: 1, queueOffset: QueueOffset(offsetAt(at)) }));
+    const deliveries = (kind === 'again' ? again : fresh).map((each) => ({ ...each, deliveryId }));
+    const queue = { queueId: 0, nextOffset, deliveries, passedCount: 0, waiting: [] };
+    const command = { ...NAMES, ...CLIENT, invisibleUntilMs, queues: [queue] };
+    return table.deliver(KEY, { kind: 'deliver', ...command }, queue, RANGE);
+  }
+  if (kind === 'reset') return table.reset(KEY, first.queueOffset, RANGE);
+  if (kind === 'drop') return table.dropBefore(KEY, first.queueOffset);
+  const handles = chosen.map((each) => ({ ...NAMES, ...each, ...(id === 0 && { deliveryId }) }));
+  if (kind === 'acknowledge') return table.acknowledge(KEY, handles);
+  const change = { kind: 'changeInvisible', invisibleUntilMs, newDeliveryId: null } as const;
+  return handles.map((handle) => table.changeInvisible(KEY, { ...handle, ...change }));
+}
+
+function observed(table: ConsumerOffsetTable): unknown {
+  const { deliveries } = table.inFlight(KEY, RANGE.min);
+  return {
+    progress: table.progress(KEY, RANGE.min),
+    count: table.inFlightCountOf(KEY.topicNumber),
+    queuesDue: table.queuesDue(1),
+    due: new Set(deliveries.dueUntil(1)),
+    nextDueMs: deliveries.nextDueAfter(1),
+  };
+}
+
+test('32 messages of one queue take one row at feature level 5, and 32 below it', () => {
+  for (const [level, rowCount] of [
+    [4, 32],
+    [5, 1],
+  ] as const) {
+    const queue = queueAt(level);
+    take(queue.table, { kind: 'deliver', numbers: new Array(32).fill(1), id: 1 });
+    equal(queue.rowCount(), rowCount);
+  }
+});
+
+test('deliveries that share a row behave like single ones, also after a restart', () => {
+  fc.assert(
+    fc.property(fc.array(aStep, { maxLength: 12 }), (steps) => {
+      const [single, shared] = [queueAt(4), queueAt(5)];
+      for (const step of steps) {
+        deepEqual(take(shared.table, step), take(single.table, step));
+        const want = observed(single.table);
+        deepEqual([observed(shared.table), observed(shared.open())], [want, want]);
+      }
+    }),
+  );
+});

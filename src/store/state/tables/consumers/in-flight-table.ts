@@ -1,0 +1,81 @@
+/** Begins and ends deliveries: in their rows, in a queue's state, and in the indexes over all queues. */
+import type { QueueOffset } from '../../../../base/units.ts';
+import { prefixEnd, TABLE, u64Key } from '../../kv/key-codec.ts';
+import type { Overlay } from '../../kv/overlay.ts';
+import type { RowWriter } from '../../kv/row-codec.ts';
+import type { DueOrder } from '../due-order.ts';
+import type { InFlight } from '../values.ts';
+import { lastOf, type Run } from './deliveries.ts';
+import { encodeInFlight, outlineOf } from './in-flight-row.ts';
+import type { OpenQueues } from './open-queues.ts';
+import type { State } from './progress-state.ts';
+
+/** Size of the queue offset that ends a key. */
+const QUEUE_OFFSET_SIZE_BYTES = 8;
+
+export class InFlightTable {
+  readonly #overlay: Overlay;
+  readonly #rows: RowWriter;
+  readonly #due: DueOrder;
+  readonly #open: OpenQueues;
+
+  constructor(overlay: Overlay, rows: RowWriter, due: DueOrder, open: OpenQueues) {
+    this.#overlay = overlay;
+    this.#rows = rows;
+    this.#due = due;
+    this.#open = open;
+    for (const { key, value } of overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))) {
+      const suffix = key.slice(TABLE.inFlight.length, key.length - QUEUE_OFFSET_SIZE_BYTES);
+      const { count, dueMs } = outlineOf(value);
+      due.expect(suffix, dueMs);
+      open.add(suffix);
+      open.countDeliveries(suffix, count);
+    }
+  }
+
+  /** None of the run's offsets is in flight. */
+  add(state: State, run: Run): void {
+    if (state.inFlight.length === 0) this.#open.add(state.suffix);
+    state.inFlight.add(run);
+    state.published = null;
+    this.#open.countDeliveries(state.suffix, run.offsets.length);
+    this.#due.expect(state.suffix, run.shared.invisibleUntilMs);
+    this.#write(state, run);
+  }
+
+  /** Takes the place of any delivery of the same offset, and of a row with that key. */
+  put(state: State, delivery: InFlight): void {
+    const offsets = [delivery.queueOffset];
+    const earlier = state.inFlight.runAt(delivery.queueOffset);
+    if (earlier !== null) this.#remove(state, earlier, offsets);
+    this.add(state, { shared: delivery, offsets });
+  }
+
+  /** @param offsets distinct members of one run */
+  end(state: State, offsets: readonly QueueOffset[]): void {
+    const run = state.inFlight.runAt(offsets[0]!)!; // there is at least one, and it is in flight
+    const last = lastOf(run);
+    if (offsets.includes(last)) this.#overlay.delete(keyOf(state, last));
+    this.#remove(state, run, offsets);
+    for (const queueOffset of offsets) state.order.end(queueOffset);
+    state.published = null;
+    this.closeIfDone(state);
+  }
+
+  closeIfDone({ inFlight, order, suffix }: State): void {
+    if (inFlight.length === 0 && order.waitingCount === 0) this.#open.delete(suffix);
+  }
+
+  #remove(state: State, run: Run, offsets: readonly QueueOffset[]): void {
+    this.#open.countDeliveries(state.suffix, -offsets.length);
+    if (state.inFlight.remove(run, offsets)) this.#write(state, run);
+  }
+
+  #write(state: State, run: Run): void {
+    this.#overlay.put(keyOf(state, lastOf(run)), encodeInFlight(this.#rows, run));
+  }
+}
+
+function keyOf({ suffix }: State, queueOffset: QueueOffset): string {
+  return TABLE.inFlight + suffix + u64Key(queueOffset);
+}
