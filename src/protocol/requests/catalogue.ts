@@ -94,8 +94,6 @@ const item = {
   loss: field(20, optional(message(declaredLoss))),
   /** Beside `topic` or `group`: JSON pairs of a broker group and the settings in which it differs. */
   overrides: field(21, optional(text)),
-  /** The broker groups that keep their consumer group, which the catalogue's group has created or deleted for itself. */
-  spared: field(22, optional(listOf(text))),
 };
 
 /** A place in the history of a catalogue. */
@@ -218,7 +216,13 @@ export const catalogueOwn = defineRequest('catalogueOwn', 1005, {
 export const catalogueTake = defineRequest('catalogueTake', 1006, {
   needs: 'operator',
   since: LEVEL_OF.catalogue,
-  fields: { key: field(1, text), from: field(2, text), mayReplace: field(3, flag) },
+  fields: {
+    key: field(1, text),
+    from: field(2, text),
+    mayReplace: field(3, flag),
+    /** A tool has created the topic in that broker group, or is about to change it there. All others keep their settings. */
+    scoped: field(4, optional(word(['created', 'changed'] as const))),
+  },
   answer: answer('catalogueTaken', 1006, {}),
   routeBy: 'catalogue',
 });
@@ -293,15 +297,16 @@ export const catalogueOverride = defineRequest('catalogueOverride', 2085, {
   since: LEVEL_OF.overrides,
   fields: {
     key: item.key,
+    /** 0: the form is that of a consumer group which the broker group does not follow, so it holds for any id. */
     id: item.id,
     brokerGroup: field(3, text),
     form: field(4, message({ topic: item.topic, group: item.group })),
     names: field(5, listOf(text)),
-    /** The broker group has deleted the consumer group. It has lost its row with that, so `id` is not compared. */
+    /** The broker group has deleted the consumer group. */
     isDeleted: field(6, optional(flag)),
   },
   answer: answer('catalogueOverridden', 2085, {
-    /** false: the catalogue no longer has the item with this id. */
+    /** false: the catalogue no longer has the item with this id, or a broker group is below the feature level. */
     isStored: field(1, flag),
   }),
   routeBy: 'catalogue',

@@ -8,6 +8,7 @@ import type {
   CatalogueJoinRequest,
   CatalogueTakeRequest,
 } from '../../../protocol/requests/catalogue.ts';
+import { isBaseless, overridesTextOf } from '../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
   itemKey,
@@ -25,7 +26,8 @@ import type { Surroundings } from './head.ts';
 import { exists, itemOf, openPlacement, removalCommands, settingCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 import { haveLevel } from './override-writer.ts';
-import { overrideCommands } from './overrides.ts';
+import { differing, overrideCommands, settingsIn } from './overrides.ts';
+import { activeMembers } from './topic-shares.ts';
 
 export class Admissions {
   readonly #context: Surroundings;
@@ -94,29 +96,60 @@ export class Admissions {
     });
   }
 
-  /** Brings in a topic that a client has created in some broker groups. It is closed in the others. */
-  async enterTopic(topic: string): Promise<void> {
+  /**
+   * Brings in a topic that a client or a tool has created in some broker groups. It is closed in the others.
+   * @param scoped all keep their settings. The topic stays open in a silent group if clients may have created it there
+   */
+  async enterTopic(topic: string, scoped?: CatalogueTakeRequest['scoped']): Promise<void> {
     const { groupId, locks, state } = this.#context;
     const key = itemKey('topic', topic);
     if (isReservedKind(topic) || this.#has(key)) return;
-    const forms = await mapBounded(this.#members(), GROUPS_AT_ONCE_MAX, async (member) => {
-      const { brokerGroup, heir } = member;
-      if (brokerGroup === groupId) return { brokerGroup, item: itemOf(state, key) };
-      return { brokerGroup, item: heir === '' ? await this.#itemIn(brokerGroup, key) : null };
-    });
-    const held = forms.flatMap(({ item }) => (item !== null && exists(item) ? [item] : []));
-    const [first] = held;
+    const { held, silent } = await this.survey(key, scoped !== undefined);
+    const [first] = held.values();
     if (first === undefined) throw topicNotFound(topic);
-    const lacking = forms.filter(({ item }) => item === null || !exists(item));
+    const open = [...held.keys(), ...(scoped === 'created' && held.size === 1 ? [] : silent)];
+    const closed = this.#members()
+      .map(({ brokerGroup }) => brokerGroup)
+      .filter((name) => !open.includes(name));
     await locks.withLock(topic, async () => {
       if (this.#has(key)) return;
-      const settings = state.topic(topic) === null ? settingCommands(state, first) : [];
-      const closed = lacking.map(({ brokerGroup }) => brokerGroup);
-      await this.#propose([...settings, ...this.#entering(topic, closed, 0)]);
+      const own = itemOf(state, key);
+      const base = exists(own) ? own : first;
+      const pairs = [...held]
+        .map(([name, item]) => [name, differing(settingsIn(item), base)] as const)
+        .filter(
+          ([name, override]) => scoped && name !== groupId && Object.keys(override).length > 0,
+        );
+      await this.#propose([
+        ...settingCommands(state, base),
+        ...this.#entering(topic, closed, 0),
+        ...overrideCommands(state, key, pairs.length > 0 ? JSON.stringify(pairs) : ''),
+      ]);
     });
   }
 
-  async take({ key, from, mayReplace }: CatalogueTakeRequest): Promise<void> {
+  /** The item in each broker group that has it. */
+  async survey(key: string, allowsSilence: boolean) {
+    const { groupId, state } = this.#context;
+    const silent: string[] = [];
+    const found = await mapBounded(
+      activeMembers(this.#context),
+      GROUPS_AT_ONCE_MAX,
+      async (name) => {
+        try {
+          const item = name === groupId ? itemOf(state, key) : await this.#itemIn(name, key);
+          return exists(item) ? [[name, item] as const] : [];
+        } catch (error) {
+          if (!allowsSilence || !(error instanceof BrokerError)) throw error;
+          silent.push(name);
+          return [];
+        }
+      },
+    );
+    return { held: new Map(found.flat()), silent };
+  }
+
+  async take({ key, from, mayReplace, scoped }: CatalogueTakeRequest): Promise<void> {
     const { groupId: here, locks, state } = this.#context;
     const { kind, name } = splitKey(key);
     if (this.#has(key) && !mayReplace) return;
@@ -126,7 +159,7 @@ export class Admissions {
         `The catalogue cannot take "${quoted(key)}" from a group.`,
       );
     }
-    if (kind === 'topic') await this.enterTopic(name);
+    if (kind === 'topic') await this.enterTopic(name, scoped);
     if (kind === 'topic' && !mayReplace) return;
     const item = await this.#itemIn(from, key);
     await locks.withLock(kind === 'user' ? `user: ${name}` : name, async () => {
@@ -136,8 +169,8 @@ export class Admissions {
       const isFixed = placement !== undefined && placement.fixedCount > 0;
       if (isFixed || (placementOf(state.tables, name)?.fixedCount ?? 0) > 0) this.#checkFixed(item);
       const placing = isFixed ? [{ kind: 'placementPut', ...placement, here } as const] : [];
-      const settings = [...settingCommands(state, item), ...overrideCommands(state, key)];
-      await this.#propose([...settings, ...placing]);
+      const ending = mayReplace ? overrideCommands(state, key) : [];
+      await this.#propose([...settingCommands(state, item), ...ending, ...placing]);
     });
   }
 
@@ -177,7 +210,11 @@ export class Admissions {
   }
 
   #has(key: string): boolean {
-    return this.#context.state.rows(catalogueItems).get({ key }) !== null;
+    const { state } = this.#context;
+    return (
+      state.rows(catalogueItems).get({ key }) !== null &&
+      !isBaseless(overridesTextOf(state.tables, key))
+    );
   }
 
   #members() {

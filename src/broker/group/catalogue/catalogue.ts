@@ -3,12 +3,7 @@
 import { sharedRuns } from '../../../base/shared-runs.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
-import type {
-  CatalogueItem,
-  CatalogueKind,
-  CatalogueOverrideRequest,
-  CatalogueReadRequest,
-} from '../../../protocol/requests/catalogue.ts';
+import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import {
   catalogueItems,
   STANDING,
@@ -31,8 +26,8 @@ import { Forming, hasJoined, seniorityOf } from './forming.ts';
 import { Head, positionOf, type Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { canStoreOverrides, OverrideWriter } from './override-writer.ts';
-import { OVERRIDABLE, overridesOf } from './overrides.ts';
+import { OverrideWriter } from './override-writer.ts';
+import { hasBase, overridesOf } from './overrides.ts';
 import { checkKeys, readCatalogue, readCopy } from './reads.ts';
 import { Recovery, type Standings } from './recovery.ts';
 import { TopicShares } from './topic-shares.ts';
@@ -125,27 +120,6 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     // An automatic consumer group would take the catalogue's settings. This makes it a configured one.
     if (group !== null) await metadata.putGroup(proposer.requireTerm(), name, group.maxAttempts);
     await this.copy.detach(key);
-  }
-
-  /** Compares a detached item with the catalogue's. What differs becomes an override, so that the item follows again. */
-  async attach(key: string): Promise<void> {
-    const { state } = this.#context;
-    await this.copy.revisit([key], 'compare');
-    const standing = state.rows(catalogueItems).get({ key })?.standing;
-    const isApart = standing === STANDING.kept || standing === STANDING.missing;
-    if (!isApart || !canStoreOverrides(this.#context, [this.head.row.home])) return;
-    const item = itemOf(state, key);
-    const form = { topic: item.topic, group: item.group };
-    await this.#putOverride(item, { form, names: OVERRIDABLE });
-  }
-
-  /** Records in the catalogue that this group has deleted a consumer group for itself. */
-  async noteDeleted(key: string): Promise<void> {
-    if (!canStoreOverrides(this.#context, [this.head.row.home])) return;
-    const { state } = this.#context;
-    await this.#putOverride(itemOf(state, key), { form: {}, names: [], isDeleted: true });
-    // A repeated deletion changes nothing in the catalogue, so the journal does not bring the row back.
-    await this.copy.revisit([key], 'compare');
   }
 
   async leaveLostHome(successor: string): Promise<void> {
@@ -307,7 +281,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         await this.copy.catchUp();
         // A consumer group that was deleted here must not come back.
         const isThere = exists(itemOf(this.#context.state, key));
-        if (isThere) await (isDetached ? this.detach(key) : this.attach(key));
+        if (isThere) await (isDetached ? this.detach(key) : this.copy.revisit([key], 'compare'));
         return { kind: 'catalogueDetached' };
       }),
       catalogueShare: read(async ({ topic, brokerGroup, isTaken, ids }) => {
@@ -349,25 +323,22 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     checkKeys([key]);
     if (this.isHere) return '';
     await this.copy.catchUp();
-    const { groupId, state } = this.#context;
+    const { brokerGroups: groups, groupId: brokerGroup, state } = this.#context;
     const item = itemOf(state, key);
-    if (overridesOf(item).has(groupId)) await this.#putOverride(item, { form: {}, names: [] });
+    if (hasBase(item) && overridesOf(item).has(brokerGroup)) {
+      const ending = { key, id: item.id, brokerGroup, form: {}, names: [] };
+      await groups().ask(
+        this.head.row.home,
+        { kind: 'catalogueOverride', ...ending },
+        CATALOGUE.callMs,
+      );
+      await this.copy.catchUp();
+    }
     const rowOf = () => state.rows(catalogueItems).get({ key });
     if ((rowOf()?.standing ?? STANDING.same) !== STANDING.same)
       await this.copy.revisit([key], 'settle');
     const row = rowOf();
     return row === null ? '' : messageAbout(key, row.standing, row.note);
-  }
-
-  /** Resolves once this group has copied the result. */
-  async #putOverride(
-    { id, key }: CatalogueItem,
-    override: Pick<CatalogueOverrideRequest, 'form' | 'names' | 'isDeleted'>,
-  ): Promise<void> {
-    const { brokerGroups: groups, groupId: brokerGroup } = this.#context;
-    const request = { kind: 'catalogueOverride', key, id, brokerGroup, ...override } as const;
-    await groups().ask(this.head.row.home, request, CATALOGUE.callMs);
-    await this.copy.catchUp();
   }
 
   async #requireKnown(brokerGroup: string): Promise<void> {

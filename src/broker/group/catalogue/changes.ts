@@ -10,6 +10,7 @@ import { levelOfSetting } from '../../../protocol/cluster-settings.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { levelOfGroup } from '../../../protocol/group-policy.ts';
 import { routeOf, traitsOf } from '../../../protocol/requests/broker-requests.ts';
+import { isBaseless } from '../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
   itemKey,
@@ -23,7 +24,7 @@ import { Deletions } from './deletions.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { namedBy } from './overrides.ts';
+import { hasBase, namedBy } from './overrides.ts';
 import { isScoped, ScopedChanges } from './scoped-changes.ts';
 
 const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = [
@@ -105,7 +106,7 @@ export class Changes {
       requireCaller(call.signal);
       return this.#here(request, call);
     };
-    if (request.kind === 'groupDelete') return overrides.sparing(key, [], change);
+    if (request.kind === 'groupDelete') return overrides.exclusively(key, change);
     const named = namedBy(request, {});
     const isOfSettings = Object.keys(named).length > 0 || request.kind === 'groupChange';
     const answer = await (isOfSettings ? overrides.everywhere(key, named, change) : change());
@@ -145,7 +146,7 @@ export class Changes {
     requireCaller(call.signal);
     const [key = ''] = keys;
     const had = exists(itemOf(state, key));
-    const isOnlyHere = had && (state.rows(catalogueItems).get({ key })?.id ?? 0) === 0;
+    const isOnlyHere = had && !hasBase(itemOf(state, key));
     if (isOnlyHere && !creates(request) && !isDeletion(request)) {
       // A change of a user's rules must not spread a user that only this group has.
       if ('user' in request) return this.#here(request, call);
@@ -153,6 +154,8 @@ export class Changes {
     }
     const answer = await this.#ask(home, request, call);
     await copy.catchUp();
+    if (request.kind === 'groupDelete' && isBaseless(itemOf(state, key).overrides))
+      return this.#scoped.deleteGroup(request, call);
     const own = keys.filter((each) => !this.#follows(each));
     if (isOneValue(request)) await this.#settleValues(own);
     else if (own.length > 0) return this.#alsoHere(request, own, call, answer, had);

@@ -2,8 +2,8 @@
  * Decides what a broker group does with one item of the catalogue.
  *
  * Invariant: a topic is deleted only if it was the catalogue's, and the journal of the same history says so or the
- * catalogue has a later topic of that name. Settings that the group had before it met the item are replaced only at an
- * operator's request.
+ * catalogue has a later topic of that name. Settings that the group was given before it joined, or below feature level 5,
+ * are replaced only at an operator's request. It has no others of its own.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -19,6 +19,7 @@ import {
   securityText,
 } from '../../../protocol/requests/security.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { isBaseless } from '../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
   type ItemRow,
@@ -33,7 +34,13 @@ import { keepsByDefault } from '../metadata/keep-default.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
 import { differenceOf } from './differences.ts';
 import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
-import { overrideCommands, overridesOf, withOverride } from './overrides.ts';
+import {
+  DEFAULT_GROUP,
+  type Override,
+  overrideCommands,
+  overridesOf,
+  withOverride,
+} from './overrides.ts';
 
 /**
  * `journal`: the item has changed since this group's position.
@@ -79,11 +86,19 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   const override = overridesOf(item).get(here);
   const storing = overrideCommands(state, item.key, item.overrides);
   if (override?.isDeleted) return step(STANDING.missing, storing);
+  if (isBaseless(item.overrides)) {
+    const taken = baselessStep(copier, item, override, occasion);
+    return { ...taken, commands: [...taken.commands, ...storing] };
+  }
   let wanted = withOverride(item, override);
-  // Queues never disappear, also when the override that made them ends.
-  const { queueCount = 0 } = (row?.id === item.id && itemOf(state, item.key).topic) || {};
-  if (row?.standing === STANDING.same && queueCount > (wanted.topic?.queueCount ?? 0))
-    wanted = withOverride(wanted, { queueCount });
+  // Queues never disappear, whether an override or a client has made them.
+  const { topic } = itemOf(state, item.key);
+  const follows =
+    row === null
+      ? state.featureLevel >= LEVEL_OF.overrides && topic && hasDefaultSettings(state, topic)
+      : row.id === item.id && row.standing === STANDING.same;
+  if (topic && follows && topic.queueCount > (wanted.topic?.queueCount ?? 0))
+    wanted = withOverride(wanted, { queueCount: topic.queueCount });
   const { commands, standing, note } = plainStep(copier, wanted, occasion);
   for (const command of commands) {
     assert(command.kind !== 'topicDelete', 'only a proven deletion removes a topic');
@@ -99,11 +114,29 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   };
 }
 
-function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
-  const { here, state, sealKey } = copier;
+/** The override is the whole consumer group. Without one, this broker group only keeps the row. */
+function baselessStep(
+  copier: Copier,
+  item: CatalogueItem,
+  override: Override | undefined,
+  occasion: Occasion,
+): Step {
+  const { nowMs: createdAtMs, state } = copier;
   const own = itemOf(state, item.key);
-  const isSpared = own.id !== item.id && item.spared?.includes(here) === true;
-  const row = isSpared ? null : state.rows(catalogueItems).get(item);
+  if (override !== undefined) {
+    const group = { ...(own.group ?? DEFAULT_GROUP), ...override };
+    return plainStep(copier, { ...item, createdAtMs, group }, occasion);
+  }
+  if (!isConfiguredGroup(state, own)) return step(STANDING.same);
+  const isReplaced = occasion === 'journal' && own.id > 0 && own.id !== item.id;
+  return isReplaced ? step(STANDING.same, removalCommands(item.key)) : step('');
+}
+
+function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
+  const { state, sealKey } = copier;
+  const own = itemOf(state, item.key);
+  const row = state.rows(catalogueItems).get(item);
+  if (item.id === 0 && own.overrides !== undefined && isAutomaticGroup(state, own)) return step('');
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
   const level = levelOfGroup(item.group ?? {});
@@ -133,9 +166,7 @@ function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Ste
   if (!exists(own))
     return occasion === 'first' && item.group === undefined ? step(STANDING.missing) : taken;
   const isUnset = occasion !== 'first' && isAutomaticGroup(state, own);
-  if (isOrdered || (isUnset && !isSpared) || note === '') return taken;
-  // The commands make an automatic consumer group a configured one.
-  return step(STANDING.kept, isUnset ? settingCommands(state, own) : [], note);
+  return isOrdered || isUnset || note === '' ? taken : step(STANDING.kept, [], note);
 }
 
 /** A group that serves takes a requirement only with the checks of `cluster require` (requirement-reconciler.ts). */
@@ -157,7 +188,7 @@ function requirementStep(
 }
 
 /** The catalogue does not have the item. */
-export function absenceStep(row: ItemRow | null, own: CatalogueItem, occasion: Occasion): Step {
+function absenceStep(row: ItemRow | null, own: CatalogueItem, occasion: Occasion): Step {
   const isDeleted =
     occasion === 'settle' || (occasion === 'journal' && row !== null) || isTheCatalogues(row);
   const commands = isDeleted && exists(own) ? removalCommands(own.key) : [];
@@ -232,6 +263,10 @@ function hasDefaultSettings(
   const isSet = messageTypes.length + minRetentionMs + maxRetentionMs + liteExpiryMs > 0;
   const isKeptByChoice = topic.keepsUnconsumed && !keepsByDefault(state);
   return !isSet && !isKeptByChoice && permission === (PERMISSION.read | PERMISSION.write);
+}
+
+export function isConfiguredGroup(state: DerivedState, own: CatalogueItem): boolean {
+  return own.group !== undefined && !isAutomaticGroup(state, own);
 }
 
 function isAutomaticGroup(state: DerivedState, { key, group }: CatalogueItem): boolean {

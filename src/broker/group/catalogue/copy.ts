@@ -25,19 +25,13 @@ import { isLost } from '../../../store/state/features/placement/lost-groups.ts';
 import type { AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
-import {
-  absenceStep,
-  isCreatedAgain,
-  type Occasion,
-  provesDeletion,
-  type Step,
-  stepOf,
-} from './copy-step.ts';
+import { isCreatedAgain, type Occasion, provesDeletion, type Step, stepOf } from './copy-step.ts';
 import { type Head, positionOf, type Surroundings } from './head.ts';
 import { exists, itemOf, removalCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 
 type Page = AnswerTo<CatalogueReadRequest>;
+type Items = Pick<Page, 'items' | 'readAt'>;
 type Taken = Step & Pick<CatalogueItem, 'key' | 'id'>;
 
 const OCCASIONS: Readonly<Record<string, Occasion>> = { new: 'new', used: 'first' };
@@ -206,26 +200,19 @@ export class Copy {
       if (row.version >= head.version || row.standing === STANDING.own) continue;
       if (rows.push(row) >= CATALOGUE.itemsPerPageMax) break;
     }
-    const keys = rows.flatMap(({ key }) => (splitKey(key).kind === 'group' ? key : []));
-    const items = keys.length === 0 ? [] : (await this.#read(head, { keys })).items;
-    const steps = rows.map((row): Taken => {
-      const { key } = row;
-      const isSpared = items
-        .find((item) => item.key === key)
-        ?.spared?.includes(this.#context.groupId);
-      return { ...absenceStep(isSpared ? null : row, itemOf(state, key), 'whole'), key, id: 0 };
-    });
+    const items = rows.map(({ key }) => ({ key, id: 0, createdAtMs: 0 }));
+    const steps = this.#stepsOf({ items, readAt }, 'whole');
     if (steps.length > 0) await this.#write(term, head, steps, readAt);
     return steps.length > 0;
   }
 
   /** `revisit` may have taken a later form of an item. */
-  #newsIn({ items, readAt }: Page): readonly CatalogueItem[] {
+  #newsIn({ items, readAt }: Items): readonly CatalogueItem[] {
     const rows = this.#context.state.rows(catalogueItems);
     return items.filter((item) => (rows.get(item)?.version ?? 0) <= readAt);
   }
 
-  #stepsOf(page: Page, occasion: Occasion): readonly Taken[] {
+  #stepsOf(page: Items, occasion: Occasion): readonly Taken[] {
     const { state, groupId: here, time } = this.#context;
     const copier = { state, here, nowMs: time.nowMs(), sealKey: this.#tools.sealKey };
     return this.#newsIn(page).map((item) => ({

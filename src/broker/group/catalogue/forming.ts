@@ -13,6 +13,7 @@ import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueStandingRequest } from '../../../protocol/requests/catalogue.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { NO_BASE } from '../../../store/state/features/catalogue/overrides.ts';
 import {
   type CatalogueHead,
   catalogueItems,
@@ -28,8 +29,10 @@ import { HEAD_LOCK } from './copy.ts';
 import { isTheCatalogues } from './copy-step.ts';
 import { differs } from './differences.ts';
 import { beginCommand, type Head, type Surroundings } from './head.ts';
+import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { overrideCommands } from './overrides.ts';
+import { overrideCommands, overridesOf } from './overrides.ts';
+import { activeMembers } from './topic-shares.ts';
 
 type Standing = Pick<AnswerTo<CatalogueStandingRequest>, 'home' | 'phase' | 'seniority'> & {
   readonly brokerGroup: string;
@@ -201,12 +204,22 @@ export class Forming {
       }));
       const version = head.version + CATALOGUE_JOURNAL_MAX;
       const here = { ...head, home, phase: 'home', version, joining: '', next: '' } as const;
-      const dropping = rows.flatMap(({ key, standing }) =>
-        standing === '' ? overrideCommands(state, key) : [],
+      const left = rows.flatMap(({ key, standing }) =>
+        standing === '' ? this.#leftToOthers(key) : [],
       );
       const advance = { kind: 'catalogueAdvance', ...here, rows } as const;
-      await proposer.propose(term, [...dropping, advance].map(commandRecord));
+      await proposer.propose(term, [advance, ...left].map(commandRecord));
     });
+  }
+
+  /** The other broker groups keep a consumer group that only this one has deleted. */
+  #leftToOthers(key: string) {
+    const { groupId, state } = this.#context;
+    const had = overridesOf(itemOf(state, key));
+    if (!had.get(groupId)?.isDeleted) return overrideCommands(state, key);
+    const keepers = activeMembers(this.#context).filter((name) => !had.get(name)?.isDeleted);
+    const pairs = keepers.map((name) => [name, had.get(name) ?? {}]);
+    return overrideCommands(state, key, JSON.stringify([NO_BASE, ...pairs]));
   }
 
   #choose(own: CatalogueHead, { standings, obstacle }: Survey): string {

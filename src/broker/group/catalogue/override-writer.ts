@@ -2,24 +2,30 @@
 
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
-import type { CatalogueOverrideRequest } from '../../../protocol/requests/catalogue.ts';
+import type {
+  CatalogueItem,
+  CatalogueOverrideRequest,
+} from '../../../protocol/requests/catalogue.ts';
+import { NO_BASE } from '../../../store/state/features/catalogue/overrides.ts';
+import { splitKey } from '../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { readingOf } from '../../../store/state/features/placement/lost-groups.ts';
 import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
 import { checkTopicName } from '../../common/names.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import type { Surroundings } from './head.ts';
-import { itemOf } from './items.ts';
+import { exists, itemOf } from './items.ts';
 import {
   checkTakesDeadLetters,
+  DEFAULT_GROUP,
   differing,
-  OVERRIDABLE,
+  hasBase,
   type Override,
+  type Overrides,
   overrideCommands,
   overridesOf,
   picked,
   settingsIn,
-  sparedCommands,
 } from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
@@ -39,6 +45,8 @@ export function haveLevel(
   return [groupId, ...names].every((name) => levelOf(name) >= level);
 }
 
+type Edit = (had: Override, brokerGroup: string) => Override;
+
 export class OverrideWriter {
   readonly #context: Surroundings;
 
@@ -49,29 +57,36 @@ export class OverrideWriter {
   /** @returns false: the item has left the catalogue since the broker group copied it */
   put(request: CatalogueOverrideRequest): Promise<boolean> {
     const { brokerGroup, form, id, isDeleted, key, names } = request;
-    const wanted = picked(picked(settingsIn(form), names), OVERRIDABLE);
+    const wanted = picked(settingsIn(form), names);
     checkOverride(wanted);
     const { locks, state } = this.#context;
     const topics = wanted.deadLetterTopic ? [wanted.deadLetterTopic] : [];
     const put = async () => {
       for (const topic of topics) checkTakesDeadLetters(state, topic);
       const item = itemOf(state, key);
-      const isMeant = isDeleted ? item.group !== undefined : item.id === id;
-      if (!isMeant || item.id === 0 || (item.topic ?? item.group) === undefined) return false;
-      const given = picked(wanted, Object.keys(settingsIn(item)));
-      await this.#write(key, (had, name) => {
+      const isGroup = splitKey(key).kind === 'group';
+      if (id === 0 ? !isGroup : item.id !== id) return false;
+      if (!isGroup && (item.topic === undefined || isDeleted)) return false;
+      if (item.id === 0 && !canStoreOverrides(this.#context, activeMembers(this.#context)))
+        return false;
+      const given = picked(
+        wanted,
+        Object.keys(settingsIn(isGroup ? { group: DEFAULT_GROUP } : item)),
+      );
+      const edit = (had: Override, name: string): Override => {
         if (name !== brokerGroup) return had;
         if (isDeleted) return { isDeleted };
         return names.length === 0 ? {} : { ...without(had, ['isDeleted']), ...given };
-      });
+      };
+      await (hasBase(item) ? this.#write(key, edit) : this.#writeBaseless(key, edit));
       return true;
     };
-    return this.#exclusively(key, () => locks.withLocks(topics, put));
+    return this.exclusively(key, () => locks.withLocks(topics, put));
   }
 
   /** A change of the named settings for all broker groups ends their overrides, and gives the item to those that lack it. */
   everywhere<T>(key: string, named: Override, change: () => Promise<T>): Promise<T> {
-    return this.#exclusively(key, async () => {
+    return this.exclusively(key, async () => {
       const answer = await change();
       await this.#write(key, (had) => without(had, [...Object.keys(named), 'isDeleted']));
       return answer;
@@ -80,7 +95,7 @@ export class OverrideWriter {
 
   /** The catalogue's settings are those of its own group. So the others first get the present values as overrides. */
   onlyHere<T>(key: string, named: Override, change: () => Promise<T>): Promise<T> {
-    return this.#exclusively(key, async () => {
+    return this.exclusively(key, async () => {
       const item = itemOf(this.#context.state, key);
       const present = picked(settingsIn(item), Object.keys(differing(named, item)));
       await this.#write(key, (had) => had, present);
@@ -92,33 +107,64 @@ export class OverrideWriter {
     });
   }
 
-  /** Whenever these broker groups copy the creation or deletion of the consumer group, they keep their own. */
-  sparing<T>(key: string, names: readonly string[], change: () => Promise<T>): Promise<T> {
-    return this.#exclusively(key, async () => {
-      await this.spare(key, names);
-      return change();
+  /**
+   * The catalogue's group creates a consumer group for itself. Those that lack it take it.
+   * @param forms the consumer group in the broker groups where clients have created it, or may have
+   */
+  createHere<T>(key: string, forms: Overrides, create: () => Promise<T>): Promise<T | null> {
+    return this.exclusively(key, async () => {
+      if (hasBase(itemOf(this.#context.state, key))) return null;
+      await this.#writeBaseless(key, (had, name) => ({ ...forms.get(name), ...had }));
+      const answer = await create();
+      await this.#write(key, (had) => had);
+      return answer;
     });
   }
 
-  spare(key: string, names: readonly string[]): Promise<void> {
-    return this.#propose(sparedCommands(this.#context.state, key, names));
+  /** The catalogue's group deletes a consumer group for itself. The others first get all its settings as overrides. */
+  deleteHere<T>(key: string, remove: () => Promise<T>): Promise<T> {
+    const { state } = this.#context;
+    return this.exclusively(key, async () => {
+      const item = itemOf(state, key);
+      const whole = (had: Override) => (had.isDeleted ? {} : { ...settingsIn(item), ...had });
+      if (!hasBase(item) || this.#edited(item, whole).length === 0) return remove();
+      await this.#writeBaseless(key, whole);
+      try {
+        return await remove();
+      } finally {
+        if (exists(itemOf(state, key)))
+          await this.#propose(overrideCommands(state, key, item.overrides));
+      }
+    });
   }
 
-  /** Drops what equals the catalogue's value, and the overrides of broker groups that have left. @param pinned kept all the same */
-  async #write(
-    key: string,
-    edit: (had: Override, brokerGroup: string) => Override,
-    pinned: Override = {},
-  ): Promise<void> {
-    const { groupId, state } = this.#context;
+  /** Drops what equals the catalogue's value. @param pinned kept all the same */
+  async #write(key: string, edit: Edit, pinned: Override = {}): Promise<void> {
+    const { state } = this.#context;
     const item = itemOf(state, key);
-    const before = overridesOf(item);
-    const after = activeMembers(this.#context).flatMap((name) => {
-      const override = { ...pinned, ...differing(edit(before.get(name) ?? {}, name), item) };
-      return name === groupId || Object.keys(override).length === 0 ? [] : [[name, override]];
-    });
+    const after = this.#edited(item, (had, name) => ({
+      ...pinned,
+      ...differing(edit(had, name), item),
+    }));
     const json = after.length === 0 || item.id === 0 ? '' : JSON.stringify(after);
     await this.#propose(overrideCommands(state, key, json));
+  }
+
+  async #writeBaseless(key: string, edit: Edit): Promise<void> {
+    const { state } = this.#context;
+    const item = itemOf(state, key);
+    const after = this.#edited(item, (had, name) => without(edit(had, name), ['isDeleted']));
+    if (after.length === 0 && item.id === 0) return;
+    await this.#propose(overrideCommands(state, key, JSON.stringify([NO_BASE, ...after])));
+  }
+
+  /** Leaves out empty overrides, and those of broker groups that have left. */
+  #edited(item: CatalogueItem, edit: Edit): readonly (readonly [string, Override])[] {
+    const before = overridesOf(item);
+    return activeMembers(this.#context)
+      .filter((name) => name !== this.#context.groupId)
+      .map((name) => [name, edit(before.get(name) ?? {}, name)] as const)
+      .filter(([, override]) => Object.keys(override).length > 0);
   }
 
   async #propose(commands: readonly Command[]): Promise<void> {
@@ -127,7 +173,7 @@ export class OverrideWriter {
       await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   }
 
-  #exclusively<T>(key: string, work: () => Promise<T>): Promise<T> {
+  exclusively<T>(key: string, work: () => Promise<T>): Promise<T> {
     return this.#context.locks.withLock(`overrides: ${key}`, work);
   }
 }

@@ -3,16 +3,19 @@
  * part of the item, so only the catalogue's group writes it, and the broker group copies it like any other change.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { delayFieldsOf } from '../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   catalogueOverrides,
+  isBaseless,
   overridesTextOf,
 } from '../../../store/state/features/catalogue/overrides.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
+import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits/metadata.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import { chosenTypes } from '../produce/message-type.ts';
 
@@ -32,8 +35,22 @@ const PLAIN = [
 ];
 export const OVERRIDABLE = [...PLAIN, 'messageTypes', 'isClassicExempt'];
 
+/** The settings of a consumer group that a client has created. */
+export const DEFAULT_GROUP: NonNullable<Forms['group']> = {
+  maxAttempts: DEFAULT_MAX_ATTEMPTS,
+  fifo: false,
+  ...delayFieldsOf(null),
+  deadLetterTopic: '',
+  isExclusive: false,
+};
+
 export function overridesOf({ overrides = '[]' }: Pick<CatalogueItem, 'overrides'>): Overrides {
   return new Map(JSON.parse(overrides));
+}
+
+/** Whether the item is in the catalogue with the settings of the catalogue's own broker group. */
+export function hasBase({ id, overrides }: CatalogueItem): boolean {
+  return id > 0 && !isBaseless(overrides);
 }
 
 /** Whether a consumer group has chosen the topic for its dead letters, in all broker groups or by an override. */
@@ -49,17 +66,6 @@ export function checkTakesDeadLetters(state: DerivedState, topic: string): void 
   if (!isFixed(state.layout(topic))) return;
   const why = 'each broker group writes dead letters to a queue of its own';
   throw new BrokerError('badRequest', `Topic "${topic}" is fixed, and ${why}. Choose another.`);
-}
-
-/** The list has to outlive a deletion, so it is stored as empty overrides under a key that no item has. */
-export function sparedCommands(state: DerivedState, key: string, names: readonly string[]) {
-  const json = names.length === 0 ? '' : JSON.stringify(names.map((name) => [name, {}]));
-  return overrideCommands(state, `spared ${key}`, json);
-}
-
-export function sparedOf(state: DerivedState, key: string): Pick<CatalogueItem, 'spared'> {
-  const overrides = overridesTextOf(state.tables, `spared ${key}`);
-  return overrides === '' ? {} : { spared: [...overridesOf({ overrides }).keys()] };
 }
 
 /** No command if this log has them already, or cannot store them yet. */
@@ -83,7 +89,7 @@ export function withAbsentSettings(group: NonNullable<Forms['group']>) {
 }
 
 export function settingsIn({ topic, group }: Forms): Override {
-  return { ...topic, ...(group && withAbsentSettings(group)) };
+  return picked({ ...topic, ...(group && withAbsentSettings(group)) }, OVERRIDABLE);
 }
 
 /** The settings in which the override differs from the item. */

@@ -15,7 +15,6 @@ import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { positionOf } from './head.ts';
 import { itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { sparedOf } from './overrides.ts';
 
 type Answer = Omit<AnswerTo<CatalogueReadRequest>, 'history'>;
 
@@ -104,8 +103,7 @@ class Page {
     this.#keys.add(key);
     const item = itemOf(this.#state, key);
     // An automatic topic or consumer group may have taken the name of a deleted item.
-    const listed = item.id === 0 ? { key, id: 0, createdAtMs: 0 } : item;
-    this.items.push({ ...listed, ...sparedOf(this.#state, key) });
+    this.items.push(item.id === 0 ? { key, id: 0, createdAtMs: 0 } : item);
     this.#rowCount += (item.user?.rules.length ?? 0) + (item.placement?.spans.length ?? 0);
   }
 }

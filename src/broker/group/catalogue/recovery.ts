@@ -11,6 +11,7 @@ import type {
   CatalogueStandingRequest,
 } from '../../../protocol/requests/catalogue.ts';
 import { securityText } from '../../../protocol/requests/security.ts';
+import { isBaseless } from '../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
   catalogueJournal,
@@ -125,6 +126,7 @@ export class Recovery {
 
   #commandsOf(item: CatalogueItem): readonly Command[] {
     const { groupId: here, state } = this.#context;
+    if (isBaseless(item.overrides)) return [];
     const own = itemOf(state, item.key);
     const { id, placement, required, topic } = item;
     if (required !== undefined) {
@@ -152,7 +154,9 @@ export class Recovery {
 
   async #remove(key: string): Promise<void> {
     const { kind, name } = splitKey(key);
-    await (kind === 'topic' ? this.#tools.deleteTopic(name) : this.#write(removalCommands(key)));
+    if (kind === 'topic') await this.#tools.deleteTopic(name);
+    else
+      await this.#write([...overrideCommands(this.#context.state, key), ...removalCommands(key)]);
   }
 
   async #write(commands: readonly Command[]): Promise<void> {

@@ -2,10 +2,9 @@
  * Changes that RocketMQ's tools address to one broker. They act on the asked broker group alone. A tool that means the
  * cluster asks every group in turn, and the groups are equal again at the end.
  *
- * A change of an item that the group follows becomes an override in the catalogue (overrides.ts). Below that feature
- * level, and when a consumer group is created or deleted, the group detaches the item from the catalogue first, and
- * records the result as an override if it can. The catalogue's own group records that the others are spared; below that
- * level it has them detach theirs, so they all must answer.
+ * A change becomes an override in the catalogue (overrides.ts), which the group then copies. Below that feature level, or
+ * if the group has kept its own form since it joined, it detaches the item and changes it itself. The catalogue's own
+ * group then has the others detach theirs, so they all must answer.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -14,6 +13,7 @@ import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { worded } from '../../../protocol/failures/reasons.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { isBaseless } from '../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
   itemKey,
@@ -25,16 +25,26 @@ import {
   type BrokerResponse,
   type TopicChangeRequest,
 } from '../../common/broker-api.ts';
+import { isReservedKind } from '../../common/names.ts';
 import { requireCaller } from '../../common/slices.ts';
 import type { AnyHandler, Handlers, ServeContext } from '../leader/handlers.ts';
 import { successorOf } from '../metadata/item-ids.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
 import type { Catalogue } from './catalogue.ts';
+import { isConfiguredGroup } from './copy-step.ts';
 import type { Surroundings } from './head.ts';
-import { itemOf } from './items.ts';
+import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 import { canStoreOverrides } from './override-writer.ts';
-import { differing, namedBy, withOverride } from './overrides.ts';
+import {
+  DEFAULT_GROUP,
+  differing,
+  hasBase,
+  namedBy,
+  OVERRIDABLE,
+  settingsIn,
+  withOverride,
+} from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
 type Kind = 'topicChange' | 'topicDelete' | 'groupChange' | 'groupDelete' | 'settingPut';
@@ -69,14 +79,50 @@ export class ScopedChanges {
     if (catalogue.isHere) await catalogue.requireSole();
     if (request.kind === 'topicChange') return this.#changeTopic(request, call);
     if (request.kind === 'topicDelete') return this.#deleteTopic(request, call);
+    if (request.kind === 'groupDelete') return this.deleteGroup(request, call);
     const key = itemKey('group', request.group);
-    if (catalogue.isHere && canStoreOverrides(this.#context, this.#others())) {
-      const [isDeletion, isListed] = [request.kind === 'groupDelete', this.#isListed(key)];
-      if (isDeletion && !isListed) return this.#here(request, call);
-      if (isDeletion || !isListed) return this.#sparingOthers(key, request, call);
-    }
-    const overridden = request.kind === 'groupChange' && (await this.#override(key, request, call));
-    return overridden || this.#changeDetached(key, request, call);
+    return (
+      (await this.#createHere(key, request, call)) ??
+      (await this.#override(key, request, call)) ??
+      this.#changeDetached(key, request, call)
+    );
+  }
+
+  /** Only the asked broker group knows its consumers and can delete their offsets, so no copy does this. */
+  async deleteGroup(request: OfKind<'groupDelete'>, call: ServeContext): Promise<BrokerResponse> {
+    const { copy, isHere, overrides } = this.#catalogue;
+    const key = itemKey('group', request.group);
+    if (!this.#canOverride(key)) return this.#changeDetached(key, request, call);
+    if (isHere) return overrides.deleteHere(key, () => this.#here(request, call));
+    const answer = await this.#here(request, call);
+    if ('isReplaced' in answer) return answer;
+    const put = { key, id: 0, brokerGroup: this.#context.groupId, form: {}, names: [] };
+    await this.#askCatalogue({ kind: 'catalogueOverride', ...put, isDeleted: true }, call);
+    // A repeated deletion changes nothing in the catalogue, so the journal does not bring the row back.
+    await copy.revisit([key], 'compare');
+    return answer;
+  }
+
+  /** @returns null unless the catalogue's group gives the item its base */
+  async #createHere(key: string, request: OfKind<'groupChange'>, call: ServeContext) {
+    const { admissions, isHere, overrides } = this.#catalogue;
+    if (!isHere || hasBase(itemOf(this.#context.state, key)) || !this.#canOverride(key))
+      return null;
+    // An invalid request must leave no record.
+    await this.#here({ ...request, dryRun: true }, call);
+    const { held, silent } = await admissions.survey(key, true);
+    const forms = new Map([
+      ...silent.map((name) => [name, settingsIn({ group: DEFAULT_GROUP })] as const),
+      ...[...held].map(([name, item]) => [name, settingsIn(item)] as const),
+    ]);
+    requireCaller(call.signal);
+    return overrides.createHere(key, forms, () => this.#here(request, call));
+  }
+
+  #canOverride(key: string): boolean {
+    const { head, isHere } = this.#catalogue;
+    if (isBaseless(itemOf(this.#context.state, key).overrides)) return true;
+    return canStoreOverrides(this.#context, isHere ? this.#others() : [head.row.home]);
   }
 
   async #changeDetached(key: string, request: ScopedRequest, call: ServeContext) {
@@ -87,7 +133,7 @@ export class ScopedChanges {
     if (catalogue.isHere) return this.#whileDetached(key, change);
     const answer = await change();
     await catalogue.detach(key);
-    await (request.kind === 'groupDelete' ? catalogue.noteDeleted(key) : catalogue.attach(key));
+    if (request.kind !== 'groupDelete') await catalogue.copy.revisit([key], 'compare');
     return answer;
   }
 
@@ -106,9 +152,15 @@ export class ScopedChanges {
     const { groupId: brokerGroup, state } = this.#context;
     const { topic } = request;
     const key = itemKey('topic', topic);
+    const isAutomatic =
+      state.topic(topic) !== null && state.rows(catalogueItems).get({ key }) === null;
+    if (isAutomatic && !isReservedKind(topic) && this.#canOverride(key)) {
+      await this.#here({ ...request, isDryRun: true }, call);
+      await this.#enter(key, 'changed', call);
+    }
     if (!this.#isListed(key)) {
       const answer = await this.#here(request, call);
-      if (answer.kind === 'topicChanged' && answer.created) await this.#enter(key, call);
+      if (answer.kind === 'topicChanged' && answer.created) await this.#enter(key, 'created', call);
       return answer;
     }
     const answer =
@@ -129,19 +181,29 @@ export class ScopedChanges {
     request: OfKind<'topicChange' | 'groupChange'>,
     call: ServeContext,
   ): Promise<BrokerResponse | null> {
-    const { groupId: brokerGroup, state } = this.#context;
-    const { head, isHere, overrides } = this.#catalogue;
+    const { gate, groupId: brokerGroup, state } = this.#context;
+    const { isHere, overrides } = this.#catalogue;
+    const own = itemOf(state, key);
+    const isNew = request.kind === 'groupChange' && !isConfiguredGroup(state, own);
     const isFollowed = state.rows(catalogueItems).get({ key })?.standing === STANDING.same;
-    if (!isFollowed || !canStoreOverrides(this.#context, isHere ? this.#others() : [head.row.home]))
-      return null;
+    if (!(isNew || isFollowed) || !this.#canOverride(key)) return null;
     const dry = request.kind === 'topicChange' ? { isDryRun: true } : { dryRun: true };
     const checked = await this.#here({ ...request, ...dry }, call);
-    const own = itemOf(state, key);
     const named = namedBy(request, own);
     if (isHere) return overrides.onlyHere(key, named, () => this.#here(request, call));
-    if (Object.keys(differing(named, own)).length === 0) return checked;
-    const { id, topic, group } = withOverride(own, named);
-    const put = { key, id, brokerGroup, form: { topic, group }, names: Object.keys(named) };
+    if (!isNew && Object.keys(differing(named, own)).length === 0) return checked;
+    if (!exists(own)) gate.requireRoom();
+    const { id, topic, group } = withOverride(
+      isNew ? { ...own, id: 0, group: DEFAULT_GROUP } : own,
+      named,
+    );
+    const put = {
+      key,
+      id,
+      brokerGroup,
+      form: { topic, group },
+      names: isNew ? OVERRIDABLE : Object.keys(named),
+    };
     const { isStored } = await this.#askCatalogue({ kind: 'catalogueOverride', ...put }, call);
     return isStored ? checked : null;
   }
@@ -153,15 +215,16 @@ export class ScopedChanges {
     return !isDeepStrictEqual(after.topic, now.topic);
   }
 
-  /** The catalogue lists a new topic as closed in the groups that lack it. */
-  async #enter(key: string, call: ServeContext): Promise<void> {
-    const from = this.#context.groupId;
+  /** The catalogue lists a topic as closed in the groups that lack it. */
+  async #enter(key: string, why: 'created' | 'changed', call: ServeContext): Promise<void> {
+    const scoped = this.#canOverride(key) ? why : undefined;
+    const request = { ...TAKE, key, from: this.#context.groupId, scoped };
     try {
-      if (this.#catalogue.isHere) await this.#catalogue.admissions.take({ ...TAKE, key, from });
-      else await this.#askCatalogue({ ...TAKE, key, from }, call);
+      if (this.#catalogue.isHere) await this.#catalogue.admissions.take(request);
+      else await this.#askCatalogue(request, call);
     } catch (error) {
-      // While a group is down the topic stays unlisted, like one that a client has created. It is served all the same.
-      if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
+      // Below feature level 5, the topic stays unlisted while a group is down. It is served all the same.
+      if (scoped || !(error instanceof BrokerError) || error.code !== 'timeout') throw error;
     }
   }
 
@@ -197,20 +260,6 @@ export class ScopedChanges {
       // A group that misses this compares at the next change of the item.
       await this.#askOthers({ ...DETACH, key, isDetached: false });
     }
-  }
-
-  /** A broker group that is silent finds its name beside the item when it returns. */
-  #sparingOthers(key: string, request: ScopedRequest, call: ServeContext) {
-    const { overrides } = this.#catalogue;
-    return this.#context.locks.withLock(`sparing: ${key}`, async () => {
-      // An invalid request must leave no record.
-      if (request.kind === 'groupChange') await this.#here({ ...request, dryRun: true }, call);
-      requireCaller(call.signal);
-      const answer = await overrides.sparing(key, this.#others(), () => this.#here(request, call));
-      const failures = await this.#askOthers({ ...DETACH, key, isDetached: false });
-      if (failures.length === 0) await overrides.spare(key, []);
-      return answer;
-    });
   }
 
   /** @returns the failures */

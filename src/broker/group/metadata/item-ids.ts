@@ -58,6 +58,10 @@ export function idsOf({ groupId: brokerGroup, state }: Source, named: Named): re
 function isMeant(now: ItemId, ids: readonly ItemId[]): boolean {
   const given = ids.filter(({ of, name }) => of === now.of && name === now.name);
   if (now.localId === '' || given.length === 0) return true;
+  // A tool can delete and create a consumer group in one broker group, while it stays in the catalogue.
+  const own = given.find(({ brokerGroup }) => brokerGroup === now.brokerGroup);
+  if (now.of === 'group' && own?.catalogueId === now.catalogueId)
+    return own.localId === now.localId;
   return given.some(
     ({ brokerGroup, localId, catalogueId }) =>
       (brokerGroup === now.brokerGroup && localId === now.localId) ||

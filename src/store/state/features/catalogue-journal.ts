@@ -8,7 +8,7 @@ import { crc32 } from '../../../base/crc32.ts';
 import { securityText } from '../../../protocol/requests/security.ts';
 import { CATALOGUE_JOURNAL_MAX } from '../limits.ts';
 import type { Tables } from '../tables/tables.ts';
-import { dropOverrides } from './catalogue/overrides.ts';
+import { dropOverrides, isBaseless, NOWHERE, overridesTextOf } from './catalogue/overrides.ts';
 import {
   catalogueHead,
   catalogueHeadOf,
@@ -47,8 +47,10 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
     case 'groupExclusivePut':
     case 'groupPausePut':
       return touch('changes', itemKey('group', command.group));
-    case 'groupDelete':
-      return touch('leaves', itemKey('group', command.group));
+    case 'groupDelete': {
+      const key = itemKey('group', command.group);
+      return isBaseless(overridesTextOf(tables, key)) ? null : touch('leaves', key);
+    }
     case 'userPut':
       return touch('enters', itemKey('user', command.user));
     case 'userSecretPut':
@@ -72,7 +74,8 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
     case 'catalogueEnter':
       return tables.topics.get(command.topic) && touch('enters', itemKey('topic', command.topic));
     case 'overridesPut':
-      return touch('changes', command.key);
+      if (command.json === NOWHERE) return touch('leaves', command.key);
+      return touch(isBaseless(command.json) ? 'enters' : 'changes', command.key);
     case 'catalogueClose':
       return { effect: 'changes', keys: command.topics.map((topic) => itemKey('topic', topic)) };
     default:

@@ -1,4 +1,4 @@
-/** The overrides of the catalogue's items. `apply` only stores them (broker/group/catalogue/overrides.ts). */
+/** The overrides of the catalogue's items. `apply` reads no setting in them (broker/group/catalogue/overrides.ts). */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -37,6 +37,17 @@ export const overridesPut = defineCommand(overridesPutFormat, {
 /** Empty: the item has none. */
 export function overridesTextOf(tables: Tables, key: string): string {
   return tables.of(catalogueOverrides).get({ key })?.json ?? '';
+}
+
+/**
+ * An item without a base is a consumer group that the catalogue's own broker group lacks. It consists of its overrides,
+ * and leaves with the last of them. Their list begins with this pair.
+ */
+export const NO_BASE = ['', {}] as const;
+export const NOWHERE = JSON.stringify([NO_BASE]);
+
+export function isBaseless(json = ''): boolean {
+  return json.startsWith(`${NOWHERE.slice(0, -1)},`);
 }
 
 export function dropOverrides(tables: Tables, key: string): void {
