@@ -53,7 +53,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: n1 }
             exp_annotations:
-              summary: The group of n1 stops if one more node fails
+              summary: The broker group of n1 stops if one more node fails
               description: "`mq-raft check` says which node to bring back or to replace."
       - eval_time: 6m
         alertname: MqRaftNodeMissing
@@ -147,19 +147,19 @@ tests:
         alertname: MqRaftSecondSiteMissing
         exp_alerts:
           - exp_labels: { severity: critical, instance: n1 }
-            exp_annotations: { summary: The group of n1 refuses writes without its second site }
+            exp_annotations: { summary: The broker group of n1 refuses writes without its second site }
       - { eval_time: 5m, alertname: MqRaftSiteRuleLifted }
       - eval_time: 2h
         alertname: MqRaftSiteRuleLifted
         exp_alerts:
           - exp_labels: { severity: warning, instance: n1 }
             exp_annotations:
-              summary: The group of n1 acknowledges writes that only one site has
+              summary: The broker group of n1 acknowledges writes that only one site has
       - eval_time: 2h
         alertname: MqRaftSurvivalUnmet
         exp_alerts:
           - exp_labels: { severity: warning, instance: n1 }
-            exp_annotations: { summary: The group of n1 does not survive what it has declared }
+            exp_annotations: { summary: The broker group of n1 does not survive what it has declared }
       - { eval_time: 1h, alertname: MqRaftNearLimit }
       - eval_time: 2h
         alertname: MqRaftNearLimit
@@ -175,7 +175,7 @@ tests:
         alertname: MqRaftStillPaused
         exp_alerts:
           - exp_labels: { severity: warning, instance: n1 }
-            exp_annotations: { summary: The group of n1 is paused since its restore }
+            exp_annotations: { summary: The broker group of n1 is paused since its restore }
       - eval_time: 7h
         alertname: MqRaftDiskFillsUp
         exp_alerts:

@@ -50,7 +50,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The group of {{ $labels.instance }} stops if one more node fails
+          summary: The broker group of {{ $labels.instance }} stops if one more node fails
           description: "`mq-raft check` says which node to bring back or to replace."
       - alert: MqRaftNodeMissing
         expr: (mqraft_raft_peers - mqraft_raft_connected_peers) > 0 and on (instance) mqraft_raft_role{role="leader"} == 1
@@ -166,7 +166,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: The group of {{ $labels.instance }} is paused since its restore
+          summary: The broker group of {{ $labels.instance }} is paused since its restore
 
   - name: mq-raft-sites
     rules:
@@ -175,18 +175,18 @@ groups:
         for: 15s
         labels: { severity: critical }
         annotations:
-          summary: The group of {{ $labels.instance }} refuses writes without its second site
+          summary: The broker group of {{ $labels.instance }} refuses writes without its second site
       - alert: MqRaftSiteRuleLifted
         expr: mqraft_site_rule_lifted == 1
         labels: { severity: warning }
         annotations:
-          summary: The group of {{ $labels.instance }} acknowledges writes that only one site has
+          summary: The broker group of {{ $labels.instance }} acknowledges writes that only one site has
       - alert: MqRaftSurvivalUnmet
         expr: mqraft_site_survival_unmet == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The group of {{ $labels.instance }} does not survive what it has declared
+          summary: The broker group of {{ $labels.instance }} does not survive what it has declared
 
   - name: mq-raft-standby
     rules:

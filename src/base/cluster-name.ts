@@ -5,7 +5,7 @@
  */
 export const CLUSTER_ID = /^(?=.{1,64}$)[\w-]+(\.[\w-]+)?$/;
 export const CLUSTER_ID_RULE =
-  '1 to 64 of A-Z a-z 0-9 _ -, with a dot before the suffix of a restored group';
+  '1 to 64 of A-Z a-z 0-9 _ -, with a dot before the suffix of a restored broker group';
 
 export function clusterNameOf(clusterId: string): string {
   return clusterId.split('.', 1)[0] ?? clusterId;

@@ -175,7 +175,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'group create': {
     args: ['billing'],
-    table: /^group billing created/,
+    table: /^consumer group billing created/,
     kind: 'group',
     leaderless: OUTCOME_UNKNOWN,
   },
@@ -187,13 +187,13 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'group pause': {
     args: ['billing'],
-    table: /^group billing paused$/m,
+    table: /^consumer group billing paused$/m,
     kind: 'group',
     leaderless: OUTCOME_UNKNOWN,
   },
   'group resume': {
     args: ['billing'],
-    table: /^group billing resumed$/m,
+    table: /^consumer group billing resumed$/m,
     kind: 'group',
     leaderless: OUTCOME_UNKNOWN,
   },
@@ -205,7 +205,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'group describe': {
     args: ['billing'],
-    table: /^group billing, /,
+    table: /^consumer group billing, /,
     kind: 'group',
     leaderless: TIMED_OUT,
   },
@@ -308,7 +308,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'group delete': {
     args: ['billing', '--yes'],
-    table: /^group billing deleted, with/,
+    table: /^consumer group billing deleted, with/,
     kind: 'groupDeleted',
     leaderless: OUTCOME_UNKNOWN,
   },
@@ -320,7 +320,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'group reset-offset': {
     args: ['billing', '--topic', 'orders', '--to', 'earliest'],
-    table: /^group billing resumes/,
+    table: /^consumer group billing resumes/,
     kind: 'offsetReset',
     leaderless: OUTCOME_UNKNOWN,
   },

@@ -69,8 +69,8 @@ export const accessSettings = {
     value: 'true|false',
     schema: z.boolean('must be true or false'),
     standard: false,
-    help: "make this node's access and TLS modes the requirement of its group",
-    more: 'Only in a group that has never been given a requirement. It covers access-mode, tls-mode and tls-client-auth, and no node can be laxer afterwards. `mq-raft cluster require` shows and changes it.',
+    help: "require this node's access and TLS modes of its whole broker group",
+    more: 'Applies only if the broker group has never had a requirement. It covers access-mode, tls-mode and tls-client-auth, and no node can be less strict afterwards. `mq-raft cluster require` shows and changes it.',
     example: 'true',
   }),
   'catalogue-silence-seconds': setting({
@@ -78,8 +78,8 @@ export const accessSettings = {
     value: 'seconds',
     schema: z.number('must be a number of seconds').min(0, 'must not be negative'),
     standard: CATALOGUE_SILENCE_SECONDS_DEFAULT,
-    help: 'how long a broker group that enforces serves users while the catalogue does not answer; 0 for no limit',
-    more: 'Such a group does not learn of revoked rights. Values below 10 count as 10.',
+    help: 'with access-mode enforce, how long users are served while the catalogue is unreachable; 0 for no limit',
+    more: 'During that time the broker group does not learn of revoked permissions. Values below 10 count as 10.',
     example: '3600',
   }),
   'admin-from': setting({
@@ -112,7 +112,7 @@ export function accessProblems(values: AccessValues & Members): readonly Problem
   const { 'access-mode': mode, 'access-key-file': keyFile } = values;
   if (mode === 'off' || keyFile !== null) return adminFromProblems(values);
   const hint = `give ${flagOf('access-key-file')}`;
-  return [problem('access-key-file', `access-mode ${mode} needs the key of the cluster`, hint)];
+  return [problem('access-key-file', `access-mode ${mode} requires the cluster key`, hint)];
 }
 
 /** Without a cluster key, nodes know each other only by address: leaving one out would cut it off. */

@@ -117,13 +117,11 @@ export type TlsValues = ValuesOf<typeof tlsSettings>;
 export function tlsProblems(values: TlsValues): readonly Problem[] {
   const { 'tls-mode': mode, 'tls-cert': cert, 'tls-key': key } = values;
   if (cert !== null && key === null) {
-    return [
-      problem('tls-key', 'tls-cert is given, and its key is not', `give ${flagOf('tls-key')}`),
-    ];
+    return [problem('tls-key', 'tls-cert requires tls-key', `give ${flagOf('tls-key')}`)];
   }
   if (key !== null && cert === null) {
     const hint = `give ${flagOf('tls-cert')}`;
-    return [problem('tls-cert', 'tls-key is given, and its certificate is not', hint)];
+    return [problem('tls-cert', 'tls-key requires tls-cert', hint)];
   }
   if (mode === 'required' && cert === null) {
     const what = 'tls-mode required needs a certificate that other nodes trust';

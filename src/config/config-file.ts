@@ -46,7 +46,7 @@ export function parseConfigFile(path: string, text: string): ConfigFile {
   const { contents } = document;
   if (problems.length > 0 || contents === null) return file;
   if (!isMap(contents)) {
-    const what = 'it must be a map of settings, one `key: value` a line';
+    const what = 'it must be a map of settings, one `key: value` per line';
     return { ...file, problems: [at(lineAt(contents.range[0]), what)] };
   }
   for (const { key, value } of contents.items) {

@@ -49,7 +49,7 @@ The warning is harmless on networks where a machine cannot reach its own externa
 `;
 
 const OF_CLUSTER =
-  'A [setting of the cluster](operations/settings.md): a recorded value overrules this one.';
+  'A [cluster setting](operations/settings.md): a recorded value overrides this one.';
 
 export function configurationPage(): string {
   return [INTRODUCTION, pageOf(BROKER_SETTINGS), pageOf(NAMESRV_SETTINGS)].join('\n');

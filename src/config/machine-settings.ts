@@ -18,8 +18,8 @@ export const machineSettings = {
     value: 'on|off',
     schema: z.enum(['on', 'off'], 'must be on or off'),
     standard: 'on',
-    help: 'hand over leadership when this machine leads at least two broker groups more than another',
-    more: 'Use the same value on all nodes of a broker group. It has no effect with one group.',
+    help: 'transfer leadership when this machine leads at least two more broker groups than another machine',
+    more: 'Use the same value on all nodes of a broker group. It has no effect with a single broker group.',
     example: 'off',
   }),
 };

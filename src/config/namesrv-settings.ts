@@ -31,8 +31,8 @@ const table = {
     value: 'true|false',
     schema: z.boolean('must be true or false'),
     standard: true,
-    help: 'give RocketMQ 4 producers a second broker name to retry at',
-    more: 'With it, sends survive the death of the leader, but producers see each queue twice. With `false` they see each queue once, and their sends fail after such a death until they ask for the route again, by default within 30 s. Set it equally on all name servers.',
+    help: 'give RocketMQ 4 producers a second broker name for retries',
+    more: 'With `true`, sends survive a leader failure, but producers see each queue twice. With `false` they see each queue once, and after a leader failure their sends fail until they refresh the route, by default within 30 s. Use the same value on all name servers.',
     example: 'false',
   }),
   'serve-only': setting({
@@ -42,12 +42,12 @@ const table = {
       .array(z.string().regex(/^[\w@-]{1,64}=[\w.-]{1,64}$/, 'must be group-id=cluster-id'))
       .refine(
         (pairs) => new Set(pairs.map((pair) => pair.split('=')[0])).size === pairs.length,
-        'must name each group once',
+        'must name each broker group once',
       ),
     standard: [],
     standardText: 'none: the cluster id that is served already',
     help: 'serve these broker groups only from these cluster ids',
-    more: 'A restore or a recovery gives a group a new cluster id. This says [which one counts](operations/backup.md#which-history-is-served). Set it equally on all name servers.',
+    more: 'A restore or a recovery gives a broker group a new cluster id. This selects [which one is served](operations/backup.md#which-history-is-served). Use the same value on all name servers.',
     example: 'broker-a=payments-2',
   }),
   supervised,
@@ -59,7 +59,7 @@ export type NamesrvValues = ValuesOf<NamesrvTable>;
 
 export const NAMESRV_SETTINGS: ServerSettings<NamesrvTable> = {
   program: 'mq-raft-namesrv',
-  description: 'Route registry: knows which broker leads which group. Run two or three.',
+  description: 'Route registry: tracks the leader of each broker group. Run two or three.',
   variablePrefix: 'MQ_RAFT_NAMESRV_',
   table,
 };

@@ -93,7 +93,7 @@ export const CLUSTER_SETTINGS = {
   }),
   'keep-unconsumed': onOff({
     standard: false,
-    standardText: 'as the group last recorded it, at first false',
+    standardText: "the broker group's last recorded value; initially false",
     help: 'new topics never expire messages that are unconsumed',
     more: 'Existing topics keep their own setting.',
     example: 'true',
@@ -113,7 +113,7 @@ export const CLUSTER_SETTINGS = {
     upgraded: 4 * MIB - 64 * KIB,
     standardText: '4194304; 4128768 in a cluster that was founded by 0.4.0 or earlier',
     help: 'largest accepted message body, from 64 KiB to 6 MiB',
-    more: 'The official Node.js, C# and Rust consumers read at most 4 MiB including the properties: a larger message becomes a dead letter of their group. With 4128768, every message fits. Stored messages are unaffected.',
+    more: 'The official Node.js, C# and Rust consumers read at most 4 MiB including the properties: a larger message becomes a dead letter of their consumer group. With 4128768, every message fits. Stored messages are unaffected.',
     example: '4128768',
   }),
   'classic-repeats': choice(['store', 'drop'], {
@@ -140,7 +140,7 @@ export const CLUSTER_SETTINGS = {
     max: CAPACITY_MAX,
     standard: DEFAULT_CAPACITIES['consumer-groups-max'],
     help: `consumer groups in each broker group, at most ${CAPACITY_MAX}`,
-    more: `A consumer group of classic clients also takes a retry topic. ${CAPACITY_EFFECT}`,
+    more: `A consumer group of classic clients also uses a retry topic. ${CAPACITY_EFFECT}`,
     example: '50000',
   }),
   'delay-days-max': amount({
@@ -156,10 +156,10 @@ export const CLUSTER_SETTINGS = {
   'delay-levels': words({
     standard: STANDARD_DELAY_LEVELS,
     since: LEVEL_OF.delayLevels,
-    syntax: `up to ${DELAY_LEVEL_LIMITS.countMax} delays such as 30s 5m 2h 7d, with one blank between them and none above ten years`,
+    syntax: `up to ${DELAY_LEVEL_LIMITS.countMax} delays such as 30s 5m 2h 7d, separated by single spaces, each at most ten years`,
     isValid: areDelayLevels,
-    help: 'the delays that classic clients name by their level',
-    more: "It is RocketMQ's `messageDelayLevel`. Classic retries begin at level 3, unless their group has a backoff. Messages that are already waiting keep their time, and `delay-days-max` does not apply.",
+    help: 'the delay for each delay level of classic clients',
+    more: "It is RocketMQ's `messageDelayLevel`. Classic retries begin at level 3, unless their consumer group has a backoff. Messages that are already waiting keep their time, and `delay-days-max` does not apply.",
     example: '1s 5s 10s 1m 1h 1d 30d',
   }),
   'delayed-messages-max': amount({
@@ -216,7 +216,7 @@ export const CLUSTER_SETTINGS = {
     // A name server drops a dead leader after 2 minutes, and clients learn that 30 s later.
     standard: 300,
     help: 'how long a node without a leader serves pulls and searches; 0 disables',
-    more: 'A node that is cut off does not learn of revoked rights or deleted topics for this long.',
+    more: 'An isolated node does not learn of revoked permissions or deleted topics for this long.',
     example: '3600',
   }),
   'name-servers': words({
@@ -233,7 +233,7 @@ export const CLUSTER_SETTINGS = {
     isRecordedOnly: true,
     syntax: 's3://BUCKET/PREFIX or an absolute path, without a slash at the end, or off',
     isValid: (text) => text === NO_ARCHIVE || isArchiveUrl(text),
-    help: 'the archive that must have an entry before it may expire',
+    help: 'entries expire only after this archive has them',
     more: '`mq-raft archive run` writes it.',
     example: 's3://records/payments',
   }),
@@ -242,8 +242,8 @@ export const CLUSTER_SETTINGS = {
     isRecordedOnly: true,
     syntax: 'UTC or a zone such as Europe/Berlin or Asia/Shanghai',
     isValid: isTimeZone,
-    help: 'where the business day of the account runs from midnight to midnight',
-    more: 'The present day ends at midnight in the new zone.',
+    help: "time zone of the account's business day, which runs from midnight to midnight",
+    more: 'The current day ends at midnight in the new zone.',
     example: 'Asia/Shanghai',
   }),
 } as const satisfies Record<string, SettingDeclaration>;

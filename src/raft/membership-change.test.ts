@@ -165,12 +165,12 @@ for (const { name, steps, want } of [
   {
     name: 'a store belongs to one node',
     steps: [add(n5, { storeUuid: 's1' }), describe(n2, { storeUuid: 's1' })],
-    want: ['store s1 is that of n1', 'store s1 is that of n1'],
+    want: ['store s1 belongs to n1', 'store s1 belongs to n1'],
   },
   {
     name: 'two nodes of one change cannot share a store',
     steps: [add(n4, { storeUuid: 's4' }), add(n5, { storeUuid: 's4' })],
-    want: ['store s4 is that of n5', 'store s4 is that of n4'],
+    want: ['store s4 belongs to n5', 'store s4 belongs to n4'],
   },
   {
     name: 'a member has an address, a store id and a priority within limits',
@@ -214,7 +214,7 @@ test('a store is free again when its node is gone, not while it still decides', 
     add(n3, { storeUuid: 's3' }),
   );
   deepEqual(reasons(before, remove(n3), add(n4, { storeUuid: 's3' })), []);
-  deepEqual(reasons(before, remove(n2), add(n4, { storeUuid: 's2' })), ['store s2 is that of n2']);
+  deepEqual(reasons(before, remove(n2), add(n4, { storeUuid: 's2' })), ['store s2 belongs to n2']);
 });
 
 test('every problem of every step is reported at once', () => {
@@ -307,7 +307,7 @@ for (const { flaw, broken, want } of [
   {
     flaw: 'a two-site rule without two sites',
     broken: { policy: { commitsInTwo: 'zone' } },
-    want: 'entries must commit in two zones, which takes voters in two zones before and after a change',
+    want: 'entries must commit in two zones, which requires voters in two zones before and after a change',
   },
   {
     flaw: 'a member without a role',
@@ -352,7 +352,7 @@ for (const { flaw, broken, want } of [
   {
     flaw: 'a store of two members',
     broken: { members: [member(n1, { storeUuid: 's3' }), ...base.members.slice(1)] },
-    want: 'store s3 is that of two members',
+    want: 'store s3 belongs to two members',
   },
   {
     flaw: 'a member without address',

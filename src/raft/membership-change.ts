@@ -214,7 +214,7 @@ function reasonsAgainstStore(next: Membership, { nodeId, storeUuid }: Member): s
   const owner = next.members.find(
     (member) => member.storeUuid === storeUuid && member.nodeId !== nodeId,
   );
-  return owner === undefined ? [] : [`store ${storeUuid} is that of ${owner.nodeId}`];
+  return owner === undefined ? [] : [`store ${storeUuid} belongs to ${owner.nodeId}`];
 }
 
 function changed(current: Membership, steps: readonly MembershipStep[]): Membership {
@@ -279,7 +279,7 @@ function problemOfMembers(members: readonly Member[]): string | null {
       return `member ${nodeId} comes after ${previous}, ids ascend`;
     }
     if (storeUuid !== null && stores.has(storeUuid)) {
-      return `store ${storeUuid} is that of two members`;
+      return `store ${storeUuid} belongs to two members`;
     }
     if (storeUuid !== null) stores.add(storeUuid);
     previous = nodeId;

@@ -126,7 +126,7 @@ export function problemOfPolicy(policy: SitePolicy): string | null {
 export function problemOfRule(membership: Membership): string | null {
   if (holdsTwoSites(membership, () => true)) return null;
   const kind = membership.policy?.commitsInTwo;
-  return `entries must commit in two ${kind}s, which takes voters in two ${kind}s before and after a change`;
+  return `entries must commit in two ${kind}s, which requires voters in two ${kind}s before and after a change`;
 }
 
 export function problemOfSites(membership: Membership): string | null {

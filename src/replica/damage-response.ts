@@ -95,12 +95,12 @@ function whyKept(status: ReplicaStatus): string | null {
   const { voters, outgoing } = status.membership.membership;
   const sets = outgoing.length === 0 ? [voters] : [voters, outgoing];
   if (sets.some((set) => set.length === 1 && set.includes(status.nodeId))) {
-    return 'this node is the only voter of its group: nobody has another copy';
+    return 'this node is the only voter of its broker group, so there is no other copy';
   }
   const connected = new Set(status.peers.flatMap((peer) => (peer.connected ? peer.nodeId : [])));
   const has = (id: NodeId): boolean => connected.has(id);
   if (holdsMajority(sets, has) && holdsTwoSites(status.membership.membership, has)) return null;
-  return 'without this node too few of the group would be left to serve';
+  return 'the broker group would lose its quorum without this node';
 }
 
 /** The peer with the least lag, if this node leads. */

@@ -114,7 +114,7 @@ export function refusalBelowLevel(
   // A membership that uses sites proves the level, even where the entry that raised it is not applied yet.
   const step = steps.find(isAboutSites);
   if (step === undefined || featureLevel >= LEVEL_OF.sites || usesSites(current)) return null;
-  const reason = `sites take feature level ${LEVEL_OF.sites}, and the group is at ${featureLevel}`;
+  const reason = `sites require feature level ${LEVEL_OF.sites}; the broker group is at ${featureLevel}`;
   return { kind: 'refused', problems: [{ kind: 'invalidStep', step, reason }] };
 }
 

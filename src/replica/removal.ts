@@ -81,12 +81,13 @@ export class Removal {
   #end(isInLog: boolean, said: readonly PeerRefusalStatus[]): FatalError {
     const { self } = this.#options;
     const source = isInLog
-      ? 'its log says so'
-      : `${said.map(({ nodeId }) => nodeId).join(', ')} say so`;
+      ? 'according to its log'
+      : `according to ${said.map(({ nodeId }) => nodeId).join(', ')}`;
     return new FatalError(
       'removedFromGroup',
-      `Node ${self} was removed from its group (${source}) and stops. Its id is never used again. To use the ` +
-        'machine for the group again, wipe the directory, add a new id, and start it with the token of that one',
+      `Node ${self} was removed from its broker group (${source}) and is stopping. Its id cannot ` +
+        'be reused. To reuse the machine, wipe the directory, add a member with a new id, ' +
+        "and start the node with that member's token",
     );
   }
 }

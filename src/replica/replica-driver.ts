@@ -314,7 +314,7 @@ export class ReplicaDriver implements RunningReplica {
     if (this.#halted) return;
     this.#halt();
     if (error instanceof CorruptionError) {
-      const message = `Cannot go on with a damaged log: ${error.message}`;
+      const message = `Cannot continue with a damaged log: ${error.message}`;
       this.#options.onFatal(new FatalError('logDamaged', message, { cause: error }));
       return;
     }

@@ -129,7 +129,7 @@ async function rebuild(options: ReplicaParts, commitIndex: LogIndex): Promise<vo
   if (snapshots === undefined) {
     throw new FatalError(
       'logDamaged',
-      `Cannot start: the log begins behind entry ${baseIndexOf(log)}, and there are no snapshots`,
+      `Cannot start: the log begins after entry ${baseIndexOf(log)}, and there are no snapshots`,
     );
   }
   const failures: unknown[] = [];

@@ -205,7 +205,7 @@ for (const isLeaderLost of [true, false]) {
     await admins.kill(n(3));
     await group.until('the leader misses the site', () => stall() !== null);
     equal(group.serving === null, isLeaderLost);
-    match(stall() ?? '', /no voter in b answers.*mq-raft site lift --group g$/);
+    match(stall() ?? '', /no voter in b answers.*mq-raft site lift --broker-group g$/);
     deepEqual(await errors(), ['twoSites failed']);
     deepEqual(await admins.refused(set({ commitsInTwo: 'off' })), ['twoSites']);
 

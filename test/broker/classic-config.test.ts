@@ -108,7 +108,7 @@ test('a shorter retention is refused while it would delete what a group has not 
   const { remark } = await update(client, 'fileReservedTime=72');
   match(
     remark ?? '',
-    /delete 2 messages of topic "payments" that group "billing" has not consumed/,
+    /delete 2 messages of topic "payments" that consumer group "billing" has not consumed/,
   );
   equal(hoursIn(scene), 2_160);
   await acknowledge(9);

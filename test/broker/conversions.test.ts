@@ -177,7 +177,10 @@ for (const brokerName of ['', 'broker-b']) {
     await pull(b, 2, { brokerName });
     await clock.advanceSettling(PULL_LIMITS.silenceMsMax);
     const { warnings = [] } = await plan(retire('broker-b'));
-    match(warnings.join(), brokerName ? /^$/ : /^consumers of billing .* its group skip messages/);
+    match(
+      warnings.join(),
+      brokerName ? /^$/ : /^consumers of billing .* its consumer group skip messages/,
+    );
     await pull(b, 2, { brokerName });
     if (brokerName !== '') return equal(await carryOut(retire('broker-b')), null);
     await rejects(carryOut(retire('broker-b')), /consumers of billing .*--accept-skips billing/);

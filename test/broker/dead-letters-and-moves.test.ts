@@ -27,7 +27,7 @@ for (const isForThisGroup of [false, true]) {
     await ask(change);
     await run();
     await ask({ ...change, isForThisGroup, deadLetterTopic: TOPIC });
-    await rejects(create(1), /takes the dead letters/);
+    await rejects(create(1), /receives the dead letters/);
     await ask({ ...change, deadLetterTopic: '' });
     await create(1);
   });

@@ -111,9 +111,9 @@ test('the command line pauses, shows and resumes a group', async () => {
   const fixture = await withTopic();
   const run = async (...args: string[]) => (await runAt(fixture, 'group', ...args)).stdout;
   await fixture.receive();
-  equal(await run('pause', GROUP, '--dry-run'), 'group billing would be paused\n');
+  equal(await run('pause', GROUP, '--dry-run'), 'consumer group billing would be paused\n');
   deepEqual(await fixture.receive(), []);
-  equal(await run('pause', GROUP), 'group billing paused\n');
+  equal(await run('pause', GROUP), 'consumer group billing paused\n');
   match(await run('list'), /^ {2}billing \(paused\) /m);
   const { groups } = await fixture.serve({ kind: 'activity', withTopics: false }, 'activity');
   equal(groups[0]?.isPaused, true, 'for top');

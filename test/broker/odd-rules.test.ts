@@ -36,7 +36,7 @@ test('createAcl and updateAcl refuse what they do not understand', async (t) => 
     ...['Denied', 'Reject', '', ' Deny', null, undefined].map(
       (decision) => [/write Allow or Deny/, aclOf({ decision })] as const,
     ),
-    [/"decision" is no text/, aclOf({ decision: 2 })],
+    [/"decision" is not a string/, aclOf({ decision: 2 })],
     [/"sourceIps" is not a list/, aclOf({ sourceIps: '10.0.0.1' })],
     [/"sourceIps" is not a list/, aclOf({ sourceIps: [167_772_161] })],
     [/neither an address nor a network/, aclOf({ sourceIps: ['10.0.0.*'] })],

@@ -100,7 +100,7 @@ async function rejoinAll(groups: Groups, order: readonly BrokerGroup[]): Promise
   for (const group of order) {
     const outcome = await rejoin(groups, group);
     if (!(outcome instanceof BrokerError)) continue;
-    ok(outcome.message.includes('resume --group broker-a'), outcome.message);
+    ok(outcome.message.includes('resume --broker-group broker-a'), outcome.message);
     waiting.push(group);
   }
   for (const outcome of await Promise.all(waiting.map((group) => rejoin(groups, group)))) {

@@ -70,7 +70,7 @@ test('a group that missed the deletion of a topic gets the later one of that nam
   await create(6);
   const before = owners();
   const [home, other] = [await restore(a, backups[0]), await restore(c, backups[1])];
-  await rejects(rejoin(other), /resume --group broker-a/);
+  await rejects(rejoin(other), /resume --broker-group broker-a/);
   for (const group of [home, other]) await rejoin(group);
   equal(owners(), before);
   await requireSame(groups);

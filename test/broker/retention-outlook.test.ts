@@ -75,7 +75,7 @@ test('what a topic keeps does not expire, and is reported once it holds the log'
   await pass(HOUR_MS);
   match(
     (await warnings()).join(),
-    /^group billing holds .+ with 2 messages unconsumed in topic payments$/,
+    /^consumer group billing holds .+ with 2 messages unconsumed in topic payments$/,
   );
 });
 

@@ -32,7 +32,7 @@ test('it moves fixed, spread and automatic topics, waits for consumers, and sets
   match(waits, /billing to finish 1 message of payments in broker-b/);
   match(
     waits,
-    /1 message of made in broker-b that no consumer group reads.*topic purge made --group broker-b/,
+    /1 message of made in broker-b that no consumer group reads.*topic purge made --broker-group broker-b/,
   );
   match(owners(), /^a[ac]c$/);
   for (const topic of ['clicks', 'made']) ok(placement(topic)?.closed.includes('broker-b'));
@@ -104,7 +104,7 @@ test('it waits for a message in flight, a dead letter, a transaction and the min
   match(waits, /billing to finish 1 message/);
   match(
     waits,
-    /1 dead letter of billing in broker-b: mq-raft dlq replay billing --all --group broker-b/,
+    /1 dead letter of billing in broker-b: mq-raft dlq replay billing --all --broker-group broker-b/,
   );
   match(waits, /1 open transaction of payments/);
   match(waits, /minimum retention of payments, 60 minutes more/);

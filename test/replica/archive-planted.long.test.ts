@@ -4,7 +4,7 @@ import { ArchiveSimulation, type PlantedBug } from './archive-simulation.ts';
 
 const SEEDS_MAX = 40;
 const FINDINGS: Readonly<Record<PlantedBug, RegExp>> = {
-  unchecked: /is missing|is changed/,
+  unchecked: /is missing|was modified/,
   eagerRetention: /has a gap/,
   lateCut: /strictly equal/,
 };

@@ -182,7 +182,7 @@ test('a follower that applied another value is found at the next checkpoint, and
   assert.equal(n3.wrong[0]?.kind, 'state');
   assert.match(
     n3.judge.divergence ?? '',
-    /^Derived state after entry \d+ is not that of the group: digest/,
+    /^Derived state after entry \d+ differs from the broker group's: digest/,
   );
   assert.equal(n3.events.at(-1)?.kind, 'stateDiverged');
   await group.pass(6_000);

@@ -81,7 +81,7 @@ test('who makes the majority stays until another one is back', async () => {
   assert.deepEqual(ends, []);
   assert.deepEqual(
     events.map((event) => (event.kind === 'damageKept' ? event.why : event.kind)),
-    ['without this node too few of the group would be left to serve'],
+    ['the broker group would lose its quorum without this node'],
   );
   await group.start(third as NodeId);
   await group.until('the end', () => ends.length === 1);

@@ -268,7 +268,7 @@ test('a node that joins later knows from the log which stores are meant, without
   group.kvs.set(victim!, new MemoryKvStore());
   await group.start(victim!);
   await group.until('the joiner refuses it', () => refusalsOf(joiner, 'otherStore').length > 0);
-  assert.ok(refusalsOf(joiner, 'otherStore')[0]?.includes(`knows it as store store-${victim}`));
+  assert.ok(refusalsOf(joiner, 'otherStore')[0]?.includes(`recorded store store-${victim}`));
   assert.equal(joiner.log.peers.has(victim!), false);
   await group.stop(victim!);
   await group.stopAll();

@@ -58,7 +58,7 @@ test('below feature level 3, no change about sites reaches the log', async () =>
     const outcome = await group.outcomeOf(
       leader.replica.changeMembership([step], membership.index),
     );
-    assert.match(JSON.stringify(outcome), /sites take feature level 3/);
+    assert.match(JSON.stringify(outcome), /sites require feature level 3/);
   }
   assert.equal(leader.replica.status().lastIndex, lastIndex);
   await group.stopAll();

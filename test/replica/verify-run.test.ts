@@ -187,7 +187,7 @@ test('a database that is replaced while it is compared is not judged', async () 
   const { state } = (await verified(group, 'n2' as NodeId)).verdict;
   kv.view = view;
   assert.equal(state.outcome, 'skipped');
-  assert.match(state.details[0] ?? '', /taken the place/);
+  assert.match(state.details[0] ?? '', /was replaced/);
   assert.ok(replica.state.appliedIndex > 0, 'it goes on');
   await group.stopAll();
 });

@@ -27,7 +27,7 @@ const CLOCK_SKEW_MS = [0, 700, -400];
 export const CLOCK_AHEAD_MS_MAX = 700;
 export const CLOCK_SKEW_MS_MAX = 1_100;
 export const DISK_SPEED_DEFAULT = 6;
-const UNREPAIRED = /^Cannot go on with a damaged log: .* fetches what is lost/;
+const UNREPAIRED = /^Cannot continue with a damaged log: .* fetches the damaged entries/;
 
 /** What the node must be when it is started on the directory it has now. */
 export type Standing =

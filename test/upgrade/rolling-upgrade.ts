@@ -125,7 +125,7 @@ async function closeWayBack({ release, cluster, operator, released }: Group): Pr
   const [code, sentence] =
     release === FIRST_RELEASE
       ? [EXIT_CODE.logDamaged, /Command record: body checksum/]
-      : [EXIT_CODE.programTooOld, /it takes an mq-raft of feature level/];
+      : [EXIT_CODE.programTooOld, /it (takes|requires) an mq-raft of feature level/];
   equal(await cluster.exitOf('n3'), code);
   await waitFor(`${sentence} in its log`, async () => sentence.test(cluster.logOf('n3')) || null);
   released.delete('n3');

@@ -37,7 +37,7 @@ suite('the way back from the next release', { timeout: 120_000 }, () => {
       await rejects(restart(THIS_BUILD), new RegExp(`exited with ${EXIT_CODE.programTooOld}`));
       match(
         cluster.logOf('n1'),
-        /does not know the feature level of the group: it takes an mq-raft of feature level \d+\. Nothing is damaged/,
+        /does not know the feature level of the broker group: it requires an mq-raft of feature level \d+\. Nothing is damaged/,
       );
       await restart(next);
       await operator.run('consume', 'orders', '--group', 'billing', '--max', '1');

@@ -218,7 +218,10 @@ export class ClusterGateway implements Gateway {
     const { groupId, others, own } = this.#options;
     const isOwn = brokerGroup === groupId;
     if (isOwn && !own.takes(request.kind))
-      throw new BrokerError('unsupported', `This broker group does not take ${request.kind} yet.`);
+      throw new BrokerError(
+        'unsupported',
+        `This broker group does not support ${request.kind} yet.`,
+      );
     const answer = await (isOwn
       ? own.call(request, context)
       : others.ask(brokerGroup, passedOn(request, groupId), context));

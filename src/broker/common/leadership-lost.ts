@@ -10,7 +10,7 @@ import { BrokerError } from './broker-api.ts';
 export class LeadershipLost extends Error {
   override readonly name = 'LeadershipLost';
   constructor() {
-    super('This node does not lead the group');
+    super('This node does not lead the broker group');
   }
 }
 

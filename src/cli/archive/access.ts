@@ -160,7 +160,7 @@ function pemKeyIn(
     if (!(error instanceof Error && 'code' in error)) throw error;
   }
   throw usageError(
-    `${printable(path)} is no ${parse === createPublicKey ? 'public' : 'private'} Ed25519 key in PEM`,
+    `${printable(path)} is not a ${parse === createPublicKey ? 'public' : 'private'} Ed25519 key in PEM`,
     todo,
   );
 }

@@ -58,7 +58,7 @@ export async function momentOf(
   if (cut === undefined)
     throw usageError(
       `At that time the cluster had ${[...cuts.keys()].join(', ')}`,
-      'restore each with --group',
+      'restore each with --broker-group',
     );
   const lostCount = (wanted.get(cut.piece.groupId)?.position.index ?? 0) - cut.position.index;
   if (lostCount > 0)
@@ -84,7 +84,7 @@ async function momentOfIndex(
   if (last === undefined)
     throw usageError(
       'A log index is ambiguous with several broker groups',
-      'give a time, or --group with --rejoin',
+      'give a time, or --broker-group with --rejoin',
     );
   const cut = index > last.to.index ? null : await cutAtIndex(archive, last, index);
   if (cut === null)

@@ -79,7 +79,7 @@ function endsOfReport(
   const { data } = reportForm.safeParse(parsedJson(environment.files.read(path) ?? ''));
   if (data === undefined)
     throw usageError(
-      `${printable(path)} is no report`,
+      `${printable(path)} is not a report`,
       'give the output of archive verify -o json',
     );
   if (data.publicKey === head.publicKey) return data.ends;

@@ -121,9 +121,9 @@ function factsOf(manifest: Manifest): readonly (readonly [string, string])[] {
   const { identity, contents, base, last, snapshot, takenAt } = manifest;
   const first = (base.desc?.last.index ?? 0) + 1;
   const { topicCount, groupCount, messageCount } = contents;
-  const state = `${plural(topicCount, 'topic')} and ${plural(groupCount, 'group')} at entry ${snapshot.appliedIndex}`;
+  const state = `${plural(topicCount, 'topic')} and ${plural(groupCount, 'consumer group')} at entry ${snapshot.appliedIndex}`;
   return [
-    ['of', `group ${identity.groupId} of ${identity.clusterId}, taken ${takenAt}`],
+    ['of', `broker group ${identity.groupId} of ${identity.clusterId}, taken ${takenAt}`],
     ['log', `entries ${first} to ${last.index} with ${plural(messageCount, 'message')}`],
     ['state', state],
   ];

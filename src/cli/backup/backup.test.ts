@@ -30,9 +30,9 @@ async function backedUp(): Promise<MemoryTerminal> {
 test('backup says what it holds, and that it was verified', async () => {
   const terminal = await backedUp();
   match(terminal.stderr.text, /^reading from n1, from entry 1 on$/m);
-  match(terminal.stdout.text, /^of +group g1 of test-cluster, taken \d{4}-/m);
+  match(terminal.stdout.text, /^of +broker group g1 of test-cluster, taken \d{4}-/m);
   match(terminal.stdout.text, /^log +entries 1 to \d+ with 21 messages$/m);
-  match(terminal.stdout.text, /^state +1 topic and 0 groups at entry \d+$/m);
+  match(terminal.stdout.text, /^state +1 topic and 0 consumer groups at entry \d+$/m);
   match(terminal.stdout.text, /^backup +\/b is complete and intact$/m);
 });
 

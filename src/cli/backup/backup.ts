@@ -113,7 +113,7 @@ async function takeAll(
     if ((options.node ?? options.rate ?? options.group ?? options.wait) !== undefined)
       throw usageError(
         'An encrypted backup always covers the whole cluster',
-        'leave out --node, --rate, --group and --wait',
+        'leave out --node, --rate, --broker-group and --wait',
       );
     const url = archiveUrlOf(directory);
     return explained(url, runArchiver(invocation, url, { ...options, once: true }));
@@ -271,7 +271,7 @@ async function verifyAll(
     const todo = `complete it: mq-raft backup ${directory}`;
     throw new CliError({
       exit: CLI_EXIT.unhealthy,
-      what: `${part} is no complete backup`,
+      what: `${part} is not a complete backup`,
       why: null,
       todo,
     });

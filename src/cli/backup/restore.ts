@@ -70,7 +70,7 @@ its --credentials, and with TLS its --ca. If the old nodes were stricter than th
 
 const HELP = `
 Creates a cluster with a new id, new stores and new node ids. Its log is
-identical to the backup, so messages, offsets, topics, groups and the
+identical to the backup, so messages, offsets, topics, consumer groups and the
 de-duplication window are preserved. The old and new clusters can run side by
 side; they refuse connections from each other.
 
@@ -84,7 +84,7 @@ where it is needed, with --node-id, and with the same options everywhere.
 --cluster-dir also writes a folder for each machine, with the key and authority
 of a production cluster, and a context for the new cluster.
 
-Restore a backup of several broker groups group by group: with --rejoin into the
+Restore a backup of several broker groups one at a time: with --rejoin into the
 cluster that it came from, or with the same --cluster-id as a new cluster.
 
 An archive gives any moment, with --until. That cluster also holds its delayed
@@ -95,7 +95,7 @@ Examples:
       --node m1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912
   mq-raft restore /backup/2026-11-29 --to /var/lib/new --node-id m1 \\
       --cluster-id payments-2 --node m1=10.0.0.1:10912,m2=10.0.0.2:10912
-  mq-raft restore /backup/2026-11-29 --group broker-b --rejoin \\
+  mq-raft restore /backup/2026-11-29 --broker-group broker-b --rejoin \\
       --to /var/lib/new --node m1=10.0.0.1:10912 --namesrv 10.0.0.9:9876`;
 
 export function addRestoreCommand(program: Command, run: Run): Command {
@@ -349,7 +349,7 @@ function mintedId(oldId: string, newId: () => string): string {
 function idAmongGroups(chosen: string | null, oldId: string): string {
   if (chosen === null) {
     const todo =
-      'give --rejoin for the cluster that it came from, or the same --cluster-id for every group of a new one';
+      'give --rejoin for the cluster that it came from, or the same --cluster-id for every broker group of a new one';
     throw usageError('The target cluster of this broker group is not specified', todo);
   }
   return hasSuffix(chosen) || chosen === oldId ? chosen : `${chosen}.restored`;

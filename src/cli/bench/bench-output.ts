@@ -36,7 +36,9 @@ export function benchPlanText(plan: BenchPlan): string {
     `bench ${mode}: ${limits.join(' or ')}`,
     `  topic      ${plan.topic}${isTopicTemporary ? ' (temporary)' : ''}`,
     ...(mode !== 'consume' || isTopicTemporary ? [`  messages   ${sends}`] : []),
-    ...(mode === 'produce' ? [] : [`  consumers  ${plan.consumerCount}, in a temporary group`]),
+    ...(mode === 'produce'
+      ? []
+      : [`  consumers  ${plan.consumerCount}, in a temporary consumer group`]),
   ];
   return `${lines.join('\n')}\n`;
 }

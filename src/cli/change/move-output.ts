@@ -58,7 +58,7 @@ export function movePlanText(wish: Wish, plan: MovePlan, paint: Paint): string {
     ].map((value) => cell(value)),
   );
   const loadColumns = [
-    ...leftColumns('GROUP'),
+    ...leftColumns('BROKER GROUP'),
     ...rightColumns('MESSAGES/MIN', 'AFTER', 'QUEUES', 'AFTER'),
   ];
   const fixed = new Set(moves.flatMap(({ topic, becomesFixed }) => (becomesFixed ? [topic] : [])));

@@ -102,7 +102,8 @@ function groupLines(
     ...exposureLines(group),
     ...historyLines(group, columns).map((line) => paint(line, 'bad')),
   );
-  const title = group.group === '' ? 'group unknown' : `group ${group.group} of ${group.cluster}`;
+  const title =
+    group.group === '' ? 'broker group unknown' : `broker group ${group.group} of ${group.cluster}`;
   if (rows.length === 0) return [`${title}, ${paint(NO_NODE_REGISTERED, 'bad')}`];
   if (group.nodes.some(({ reason }) => reason?.code === 'noUsersYet') && leader === null)
     return [

@@ -11,7 +11,7 @@ test('status shows every node in 80 columns and ends with 0', async () => {
   equal(await terminal.run('status'), 0);
   equal(
     terminal.stdout.text,
-    `group broker-a of dev, leader n1 in term 3
+    `broker group broker-a of dev, leader n1 in term 3
 
   node  role      term  last  durable  commit  applied  lag  fsync p99  state
   n1    LEADER       3    57       57      57       57    0    0.21 ms  ready
@@ -248,7 +248,7 @@ test('status says which config is in force, and how many failures the group surv
   await group.run('status');
   match(
     group.terminal.stdout.text,
-    /^group broker-a of .*, config #118 \(stable\), leader n1 in term \d+,\s+quorum 2 of 3, survives 0 failures\n/,
+    /^broker group broker-a of .*, config #118 \(stable\), leader n1 in term \d+,\s+quorum 2 of 3, survives 0 failures\n/,
   );
   ok(group.terminal.stdout.text.split('\n').every((line) => line.length <= 80));
   const json = aGroupWithMembers();

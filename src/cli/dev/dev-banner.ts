@@ -66,7 +66,7 @@ export function devBanner(view: DevView, columns: number, paint: Paint): string 
   return `${lines.join('\n')}\n`;
 }
 
-const GROUP_COLUMN: Column = { title: 'group', align: 'left' };
+const GROUP_COLUMN: Column = { title: 'broker group', align: 'left' };
 const REGION_COLUMN: Column = { title: 'region', align: 'left' };
 
 function nodeTable(view: DevView, width: number, paint: Paint): readonly string[] {

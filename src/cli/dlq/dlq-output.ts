@@ -121,7 +121,7 @@ export interface ReplaySummary {
 }
 
 export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
-  const to = copyTo === null ? `to group ${group}` : `to topic ${copyTo}`;
+  const to = copyTo === null ? `to consumer group ${group}` : `to topic ${copyTo}`;
   const verb = isDryRun ? 'would be sent' : tally.replayed === 1 ? 'was sent' : 'were sent';
   const again = copyTo === null ? 'again ' : '';
   const notes: readonly (readonly [number, string])[] = [

@@ -145,7 +145,7 @@ test('a replay keeps its pace, and leaves alone what dies meanwhile', async () =
   const { terminal, asked } = group;
   const startedAtMs = terminal.clock.monotonicMs();
   equal(await terminal.run('dlq', 'replay', 'billing', '--all', '--rate', '50'), 0);
-  equal(terminal.stdout.text, '130 messages were sent again to group billing\n');
+  equal(terminal.stdout.text, '130 messages were sent again to consumer group billing\n');
   deepEqual(
     asked.flatMap(({ offsets }) => offsets),
     Array.from({ length: 130 }, (_, at) => at),
@@ -195,7 +195,7 @@ test('a dry run shows the letters and asks for nothing', async () => {
   equal(await terminal.run('dlq', 'replay', 'billing', '--all', '--dry-run'), 0);
   match(
     terminal.stdout.text,
-    /orders\/3@11[\s\S]*^2 messages would be sent again to group billing$/m,
+    /orders\/3@11[\s\S]*^2 messages would be sent again to consumer group billing$/m,
   );
   deepEqual(asked, []);
 });

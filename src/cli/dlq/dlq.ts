@@ -174,7 +174,7 @@ async function list(
     return CLI_EXIT.ok;
   }
   if (letters.length === 0) {
-    invocation.note(`group ${consumerGroup} has no dead letters`);
+    invocation.note(`consumer group ${consumerGroup} has no dead letters`);
     return CLI_EXIT.ok;
   }
   invocation.print(lettersText(letters, invocation.environment.stdout.columns, paint));
@@ -245,7 +245,7 @@ async function exportAll(
     return CLI_EXIT.interrupted;
   }
   if (isDocument) invocation.print('\n]\n');
-  invocation.note(`${plural(count, 'dead letter')} of group ${consumerGroup}`);
+  invocation.note(`${plural(count, 'dead letter')} of consumer group ${consumerGroup}`);
   requireConfirmed(invocation, 'The export may be incomplete');
   return CLI_EXIT.ok;
 }

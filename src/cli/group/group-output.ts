@@ -36,7 +36,7 @@ export function resetText(
     cell(queue.to),
   ]);
   const lines = [
-    `group ${consumerGroup} ${verb} in topic ${topic}`,
+    `consumer group ${consumerGroup} ${verb} in topic ${topic}`,
     '',
     ...tableLines([...groupColumn(queues), ...COLUMNS], rows, paint),
   ];

@@ -97,7 +97,7 @@ export function groupStateText(
   const { heads: [oldest] = [], members = [] } = details ?? {};
   const sections = [
     [
-      `group ${paint(consumerGroup.group, 'bold')}, ${plural(sum(consumerGroup, 'lag'), 'message')} to consume`,
+      `consumer group ${paint(consumerGroup.group, 'bold')}, ${plural(sum(consumerGroup, 'lag'), 'message')} to consume`,
       ...(oldest === undefined ? [] : field('oldest', headText(oldest))),
       ...(details === null
         ? []

@@ -30,7 +30,7 @@ test('a dry run says where each queue would go on, and asks for nothing', async 
   deepEqual(asked, [{ ...request, to, dryRun: true }]);
   equal(
     terminal.stdout.text,
-    `group billing would resume in topic orders
+    `consumer group billing would resume in topic orders
 
   queue  from  to
       0     9   5
@@ -96,7 +96,7 @@ test('group describe shows policy and lag even if the broker is too old to list 
   equal(await terminal.run('group', 'describe', 'billing'), 0);
   equal(
     terminal.stdout.text,
-    `group billing, 4 messages to consume
+    `consumer group billing, 4 messages to consume
   attempts      5, then to %DLQ%billing
   backoff       10s, doubled up to 10m
   dead letters  12, 3 replayed, the last one 2026-11-20 10:03:11
@@ -130,7 +130,10 @@ test('delays are taken as people write them', async () => {
 test('group create says whether the group is new; group set needs something to set', async () => {
   const terminal = changedBy([], true);
   equal(await terminal.run('group', 'create', 'billing', '--attempts', '5'), 0);
-  match(terminal.stdout.text, /^group billing created\n {2}attempts +5, then to %DLQ%billing\n/);
+  match(
+    terminal.stdout.text,
+    /^consumer group billing created\n {2}attempts +5, then to %DLQ%billing\n/,
+  );
   equal(await changedBy([]).run('group', 'set', 'billing'), 2);
 });
 
@@ -146,7 +149,7 @@ test('group delete says what goes, and wants the name of the group typed', async
   equal(await dry.run('group', 'delete', 'billing', '--dry-run'), 0);
   equal(
     dry.stdout.text,
-    'group billing would be deleted, with offsets in 1 topic and 12 dead letters\n',
+    'consumer group billing would be deleted, with offsets in 1 topic and 12 dead letters\n',
   );
   const unasked = new MemoryTerminal(answer);
   equal(await unasked.run('group', 'delete', 'billing'), 2);

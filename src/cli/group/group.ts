@@ -244,7 +244,7 @@ async function change(
   const isDryRun = dryRun === true;
   const action = `${isDryRun ? 'would be ' : ''}${created ? 'created' : 'changed'}`;
   const verb = created || Object.keys(policy).length > 0 ? action : 'exists already';
-  const text = `group ${consumerGroup} ${verb}\n${policyLines(made, paint).join('\n')}\n`;
+  const text = `consumer group ${consumerGroup} ${verb}\n${policyLines(made, paint).join('\n')}\n`;
   invocation.print(
     output === 'json' ? groupJson(made, { isDryRun, ...(mayCreate && { created }) }) : text,
   );
@@ -330,11 +330,11 @@ async function deleteGroup(
   const consumerGroup = await client.groupDescribe(name, { signal });
   const size = ownText(consumerGroup);
   if (!isDryRun) {
-    const details = (): string => `group ${name} has ${size}\n`;
+    const details = (): string => `consumer group ${name} has ${size}\n`;
     await typedConfirmation(invocation, { what: 'group delete', word: name, isAgreed, details });
     await remove();
   }
-  const text = `group ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n`;
+  const text = `consumer group ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n`;
   invocation.print(output === 'json' ? groupDeletedJson(consumerGroup, isDryRun) : text);
   return CLI_EXIT.ok;
 }
@@ -386,7 +386,7 @@ async function reset(
   if (queues.length === 0) {
     throw usageError(
       `Broker group ${named?.brokerGroup} does not own ${queue === null ? 'a queue' : `queue ${queue}`} of topic ${topic}`,
-      'leave out --group',
+      'leave out --broker-group',
     );
   }
   // Each broker group numbers the queues of a spread topic from 0.

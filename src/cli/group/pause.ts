@@ -45,7 +45,7 @@ async function setPaused(
   const { output, print, signal } = invocation;
   const request = { group: name, mayCreate: false, isPaused, ...(isDryRun && { dryRun: true }) };
   const { group } = await invocation.client().groupChange(request, { signal });
-  const text = `group ${name} ${isDryRun ? 'would be ' : ''}${isPaused ? 'paused' : 'resumed'}\n`;
+  const text = `consumer group ${name} ${isDryRun ? 'would be ' : ''}${isPaused ? 'paused' : 'resumed'}\n`;
   print(output === 'json' ? groupJson(group, { isDryRun }) : text);
   return CLI_EXIT.ok;
 }

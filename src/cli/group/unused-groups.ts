@@ -137,7 +137,7 @@ async function pruneBatch(
   const { groups: usages } = await askAll(invocation, { kind: 'groupUsages', unusedForMs, groups });
   for (const { group, verdict } of usages) {
     if (verdict !== 'unused')
-      invocation.note(`group ${group} is kept: it was used or changed meanwhile`);
+      invocation.note(`consumer group ${group} is kept: it was used or changed meanwhile`);
   }
   const ends = await Promise.allSettled(
     usages

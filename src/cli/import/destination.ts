@@ -246,7 +246,7 @@ export class Destination {
       exit: CLI_EXIT.refused,
       what: `import: ${topic} was imported into ${brokerGroup}`,
       why: 'another broker group would store its messages again',
-      todo: `use --group ${brokerGroup}, or add --without-topic ${topic}`,
+      todo: `use --broker-group ${brokerGroup}, or add --without-topic ${topic}`,
     });
   }
 

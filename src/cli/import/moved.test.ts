@@ -30,7 +30,7 @@ test('the import waits until the queue is back, and names the move', async (t) =
 test('an import into the new broker group is refused, because it would copy everything again', async (t) => {
   const { scene, ids } = await aMovedQueue(t);
   const { stderr } = await scene.ends(4, 'import', THERE, '--once', '--group', 'broker-b');
-  match(stderr, /--group broker-a/);
+  match(stderr, /--broker-group broker-a/);
   deepEqual(await scene.consumeAll(), ids.slice(0, 1));
 });
 

@@ -76,7 +76,7 @@ function rulesOf(entry: Json, clusterNames: readonly string[]): readonly Rule[] 
   if (named === '*') return RESOURCE_KINDS.map((resource) => ({ ...rule, resource, pattern: '*' }));
   const [, kind, pattern = ''] = /^(\w+):(.+)$/.exec(typeof named === 'string' ? named : '') ?? [];
   const resource = wordOf(kind, RESOURCE_KINDS);
-  if (resource === null) return 'the resource is not a topic, group or cluster';
+  if (resource === null) return 'the resource is not a topic, consumer group or cluster';
   if (resource === 'cluster') {
     // All clusters known to the name servers are merged into one.
     const fits = (name: string): boolean => covers(pattern, name);

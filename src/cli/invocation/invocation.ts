@@ -68,7 +68,7 @@ export interface Invocation {
   readonly reading: CallOptions;
   /** Whether a node without a leader has answered, so that the results may be incomplete. */
   isUnconfirmed(): boolean;
-  /** Options for reads that only show something, and can do without some broker groups. They follow `--group`. */
+  /** Options for reads that only show something, and can do without some broker groups. They follow `--broker-group`. */
   readonly viewing: CallOptions;
   /** The broker groups that the result lacks, with the cause. The command then ends with an error (silent-groups.ts). */
   readonly silentGroups: Map<string, GroupFailure>;
@@ -247,7 +247,7 @@ function targetFlagsOf(options: GlobalOptions): string {
 
 /** The flag for suggested commands about the same broker group, with a leading space; empty if no group is named. */
 export function groupFlag({ brokerGroup: { brokerGroup } }: Invocation): string {
-  return brokerGroup === undefined ? '' : ` --group ${shellWord(brokerGroup)}`;
+  return brokerGroup === undefined ? '' : ` --broker-group ${shellWord(brokerGroup)}`;
 }
 
 /** Wraps text on a terminal only; elsewhere a program may read it line by line. */

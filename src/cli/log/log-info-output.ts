@@ -76,7 +76,7 @@ function identityFacts(view: SuperblockView): readonly (readonly [string, string
       [i === 0 ? 'peers met' : '', printable(`${id}, store ${peer.storeUuid}`)] as const,
   );
   return [
-    ['node', printable(`${nodeId} of group ${groupId} in cluster ${clusterId}`)],
+    ['node', printable(`${nodeId} of broker group ${groupId} in cluster ${clusterId}`)],
     ['store', printable(storeUuid)],
     ['term', `${hardState.term}, ${vote}`],
     ['starts', String(bootCount)],

@@ -42,7 +42,7 @@ test('log info says whose log it is, what is in it, and what a start would do', 
   equal(await terminal.run('log', 'info', STORE), 0);
   equal(
     terminal.stdout.text,
-    `node          n1 of group g1 in cluster test-cluster
+    `node          n1 of broker group g1 in cluster test-cluster
 store         uuid-1
 term          3, no vote
 starts        1
@@ -174,7 +174,7 @@ test('log verify as JSON: a line for each finding, and the verdict last', async 
     sizeBytes: 1,
     physicalOffset: '23384',
     index: '11',
-    expected: 'zeros behind the last entry',
+    expected: 'zeros after the last entry',
     found: 'bytes that are not zero',
     belowWatermark: false,
   });
@@ -352,8 +352,8 @@ function fitsIn80(text: string): void {
 
 const VERIFIED = `damage 1: durable.ring
   where     durable.ring at byte 0, 64 bytes
-  expected  a good note or zeros in slot 0 of 64
-  found     a damaged note
+  expected  a valid watermark record or zeros in slot 0 of 64
+  found     a damaged watermark record
   so        outside the log: in the metadata of this node, not its entries
 
 damage 2: payload, entry 4
@@ -382,7 +382,7 @@ checked   24.0 KiB in 3 segments, 10 entries, 4 messages, 1 command, 0.00 ms,
 start-up  would refuse with exit code 76 (logDamaged):
           /store/data/00000000000000000000.seg at byte 4400 (physical offset
           4400): expected entry 4, found the entry with a damaged body
-          (badPayloadCrc); this concerns entries 4 to 5, although the log was
+          (badPayloadCrc); this affects entries 4 to 5, although the log was
           closed after entry 10
 verdict   DAMAGED: 4 findings, 3 below the watermark; keep the directory as it
           is, and check that the other replicas are healthy

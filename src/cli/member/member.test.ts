@@ -31,7 +31,7 @@ test('member list shows roles, quorum and what is amiss', async () => {
   const { text } = group.terminal.stdout;
   match(
     text,
-    /^group broker-a of dev, config #118 \(stable\), leader n1 in term 42,\s+quorum\s+2\s+of\s+3,\s+survives\s+0\s+failures$/m,
+    /^broker group broker-a of dev, config #118 \(stable\), leader n1 in term 42,\s+quorum\s+2\s+of\s+3,\s+survives\s+0\s+failures$/m,
   );
   match(text, /^ {2}n1 +LEADER +10\.0\.0\.1:10912 +c0ffee00 /m);
   match(text, /^ {2}n3 +voter .* away$/m);

@@ -105,7 +105,7 @@ const promote: Verb = {
   name: 'promote',
   short: 'promote',
   description: 'promote caught-up learners to voters in one change',
-  help: `Promoting two learners together avoids an intermediate group of four voters.
+  help: `Promoting two learners together avoids an intermediate step with four voters.
 
 Examples:
   mq-raft member promote n4 n5 --dry-run

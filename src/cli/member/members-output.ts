@@ -60,7 +60,7 @@ export function membersHeadline(
 ): readonly string[] {
   const { groupId, clusterId, term, leader, isFromLeader, answeredBy } = report;
   const facts = [
-    `group ${groupId} of ${clusterId}`,
+    `broker group ${groupId} of ${clusterId}`,
     `config ${configText(report)}`,
     leader === null ? 'no leader' : `leader ${leader} in term ${term}`,
     quorumText(report),

@@ -57,7 +57,7 @@ test('consume prints a message, acknowledges it and stops at --max', async () =>
     terminal.stdout.text,
     'orders/2@0  2026-11-20T10:03:11.482Z  key=A-1 tag=paid  hello  (acked)\n',
   );
-  equal(terminal.stderr.text, '1 message consumed by group demo\n');
+  equal(terminal.stderr.text, '1 message consumed by consumer group demo\n');
   const last = terminal.cluster.calls.at(-1)?.call.request;
   deepEqual(last, { kind: 'ack', group: 'demo', topic: 'orders', handles: ['handle-1'] });
 });
@@ -91,7 +91,7 @@ test('consume --until-empty goes on after an empty receive while a message waits
       : serve(request),
   );
   equal(await terminal.run('consume', 'orders', '--group', 'demo', '--until-empty'), 0);
-  equal(terminal.stderr.text, '2 messages consumed by group demo\n');
+  equal(terminal.stderr.text, '2 messages consumed by consumer group demo\n');
 });
 
 test('consume shows bytes that are no text, escapes and retries without harm', async () => {
@@ -140,7 +140,7 @@ test('consume creates a group that does not exist and says so', async () => {
     return exists ? serve(request) : failed('groupNotFound', 'No group demo');
   });
   equal(await terminal.run('consume', 'orders', '--group', 'demo', '--max', '1'), 0);
-  match(terminal.stderr.text, /^group demo did not exist and was created\n/);
+  match(terminal.stderr.text, /^consumer group demo did not exist and was created\n/);
 });
 
 test('consume with --timeout gives up with 6 when too little comes', async () => {
@@ -181,5 +181,5 @@ test('Ctrl-C ends consume with 130 and the count', async () => {
     return serve(request, address);
   };
   equal(await terminal.run('consume', 'orders', '--group', 'demo'), 130);
-  equal(terminal.stderr.text, '1 message consumed by group demo\n');
+  equal(terminal.stderr.text, '1 message consumed by consumer group demo\n');
 });

@@ -164,7 +164,7 @@ async function receive(invocation: Invocation, asked: Asked): Promise<readonly D
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'groupNotFound') throw error;
     await invocation.client().groupPut(group, MAX_ATTEMPTS, { signal });
-    invocation.note(`group ${group} did not exist and was created`);
+    invocation.note(`consumer group ${group} did not exist and was created`);
     return await invocation.client().receive(request, { signal });
   }
 }
@@ -207,7 +207,7 @@ function outOfTime(invocation: Invocation, count: number, max: number | undefine
 }
 
 function summaryText(count: number, group: string): string {
-  return `${plural(count, 'message')} consumed by group ${group}`;
+  return `${plural(count, 'message')} consumed by consumer group ${group}`;
 }
 
 const HELP = `

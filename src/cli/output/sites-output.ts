@@ -42,7 +42,7 @@ function errorsOf({ members, policy, stall, survival }: SitesStatus, group: stri
   const errors: (readonly [label: string, text: string])[] = [];
   if (stall !== undefined) errors.push(['stopped', stall]);
   if (lifted !== undefined) {
-    const again = `mq-raft site set --commit-in-two ${lifted.rule} --group ${group}`;
+    const again = `mq-raft site set --commit-in-two ${lifted.rule} --broker-group ${group}`;
     errors.push(['lifted', `${liftPhrase(lifted).message}. To set it again: ${again}`]);
   }
   if (!covers(survival.survives, survives)) {
@@ -52,7 +52,7 @@ function errorsOf({ members, policy, stall, survival }: SitesStatus, group: stri
     if (claims === null) continue;
     const { nodeId } = member;
     const facts = `${nodeId} is recorded in ${locationPhrase(member).message}, but its settings say ${locationPhrase(claims).message}`;
-    const locate = `mq-raft site locate ${nodeId} ${locationFlags(claims)} --group ${group}`;
+    const locate = `mq-raft site locate ${nodeId} ${locationFlags(claims)} --broker-group ${group}`;
     errors.push(['differs', `${facts}. Correct them, or: ${locate}`]);
   }
   return errors;

@@ -38,7 +38,7 @@ export function brokerConfigText(broker: NewBroker, path: string, accessText: st
   return `# mq-raft-broker --config ${path}
 # Every key: mq-raft config explain KEY. Check: mq-raft config validate ${path}
 
-# A node id is never reused in its group, even after the node is removed.
+# A node id is never reused in its broker group, even after the node is removed.
 node-id: ${nodeId}
 cluster-id: ${clusterId}
 group-id: ${groupId}
@@ -48,7 +48,7 @@ ${originText(broker)}
 # This node's log and votes. Never copy the directory or give it to another node.
 dir: ${dataDir}/${nodeId}
 
-# Where this node runs. The group records it once; after that, use mq-raft site locate.
+# Where this node runs. The broker group records it once; after that, use mq-raft site locate.
 ${region === undefined ? '# region: eu' : `region: "${region}"`}
 ${zone === undefined ? '# zone: eu-1a' : `zone: "${zone}"`}
 

@@ -68,7 +68,7 @@ export function machineFiles(machine: Machine): Readonly<Record<string, string>>
 function brokerText(broker: NewBroker): string {
   const access = `# Every request needs an identity and a permission (docs/access.md).
 access-mode: enforce
-# The group takes this file's access and TLS modes as its requirement: no node can be laxer.
+# The broker group requires this file's access and TLS modes of every node.
 require-security: true
 ${securityText(broker.nodeId)}`;
   return brokerConfigText(broker, `${CONFIG_DIRECTORY}/broker.yaml`, access);

@@ -148,7 +148,7 @@ test('the new cluster has a name, and another one', async () => {
     terminal.run(...RANGE, ...DIRECTORIES, '--new-cluster-id', id, '--execute');
   equal(await named('test-cluster'), 4);
   equal(await named('a b'), 4);
-  match(terminal.stderr.text, /is the old one[\s\S]*'a b' is no cluster id/);
+  match(terminal.stderr.text, /must differ from the old one[\s\S]*'a b' is not a valid cluster id/);
   equal(await terminal.run(...RANGE, ...DIRECTORIES, '--new-cluster-id', 'phoenix'), 0);
   match(terminal.stdout.text, /phoenix instead of test-cluster/);
 });
@@ -156,7 +156,10 @@ test('the new cluster has a name, and another one', async () => {
 test('other entries that nobody has are refused by name', async () => {
   const terminal = await aTerminal();
   equal(await terminal.run('recover', '--accept-loss', '9', ...DIRECTORIES, '--execute'), 4);
-  match(terminal.stderr.text, /entries 10 cannot be read by anybody either: --accept-loss 9-10/);
+  match(
+    terminal.stderr.text,
+    /entries 10 are also unreadable in every directory: --accept-loss 9-10/,
+  );
 });
 
 test('a member that was neither given nor named may still have them; a lost majority adds its bound', async () => {

@@ -104,7 +104,7 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
     ],
     [
       'kept',
-      `${kept}; topics, groups, offsets, deliveries and the de-duplication window as they are after entry ${lastIndex}, from the snapshot at ${snapshot.info.appliedIndex}`,
+      `${kept}; topics, consumer groups, offsets, deliveries and the de-duplication window as they are after entry ${lastIndex}, from the snapshot at ${snapshot.info.appliedIndex}`,
       false,
     ],
   ];

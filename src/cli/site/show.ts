@@ -53,7 +53,7 @@ function groupJson(status: GroupStatus): object {
 }
 
 function groupLines(status: GroupStatus, columns: number, paint: Paint): readonly string[] {
-  const title = `group ${status.group} of ${status.cluster}`;
+  const title = `broker group ${status.group} of ${status.cluster}`;
   if (!isAnswering(status)) return [`${title}: ${paint('no node answers', 'bad')}`];
   const sites = sitesStatusOf(status);
   if (sites === null) {

@@ -32,7 +32,7 @@ Examples:
 
 function switchOver(invocation: Invocation, options: SwitchOverOptions): Promise<number> {
   const { to: region } = options;
-  if (!SITE_NAME.test(region)) throw usageError(`--to '${region}' is no region`, SITE_NAME_RULE);
+  if (!SITE_NAME.test(region)) throw usageError(`--to '${region}' is not a region`, SITE_NAME_RULE);
   const kind: ClusterChange = {
     change: { kind: 'switchOver', region },
     what: `site switch-over --to ${region}`,

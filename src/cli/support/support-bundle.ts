@@ -131,9 +131,9 @@ function knownSecrets({ credentials, environment }: Invocation): readonly string
 }
 
 const HELP = `
-Contains status, checks, members, events, topics and groups, and from each node
-its settings, metrics and recent log. Messages are never read. If a part cannot
-be collected, the rest is still written, and the exit code is 8.
+Contains status, checks, members, events, topics and consumer groups, and from
+each node its settings, metrics and recent log. Messages are never read. If a
+part cannot be collected, the rest is still written, and the exit code is 8.
 
 Examples:
   mq-raft support-bundle

@@ -22,12 +22,12 @@ export const FIXED_WORDS: Readonly<Record<string, (value: string) => Assessment>
   autoCreateSubscriptionGroup: (value) =>
     warnedIf(!isTrue(value), 'a consumer group is created when it is first used'),
   rejectTransactionMessage: (value) => warnedIf(isTrue(value), 'transactions are accepted'),
-  rejectPullConsumerEnable: (value) => warnedIf(isTrue(value), 'consumers that pull are served'),
+  rejectPullConsumerEnable: (value) => warnedIf(isTrue(value), 'pull consumers are served'),
   priorityOrderAsc: (value) =>
-    warnedIf(!isTrue(value), 'of several priorities the highest number comes first'),
+    warnedIf(!isTrue(value), 'the highest priority number is delivered first'),
   traceTopicEnable: () =>
-    warnedIf(false, 'traces of messages: see docs/protocol/remoting.md for what is served'),
+    warnedIf(false, 'message traces: see docs/protocol/remoting.md for what is supported'),
   msgTraceTopicName: (value) =>
-    warnedIf(value !== 'RMQ_SYS_TRACE_TOPIC', 'the topic of traces cannot be renamed'),
+    warnedIf(value !== 'RMQ_SYS_TRACE_TOPIC', 'the trace topic cannot be renamed'),
   traceOn: () => warnedIf(false, 'clients decide whether they send traces'),
 };

@@ -112,7 +112,7 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
     ...(peers.length > 0
       ? []
       : [
-          'it founds a group of one; for three, name all of them in `members` of each file, or add them later: mq-raft member add',
+          'it founds a broker group with one node; for three, list all of them in `members` of each file, or add them later: mq-raft member add',
         ]),
   ];
   return file.imported(notes);
@@ -171,7 +171,7 @@ function setBodySize(file: GivenFile): void {
   const { min, max } = CLUSTER_SETTINGS['body-size-bytes-max'];
   const sizeBytes = Math.max(min, Math.min(givenBytes, max));
   if (sizeBytes !== givenBytes)
-    file.warn('maxMessageSize', `the setting goes from ${min} to ${max}`);
+    file.warn('maxMessageSize', `the allowed range is ${min} to ${max}`);
   file.set('body-size-bytes-max', sizeBytes, ['maxMessageSize']);
 }
 
@@ -218,7 +218,10 @@ class GivenFile {
     for (const { word, value, line } of properties) {
       const last = this.#properties.get(word);
       if (last !== undefined && last.value.trim() !== value.trim())
-        this.warn(word, `line ${line} has another value; as in RocketMQ, line ${last.line} counts`);
+        this.warn(
+          word,
+          `line ${line} has a different value; as in RocketMQ, line ${last.line} applies`,
+        );
     }
   }
 
@@ -232,9 +235,9 @@ class GivenFile {
     const bare = whole.replace(TRAILING_COMMENT, '');
     const value = bare.replace(/^(["'])(.*)\1$/, '$2');
     if (value !== bare)
-      this.warn(word, 'read without the quotes, which RocketMQ takes for a part of the value');
+      this.warn(word, 'read without the quotes, which RocketMQ treats as part of the value');
     if (bare !== whole)
-      this.warn(word, 'read without the comment, which RocketMQ takes for a part of the value');
+      this.warn(word, 'read without the comment, which RocketMQ treats as part of the value');
     return value === '' ? null : value;
   }
 
@@ -247,7 +250,7 @@ class GivenFile {
     const text = this.text(word)?.toLowerCase() ?? null;
     if (text === null) return null;
     if (text !== 'true' && text !== 'false')
-      this.warn(word, `'${text}' is neither true nor false, and RocketMQ takes it for false`);
+      this.warn(word, `'${text}' is neither true nor false, and RocketMQ treats it as false`);
     return text === 'true';
   }
 
@@ -293,7 +296,7 @@ class GivenFile {
       for (const word of given) {
         this.#invalid.set(
           word,
-          `${key} ${assessed.error.issues[0]?.message ?? 'takes another value'}`,
+          `${key} ${assessed.error.issues[0]?.message ?? 'has an invalid value'}`,
         );
       }
       return;

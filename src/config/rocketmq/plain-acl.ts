@@ -69,7 +69,7 @@ const text = z.string({
 const permission = text.transform((word, context) => {
   const actions = PERMISSIONS.get(word.trim());
   if (actions !== undefined) return actions;
-  context.addIssue(`'${word}' is not DENY, PUB, SUB or PUB|SUB; RocketMQ takes it for DENY`);
+  context.addIssue(`'${word}' is not DENY, PUB, SUB or PUB|SUB; RocketMQ treats it as DENY`);
   return z.NEVER;
 });
 
@@ -124,7 +124,7 @@ export function importPlainAcl(source: string): ImportedAcl {
   const names = accounts.map(({ accessKey }) => accessKey);
   const twice = new Set(names.filter((name, i) => names.indexOf(name) !== i));
   if (twice.size > 0)
-    return refused([...twice].map((name) => `the account ${name} is there twice`));
+    return refused([...twice].map((name) => `the account ${name} is listed twice`));
   const notes = trusted.length === 0 ? [] : [whitelistNote(trusted.join(', '))];
   const users = accounts.map((each) =>
     userOf(each, (note) => notes.push(`${each.accessKey}: ${note}`)),
@@ -156,7 +156,9 @@ function userOf(account: Account, note: (text: string) => void): ImportedUser {
   if (admin && topicPerms.length + groupPerms.length === 0)
     return { name, secret, isSuper: true, rules: [] };
   if (admin)
-    note('it has lists of permissions, so it may manage topics and groups but is not a super user');
+    note(
+      'it has lists of permissions, so it may manage topics and consumer groups but is not a super user',
+    );
   const rules = [
     ...rulesOf('topic', account.defaultTopicPerm ?? [], topicPerms, note),
     ...rulesOf('group', account.defaultGroupPerm ?? [], groupPerms, note),
@@ -188,14 +190,14 @@ function rulesOf(
   };
   const byName = new Map(named);
   if (byName.size < named.length)
-    note(`a ${resource} is listed twice: as in RocketMQ, the last counts`);
+    note(`a ${resource} is listed twice: as in RocketMQ, the last one applies`);
   const own = [...byName].flatMap(([name, allowed]) => {
     if (!/^[%|\w-]{1,127}$/.test(name)) {
       note(`'${name}' is left out: no ${resource} has such a name, and RocketMQ has no patterns`);
       return [];
     }
     if (resource === 'topic' && /^%(DLQ|RETRY)%/.test(name)) {
-      note(`${name} is left out: here the permission on the group covers this topic`);
+      note(`${name} is left out: here the permission on the consumer group covers this topic`);
       return [];
     }
     const denied =

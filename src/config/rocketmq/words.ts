@@ -19,10 +19,10 @@ const ELSEWHERE: readonly (readonly [says: string, words: string])[] = [
     'set `disk-reserve-bytes`: messages are refused when less is free; nothing is deleted before its retention ends',
     'diskMaxUsedSpaceRatio diskSpaceCleanForciblyRatio diskSpaceWarningLevelRatio logicalDiskSpaceCleanForciblyThreshold',
   ],
-  ['set `dir`, to a new directory: that of RocketMQ is left alone', 'storePathRootDir'],
+  ["set `dir` to a new directory: RocketMQ's directory is not changed", 'storePathRootDir'],
   ['set it for each topic: `mq-raft topic create TOPIC --queues 8`', 'defaultTopicQueueNums'],
   [
-    'set `stop-grace-seconds`: a node that stops waits for its clients to go elsewhere',
+    'set `stop-grace-seconds`: a stopping node waits for its clients to move',
     'enableShutdownGracefully shutdownWaitTimeSeconds',
   ],
   [
@@ -34,11 +34,11 @@ const ELSEWHERE: readonly (readonly [says: string, words: string])[] = [
     enablePopMetrics enableRemotingMetrics enableRequestMetrics enableStatsMetrics enableTransactionMetrics`,
   ],
   [
-    'hand leadership over with `mq-raft transfer`; the group elects by itself',
+    'transfer leadership with `mq-raft transfer`; elections are automatic',
     'preferredLeaderId brokerElectionPriority',
   ],
   [
-    'members are added and removed while the group works: `mq-raft member add`',
+    'members are added and removed online: `mq-raft member add`',
     'totalReplicas inSyncReplicas minInSyncReplicas enableAutoInSyncReplicas allAckInSyncStateSet',
   ],
   ['create the first user with `mq-raft user add NAME --super`', 'initAuthenticationUser'],
@@ -58,12 +58,12 @@ const ELSEWHERE: readonly (readonly [says: string, words: string])[] = [
 
 const POINTLESS: readonly (readonly [says: string, words: string])[] = [
   [
-    'fixed: an acknowledged message is on the disks of a majority of the group',
+    'fixed: an acknowledged message is on the disks of a majority of the broker group',
     `brokerRole flushDiskType syncFlushTimeout slaveTimeout haSlaveFallbehindMax haMaxGapNotInSync
     haMaxTimeSlaveNotCatchup enableDLegerCommitLog duplicationEnable asyncLearner`,
   ],
   [
-    'the nodes of a group elect their leader and copy the log by themselves',
+    'the nodes of a broker group elect their leader and replicate the log automatically',
     `dLegerGroup brokerIP2 haMasterAddress haSendHeartbeatInterval haHousekeepingInterval haTransferBatchSize
     haFlowControlEnable maxHaTransferByteInSecond maxSlaveResendLength enableBatchPush syncFromLastFile
     offsetCheckInSlave storePathDLedgerCommitLog enableControllerMode controllerAddr controllerType controllerStorePath
@@ -102,7 +102,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     putConsumeQueueDataByFileChannel transferMsgByHeap enableRunningFlagsInFlush`,
   ],
   [
-    'queues, keys and offsets are in one database, made from the log',
+    'queues, keys and offsets are in one database, derived from the log',
     `mappedFileSize mapedFileSizeConsumeQueue mappedFileSizeConsumeQueue mappedFileSizeConsumeQueueExt
     mapperFileSizeBatchConsumeQueue maxHashSlotNum maxIndexNum messageIndexEnable messageIndexSafe indexFileReadEnable
     indexFileWriteEnable putMsgIndexHightWater enableConsumeQueueExt enableCalcFilterBitMap bitMapLengthConsumeQueueExt
@@ -120,7 +120,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     transRocksDBEnable useSeparateStorePathForRocksdbCQ useSingleRocksDBForAllConfigs`,
   ],
   [
-    'a start checks what was written last, and a scrubber reads the rest: `scrub-rate-bytes`',
+    'startup checks the end of the log, and a scrubber checks the rest: `scrub-rate-bytes`',
     `checkCRCOnRecover forceVerifyPropCRC enabledAppendPropCRC maxChecksumRange maxRecoveryCommitlogFiles
     commitLogRecoverMaxNum recoverConcurrently recoverThreadPoolNums enableAcceleratedRecovery
     checkCommitLogOffsetOnRecover enableLogConsumeQueueRepeatedlyBuildWhenRecover`,
@@ -144,7 +144,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     processReadEvent`,
   ],
   [
-    'a request waits as long as its client does; beyond a bound new ones are refused as busy',
+    'a request waits as long as its client does; above a limit, new requests are refused as busy',
     `brokerFastFailureEnable maxAsyncPutMessageRequests osPageCacheBusyTimeOutMills putMessageTimeout
     waitTimeMillsInAckQueue waitTimeMillsInAdminBrokerQueue waitTimeMillsInHeartbeatQueue waitTimeMillsInLitePullQueue
     waitTimeMillsInPullQueue waitTimeMillsInSendQueue waitTimeMillsInTransactionQueue enableNetWorkFlowControl`,
@@ -213,7 +213,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     useSeparateRetryQueue useServerSideResetOffset useStaticSubscription`,
   ],
   [
-    'a consumer that waits gets a message as soon as there is one',
+    'a waiting consumer gets a message as soon as one arrives',
     `longPollingEnable shortPollingTimeMills notifyConsumerIdsChangedEnable realTimeNotifyConsumerChange
     maxMessageFilterNumForNotification useMessageFilterForNotification subscriptionExpiredTimeout lockInStrictMode`,
   ],
@@ -244,7 +244,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     autoMessageVersionOnTopicLen clearRetryTopicWhenDeleteTopic enableMixedMessageType`,
   ],
   [
-    'statistics are those of /metrics',
+    'statistics are at /metrics',
     `accountStatsEnable accountStatsPrintZeroValues autoDeleteUnusedStats commercialBaseCount commercialBigCount
     commercialEnable commercialSizePerMsg commercialTimerCount commercialTransCount diskFallRecorded enableDetailStat
     estimateAccumulation maxStatsIdleTimeInMinutes printChannelGroups printChannelGroupsMinNum sampleCountThreshold

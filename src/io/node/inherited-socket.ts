@@ -29,8 +29,9 @@ export function inheritedFd(
   if (count === 1) return FIRST_FD;
   throw new FatalError(
     'badConfiguration',
-    `${count} listening sockets were handed over (LISTEN_FDS), and none is named ${NAME} (LISTEN_FDNAMES is ` +
-      `"${names.join(':')}"). Write FileDescriptorName=${NAME} into the unit of that for RocketMQ 5 clients.`,
+    `${count} listening sockets were handed over (LISTEN_FDS), and none is named ${NAME} ` +
+      `(LISTEN_FDNAMES is "${names.join(':')}"). Add FileDescriptorName=${NAME} to the socket unit for ` +
+      'RocketMQ 5 clients.',
   );
 }
 
@@ -41,13 +42,13 @@ export function inheritSocket(fd: number): InheritedSocket {
       new Promise((resolve, reject) => {
         server.on('connection', take);
         server.once('error', (error) => {
-          const message = `File ${fd} was handed over as a listening socket and is none: ${error.message}`;
+          const message = `Inherited file descriptor ${fd} is not a listening socket: ${error.message}`;
           reject(new FatalError('badConfiguration', message, { cause: error }));
         });
         server.listen({ fd }, () => {
           const address = server.address();
           if (address === null || typeof address === 'string') {
-            const message = `File ${fd} was handed over and is no TCP socket. Give ListenStream a port.`;
+            const message = `Inherited file descriptor ${fd} is not a TCP socket. Give ListenStream a port.`;
             reject(new FatalError('badConfiguration', message));
             return;
           }

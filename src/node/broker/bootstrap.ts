@@ -103,7 +103,7 @@ function joined(
   }
   if (asked.members.length > 0) {
     throw identity(
-      `${asked.directory} joined its group later, but the configuration calls it a founder: leave out members`,
+      `${asked.directory} joined its broker group later, but is configured as a founder: remove the setting members`,
     );
   }
   return settledAs(group, storeUuid);
@@ -119,7 +119,7 @@ function founder(asked: BootstrapSettings, found: BootstrapRecord | null): Boots
   }
   if (found !== null) {
     throw identity(
-      `${asked.directory} was about to join a group, but the configuration founds one`,
+      `${asked.directory} was about to join a broker group, but the configuration founds one`,
     );
   }
   return settledAs({ clusterId, groupId, segmentSizeBytes, founders: members }, null);
@@ -135,8 +135,8 @@ async function join(
   if (asked.join.length === 0) {
     throw new FatalError(
       'badConfiguration',
-      `Cannot start: ${directory} belongs to no group yet. Give members to found one, or join and token to ` +
-        'become a member of one (`mq-raft member add` prints the line)',
+      `Cannot start: ${directory} belongs to no broker group yet. Give members to found one, or ` +
+        'join and token to become a member of one (`mq-raft member add` prints the line)',
     );
   }
   if (token === null) {

@@ -20,7 +20,7 @@ export async function openEndpoints(
   const acceptor = withProxyProtocol(tlsAcceptor, { proxyFrom, clock, logger });
   const both = { ...shared, acceptor, gateway: tracedGateway(linked, clock, logger) };
   const fd = inheritedFd(process.env, process.pid);
-  if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serves an inherited socket');
+  if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serving an inherited socket');
   const inherited = fd === null ? null : inheritSocket(fd);
   const messaging = await startMessagingEndpoint({ ...both, ...grpc, inherited });
   return { messaging, remoting: await openRemotingPort(options, { ...both, ...classic }) };

@@ -26,11 +26,11 @@ export function sizeOf(directory: DevDirectory, options: DevOptions, shown: stri
   if (nodes === 0) return { nodeCount, groupCount, standbyCount };
   if (nodeCount !== nodes) {
     const held = `a cluster of ${nodes}, not of ${nodeCount}`;
-    throw refusal(held, 'members of a group', `--nodes ${nodes}`);
+    throw refusal(held, 'members of a broker group', `--nodes ${nodes}`);
   }
   if (groupCount !== groups) {
     const held = `${plural(groups, 'broker group')}, not ${groupCount}`;
-    throw refusal(held, 'groups of a local cluster', `--groups ${groups}`);
+    throw refusal(held, 'broker groups of a local cluster', `--groups ${groups}`);
   }
   if (standbyCount !== standbys) {
     const held = `${plural(standbys, 'standby')}, not ${standbyCount}`;

@@ -132,7 +132,7 @@ test('a directory that cannot be one is refused with the reason', async (t) => {
   await rejects(
     runDev({ ...options, directory: '.mq-raft/mine.txt' }, world),
     (error: unknown) =>
-      refusedWith(4, /Nothing can be kept in .\/.mq-raft\/mine.txt/)(error) &&
+      refusedWith(4, /Cannot store data in .\/.mq-raft\/mine.txt/)(error) &&
       /EEXIST|ENOTDIR/.test((error as CliError).why ?? ''),
   );
 });

@@ -82,7 +82,7 @@ async function prepare(
   if (why !== null) {
     throw new CliError({
       exit: CLI_EXIT.refused,
-      what: `Nothing can be kept in ${shown}`,
+      what: `Cannot store data in ${shown}`,
       why,
       todo: 'give another --dir',
     });

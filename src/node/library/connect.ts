@@ -48,11 +48,11 @@ export function connect(endpoints: string, options: ConnectOptions = {}): Messag
     credentials: channelCredentialsOf(options, clock),
     sign: signerOf(options, clock),
     onHandlerError: (error, { id, topic }) => {
-      warn(`Message ${id} of ${topic} failed and comes again: ${textOf(error)}`);
+      warn(`Message ${id} of ${topic} failed and will be redelivered: ${textOf(error)}`);
     },
     onDecideError: (error, { id, topic }) => {
       warn(
-        `How the transaction of message ${id} of ${topic} ended is not known and is asked again: ${textOf(error)}`,
+        `The transaction outcome of message ${id} of ${topic} is unknown, and will be checked again: ${textOf(error)}`,
       );
     },
     // A header takes ASCII only.

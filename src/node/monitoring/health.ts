@@ -108,7 +108,7 @@ function installText({ phase, index, percent }: InstallStatus): string {
     case 'building':
       return `derived state is being made from the one at entry ${index}`;
     case 'missing':
-      return 'the log needs one, and nobody has given it yet';
+      return 'the log needs one, and no member has offered it yet';
     default:
       unreachable(phase);
   }

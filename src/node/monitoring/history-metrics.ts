@@ -10,12 +10,12 @@ export function writeHistory(
 ): void {
   text.gauge(
     'mqraft_namesrv_refusing',
-    'Name servers that refuse this group, because another history has its name.',
+    'Name servers that refuse this broker group, because another history has its name.',
     conflict?.refusedByCount ?? 0,
   );
   text.gauge(
     'mqraft_namesrv_contested',
-    'Name servers that serve this group, and refuse another history under its name.',
+    'Name servers that serve this broker group, and refuse another history under its name.',
     conflict?.rivalledAtCount ?? 0,
   );
   text.gauge(

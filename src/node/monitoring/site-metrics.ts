@@ -19,7 +19,7 @@ export function writeSites(text: MetricsText, status: ReplicaStatus): void {
   );
   text.gauge(
     'mqraft_site_survival_unmet',
-    'Whether the voters are placed so that the group does not survive what it has declared.',
+    'Whether the placement of the voters cannot survive the failures that the broker group is declared to survive.',
     covers(survivalOf(membership).survives, survives) ? 0 : 1,
   );
 }

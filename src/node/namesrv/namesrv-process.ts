@@ -48,7 +48,7 @@ function logEvent(logger: Logger, event: NameServerEvent): void {
     case 'masterChanged': {
       const { cluster, group, master, term } = event;
       const fields = { event: 'namesrv.master_changed', cluster, group, master, term };
-      logger.info(fields, 'The master of a group changed');
+      logger.info(fields, 'The master of a broker group changed');
       return;
     }
     case 'claimRefused': {

@@ -46,7 +46,7 @@ export function endWith(error: Error, logger: Logger, stop: () => Promise<void>)
   if (!(error instanceof FatalError) || error.reason !== 'removedFromGroup') exitWith(error);
   logger.error(
     { event: 'process.removed', msg: error.message },
-    'Removed from the group: stopping',
+    'Removed from the broker group: stopping',
   );
   const timer = setTimeout(() => exitWith(error), ORDERLY_END_MS_MAX);
   stop().then(() => {

@@ -335,7 +335,10 @@ function logCertificateEvent(logger: Logger, event: CertificateEvent): void {
   switch (event.kind) {
     case 'made': {
       const { folder, hosts } = event;
-      logger.info({ event: 'tls.certificate_made', folder, hosts }, 'Made a certificate for TLS');
+      logger.info(
+        { event: 'tls.certificate_made', folder, hosts },
+        'Created a self-signed TLS certificate',
+      );
       return;
     }
     case 'notKept': {
@@ -360,7 +363,7 @@ function logCertificateEvent(logger: Logger, event: CertificateEvent): void {
     case 'expiring': {
       const [expiresAt, { authority }] = [new Date(event.expiresAtMs), event];
       const fields = { event: 'tls.certificate_expiring', expiresAt, authority };
-      logger.warn(fields, 'The certificate ends soon');
+      logger.warn(fields, 'The certificate expires soon');
       return;
     }
     default:

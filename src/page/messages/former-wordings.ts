@@ -286,4 +286,26 @@ export const REWORDED: readonly (readonly [Code, message: string])[] = [
   ['upgradeProgram', 'upgrade its program first'],
   ['mustBeBackFirst', '{nodeIds} must be back first, or is the one to remove or replace'],
   ['needsSameTolerance', 'as many failures survived afterwards as before'],
+  [
+    'bringAllVotersBack',
+    'bring every voter back first; a group of one or two cannot be restarted without a pause',
+  ],
+  [
+    'twoCatalogues',
+    'The cluster has two catalogues, in {kept} and {other}, and takes no changes. To keep the first, run `mq-raft catalogue rejoin {other}`, then the same for each group that followed it.',
+  ],
+  [
+    'denialOfReservedTopic',
+    'A rule on topic "{pattern}" would deny nothing: retries and dead letters go by the rules of their group, lite topics by those of their topic. Deny that instead.',
+  ],
+  ['mixedFilters', 'group {group}, topic {topic}: <one>, <other>'],
+  [
+    'administrationOpen',
+    '<messaging>; anyone who reaches {address} can also change members, topics, groups and offsets, and take backups (close with admin-from: {setting})',
+  ],
+  [
+    'groupHoldsUnconsumed',
+    'group {group} holds {size} of log with <amount> unconsumed in topic {topic}',
+  ],
+  ['groupHoldsUnread', 'group {group} holds {size} of log with <amount> unread in topic {topic}'],
 ];

@@ -17,7 +17,7 @@ export const sitesZh: Readonly<Record<keyof typeof SITES, string>> = {
   withoutZone: '没有可用区 {nodeIds}',
   anotherSite: '另一个<site>',
   stalled:
-    'Broker 组 {groupId} 将每次写入保存在两个<site>，而 <where> 没有投票成员应答。请恢复其中一个，或接受只在一个<site>保存副本：mq-raft site lift --group {groupId}',
+    'Broker 组 {groupId} 将每次写入保存在两个<site>，而 <where> 没有投票成员应答。请恢复其中一个，或接受只在一个<site>保存副本：mq-raft site lift --broker-group {groupId}',
   lossNeedsLift: '失去<lost> 不会丢消息，但写入会停止，直到执行 `mq-raft site lift`',
   lossStops: '失去<lost> 不会丢消息，但该组会停止服务',
   lossLosesMessages: '失去<lost> 会使该组停止服务，并可能丢失已确认的消息',

@@ -34,7 +34,7 @@ export const operationsZh: Readonly<Record<keyof typeof OPERATIONS, string>> = {
   questionTimedOut: '<why>可以用过期读查看单个节点所知的状态。',
   changeTimedOut: '<why>无法确定是否已有变更：请重新发起请求以继续。',
   noCatalogueToServe:
-    'Broker 组 {brokerGroup} <cause>，执行以下命令之前不提供目录：{command} --group {brokerGroup}',
+    'Broker 组 {brokerGroup} <cause>，执行以下命令之前不提供目录：{command} --broker-group {brokerGroup}',
   twoCatalogues:
     '集群有两个目录，分别位于 {kept} 和 {other}，因此不接受变更。要保留前者，请执行 `mq-raft catalogue rejoin {other}`，再对跟随它的每个组执行同样的命令。',
   awaitsCatalogue:

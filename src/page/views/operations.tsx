@@ -59,7 +59,7 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
             <ChangeForm
               key={answer.group}
               answer={answer}
-              flags={names.length > 1 ? ` --group ${group}` : ''}
+              flags={names.length > 1 ? ` --broker-group ${group}` : ''}
               onChanged={live.refresh}
             />
             <Events events={answer.events} />

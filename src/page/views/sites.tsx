@@ -30,7 +30,7 @@ function OfGroup({ group, isOne }: { readonly group: BrokerGroupView; readonly i
   const { common, safety, sites } = useWords();
   const { nodes } = group;
   const isSilent = nodes.every(({ state }) => state === 'unreachable');
-  const flags = `--region REGION --zone ZONE${isOne ? '' : ` --group ${group.group}`}`;
+  const flags = `--region REGION --zone ZONE${isOne ? '' : ` --broker-group ${group.group}`}`;
   return (
     <section class="card sites">
       <h2>

@@ -4,7 +4,7 @@ import { number, plural } from './counts.ts';
 export const groupsEn = {
   groups: {
     title: 'Consumer groups',
-    group: 'Group',
+    group: 'Consumer group',
     lag: 'Lag',
     oldest: 'Oldest message',
     inFlight: 'In flight',

@@ -27,7 +27,7 @@ export const lettersEn = {
     selectAll: 'Select all that were not replayed',
     replay: (count: number) => (count === 0 ? 'Replay' : `Replay ${plural(count, 'message')}`),
     plan: (count: number, group: string) =>
-      `Group ${group} gets ${plural(count, 'message')} again. Other groups do not see them.`,
+      `Consumer group ${group} gets ${plural(count, 'message')} again. Other consumer groups do not see them.`,
     run: 'Replay',
     outcomes: {
       replayed: (count: number) => `${plural(count, 'message')} replayed`,

@@ -45,7 +45,7 @@ export const ACCESS = {
   ],
   denialOfReservedTopic: [
     'badRequest',
-    'A rule on topic "{pattern}" would deny nothing: retries and dead letters go by the rules of their group, lite topics by those of their topic. Deny that instead.',
+    'A rule on topic "{pattern}" would deny nothing: retries and dead letters go by the rules of their consumer group, lite topics by those of their topic. Deny that instead.',
   ],
   denialOfMappedAddress: [
     'badRequest',
@@ -104,7 +104,7 @@ export const ACCESS = {
   ],
   catalogueNotCurrent: [
     'timeout',
-    'The catalogue does not answer, so this broker group does not know that its users and rules are current. Try again; if its group is gone for good, see `mq-raft cluster declare-lost`.',
+    'The catalogue does not answer, so this broker group does not know that its users and rules are current. Try again; if its broker group is gone for good, see `mq-raft cluster declare-lost`.',
   ],
   refusedByStaleRules: ['timeout', '{doubt} According to its copy: {refusal}'],
   rightsChanged: [

@@ -55,11 +55,11 @@ export const OPERATIONS = {
   ],
   noCatalogueToServe: [
     'busy',
-    'Broker group {brokerGroup} {cause}, and cannot serve the catalogue until you run: {command} --group {brokerGroup}',
+    'Broker group {brokerGroup} {cause}, and cannot serve the catalogue until you run: {command} --broker-group {brokerGroup}',
   ],
   twoCatalogues: [
     'forbidden',
-    'The cluster has two catalogues, in {kept} and {other}, and takes no changes. To keep the first, run `mq-raft catalogue rejoin {other}`, then the same for each group that followed it.',
+    'The cluster has two catalogues, in {kept} and {other}, and takes no changes. To keep the first, run `mq-raft catalogue rejoin {other}`, then the same for each broker group that followed it.',
   ],
   awaitsCatalogue: [
     'busy',

@@ -89,7 +89,7 @@ export const TOPICS = {
   ],
   deadLetterTopicFixed: [
     'badRequest',
-    'Topic "{topic}" takes the dead letters of a consumer group, and cannot be fixed. Choose another name.',
+    'Topic "{topic}" receives the dead letters of a consumer group, and cannot be fixed. Choose another name.',
   ],
   systemTopicFixed: ['illegalTopic', 'Topic "{topic}" belongs to the broker, and cannot be fixed.'],
   noGroupForQueue: ['busy', 'No broker group can take a queue now. See: mq-raft check'],

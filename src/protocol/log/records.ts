@@ -32,7 +32,7 @@ const OWN_MAGIC = 0x4d51;
 /** @throws CorruptionError when the bytes at `at` are no record */
 export function recordPlaceAt(view: DataView, at: number): RecordPlace {
   if (view.byteLength - at < PREFIX_SIZE_BYTES) {
-    throw new CorruptionError(`Record at ${at}: ${view.byteLength - at} bytes are no record`);
+    throw new CorruptionError(`Record at ${at}: ${view.byteLength - at} bytes are not a record`);
   }
   // A size of 0x4d514331 (1.3 GB) is beyond every limit, so the two kinds cannot be confused.
   if (view.getUint32(at) === COMMAND_MAGIC) {

@@ -86,7 +86,7 @@ export function splitEntries(
   const entries: { desc: EntryDesc; bytes: Uint8Array }[] = [];
   for (let at = 0; at < bytes.length; ) {
     const decoded = decodeEntryHeader(bytes, at);
-    if (decoded.kind !== 'header') return `a bad entry came: ${decoded.kind}`;
+    if (decoded.kind !== 'header') return `it sent an invalid entry: ${decoded.kind}`;
     const { desc } = decoded.header;
     const end = at + storedSizeBytes(desc);
     if (end > bytes.length) return `entry ${desc.index} is cut off`;

@@ -75,7 +75,7 @@ export const CHANGES = {
   needsSuccessor: 'one other voter that is live, caught up and not drained',
   bringBackOrUndrain: 'bring one back, or undrain one',
   bringAllVotersBack:
-    'bring every voter back first; a group of one or two cannot be restarted without a pause',
+    'bring every voter back first; a broker group of one or two cannot be restarted without a pause',
   needsVoter: 'a voter: {nodeIds}',
   onlyVotersLead: 'only voters lead',
   isHeard: '{nodeId} responds',

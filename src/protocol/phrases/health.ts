@@ -76,12 +76,12 @@ export const HEALTH = {
     'give each client a unique instanceName. `mq-raft group describe` shows their addresses',
   needsSameFilters: 'all members of a consumer group have the same filter for a topic',
   separateFilters: 'give each filter a consumer group of its own: these members skip messages',
-  mixedFilters: 'group {group}, topic {topic}: <one>, <other>',
+  mixedFilters: 'consumer group {group}, topic {topic}: <one>, <other>',
   messagesOpen:
     'messages are open to anyone who reaches {addresses} (close with access-mode: enforce)',
   administrationLimited: '<messaging>; administration is limited to {networks}',
   administrationOpen:
-    '<messaging>; anyone who reaches {address} can also change members, topics, groups and offsets, and take backups (close with admin-from: {setting})',
+    '<messaging>; anyone who reaches {address} can also change members, topics, consumer groups and offsets, and take backups (close with admin-from: {setting})',
   deletionPaused: 'nothing is deleted by age or size',
   timersPaused: 'delayed messages and transaction checks wait',
   queuesPaused: 'its fixed queues take no messages',

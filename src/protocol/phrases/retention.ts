@@ -4,8 +4,9 @@ export const RETENTION = {
   manyExpire: '{group} has <amount> that expire <when> (topic {topic})',
   topicHolds: 'topic {topic} holds {size} of log with <amount>, and has no consumer group',
   groupHoldsUnconsumed:
-    'group {group} holds {size} of log with <amount> unconsumed in topic {topic}',
-  groupHoldsUnread: 'group {group} holds {size} of log with <amount> unread in topic {topic}',
+    'consumer group {group} holds {size} of log with <amount> unconsumed in topic {topic}',
+  groupHoldsUnread:
+    'consumer group {group} holds {size} of log with <amount> unread in topic {topic}',
   oneMessage: '{count} message',
   messages: '{count} messages',
   oneDeadLetter: '{count} dead letter',

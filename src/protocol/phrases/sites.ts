@@ -15,7 +15,7 @@ export const SITES = {
   withoutZone: 'no zone {nodeIds}',
   anotherSite: 'another <site>',
   stalled:
-    'Broker group {groupId} stores every write in two <site>s, and no voter in <where> answers. Bring one back, or accept copies in one <site>: mq-raft site lift --group {groupId}',
+    'Broker group {groupId} stores every write in two <site>s, and no voter in <where> answers. Bring one back, or accept copies in one <site>: mq-raft site lift --broker-group {groupId}',
   lossNeedsLift: 'losing <lost> loses nothing, but stops writes until `mq-raft site lift`',
   lossStops: 'losing <lost> loses nothing, but stops the broker group',
   lossLosesMessages: 'losing <lost> stops the broker group and can lose acknowledged messages',

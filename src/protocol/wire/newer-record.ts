@@ -13,7 +13,7 @@ export class NewerRecord extends FatalError {
     const needed = level === null ? 'a newer mq-raft' : `an mq-raft of feature level ${level}`;
     super(
       'programTooOld',
-      `This program does not know ${what}: it takes ${needed}. Nothing is damaged: start that program on the same directory`,
+      `This program does not know ${what}: it requires ${needed}. Nothing is damaged: start that program on the same directory`,
     );
     this.level = level;
   }

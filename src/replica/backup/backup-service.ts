@@ -34,7 +34,7 @@ async function send(
     if (call.signal.aborted) return;
     // Waiting for the receiver keeps memory bounded.
     if (!call.write(chunk) && !(await drained(call, clock))) {
-      throw new RpcError(status.ABORTED, 'The receiver has not read for too long');
+      throw new RpcError(status.ABORTED, 'Timed out waiting for the receiver to read');
     }
   }
 }

@@ -90,7 +90,7 @@ export class BackupSource implements BackupNode {
     this.#requireKept(from);
     const term = core.termAt(baseIndex);
     if (cut === undefined || typeof term !== 'number') {
-      throw refused('its snapshot and its log do not fit together at this moment');
+      throw refused('its snapshot does not match its log at the moment');
     }
     const foundation = core.membershipAt(baseIndex);
     const { physicalOffset: endOffset, prevHeaderCrc: headerCrc } = cut;
@@ -121,7 +121,7 @@ export class BackupSource implements BackupNode {
     const { files, pins } = this.#options;
     const rate = this.#rateOf(bytesPerSecond);
     for (let next = number; next < snapshot.chunkCount; next++) {
-      if (this.#held(snapshot) === null) throw gone('it has another snapshot by now');
+      if (this.#held(snapshot) === null) throw gone('its snapshot has been replaced');
       pins.moveTo(holder, LogIndex(0));
       const chunk = await this.#sound(() => files.readChunk(snapshot.appliedIndex, next));
       await this.#take(rate, chunk.length);
@@ -177,7 +177,7 @@ export class BackupSource implements BackupNode {
       if (newest !== null && newest.logStart.index > baseIndex) return newest;
       if (isFirst) wantSnapshot();
       if (clock.monotonicMs() > untilMs || !(await this.#pauses.wait(POLL_MS))) {
-        throw refused('it has no snapshot that fits its log');
+        throw refused('it has no snapshot that matches its log');
       }
     }
   }
@@ -187,7 +187,7 @@ export class BackupSource implements BackupNode {
     const untilMs = clock.monotonicMs() + COMMIT_WAIT_MS;
     while (core.commitIndex < index) {
       if (clock.monotonicMs() > untilMs || !(await this.#pauses.wait(POLL_MS))) {
-        throw refused(`it knows entry ${core.commitIndex} as committed, not entry ${index}`);
+        throw refused(`its commit index is ${core.commitIndex}, below entry ${index}`);
       }
     }
   }
@@ -217,7 +217,7 @@ export class BackupSource implements BackupNode {
       if (error instanceof EntriesGone) throw gone(error.message);
       if (!(error instanceof CorruptionError)) throw error;
       this.#options.onEvent({ kind: 'backupSourceRotten', problem: error.message });
-      throw refused(`it has damage: ${error.message}`);
+      throw refused(`its data is damaged: ${error.message}`);
     } finally {
       this.#reading.delete(reading);
     }

@@ -80,7 +80,7 @@ test('a nearly full disk is held by nobody', () => {
 test('there is room for so many holders, and a known one may begin again', () => {
   const { pins, hold, released } = pinned();
   for (let i = 0; i < BACKUP_HOLDERS_MAX; i++) equal(hold(`h${i}`, 10), null);
-  match(hold('one more', 10) ?? '', /are being taken/);
+  match(hold('one more', 10) ?? '', /is already serving/);
   equal(hold('h0', 5), null);
   equal(pins.floor(), 5);
   deepEqual(released, ['h0']);

@@ -61,9 +61,9 @@ export class LogPins {
     this.#endOld();
     const nowMs = this.#options.clock.monotonicMs();
     const known = this.#pins.get(holder);
-    if (this.#spent.includes(holder)) return 'it has kept its log for this backup for a day';
+    if (this.#spent.includes(holder)) return 'it retains its log for a backup for at most one day';
     if (known === undefined && this.#pins.size >= BACKUP_HOLDERS_MAX) {
-      return `${this.#pins.size} backups are being taken from it already`;
+      return `it is already serving ${this.#pins.size} backups`;
     }
     known?.release();
     const sinceMs = known?.sinceMs ?? nowMs;

@@ -89,14 +89,14 @@ export function divergenceFrom(index: LogIndex, own: Standing, right: Standing):
 }
 
 export function divergenceText({ kind, index, own, claimed }: Divergence): string {
-  const numbers = `${own} here, ${claimed} in the group`;
+  const numbers = `${own} here, ${claimed} in the broker group`;
   switch (kind) {
     case 'log':
-      return `The log up to entry ${index} is not that of the group: header CRC ${numbers}`;
+      return `The log up to entry ${index} differs from the broker group's: header CRC ${numbers}`;
     case 'state':
-      return `Derived state after entry ${index} is not that of the group: digest ${numbers}`;
+      return `Derived state after entry ${index} differs from the broker group's: digest ${numbers}`;
     case 'bytes':
-      return `Entries up to ${index} on this disk differ from the group's: SHA-256 ${numbers}`;
+      return `Entries up to ${index} on this disk differ from the broker group's: SHA-256 ${numbers}`;
     default:
       return unreachable(kind);
   }

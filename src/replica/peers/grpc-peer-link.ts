@@ -201,7 +201,7 @@ export class GrpcPeerLink implements ManagedLink {
       onFatal,
     });
     const handshakeTimer = clock.setTimer(HANDSHAKE_MS_MAX, () =>
-      session.end(`no welcome within ${HANDSHAKE_MS_MAX} ms`),
+      session.end(`no handshake reply within ${HANDSHAKE_MS_MAX} ms`),
     );
     const attempt: Attempt = {
       call,

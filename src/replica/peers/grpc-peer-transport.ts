@@ -148,7 +148,7 @@ class GrpcPeers implements GrpcPeerTransport {
     const { clock, onEvent } = this.#options;
     const counts = this.#counts;
     const handshakeTimer = clock.setTimer(HANDSHAKE_MS_MAX, () => {
-      if (session.peer === null) session.end(`no hello within ${HANDSHAKE_MS_MAX} ms`);
+      if (session.peer === null) session.end(`no handshake within ${HANDSHAKE_MS_MAX} ms`);
     });
     const stream = {
       write: (frame: Uint8Array) => {

@@ -323,7 +323,7 @@ test('an older image is refused with what it lacks, and remembered as refused be
   assert.ok(typeof verdict !== 'string');
   assert.match(
     verdict.sentence,
-    /^Node n2 comes with term 5 and last entry 39 of term 5, but acknowledged entry 40 .*new id$/,
+    /^Node n2 reports term 5 and last entry 39 of term 5, but acknowledged entry 40 .*new id$/,
   );
   assert.equal(memory.peers.get(n(2))?.refusedBootId, image.bootIds[0]);
   assert.equal(memory.peers.get(n(2))?.bootCount, 1, 'it is not the latest start of the store');

@@ -181,7 +181,7 @@ export class PeerRoster {
     return Promise.resolve(
       refusal(
         'wrongNode',
-        `Node ${from} calls for node ${hello.toNodeId}, but this is node ${this.#self.nodeId}`,
+        `Node ${from} expected node ${hello.toNodeId}, but this is node ${this.#self.nodeId}`,
       ),
     );
   }
@@ -265,25 +265,25 @@ export class PeerRoster {
     if (other.protocolVersion !== PEER_PROTOCOL_VERSION) {
       return refusal(
         'protocolVersion',
-        `Node ${other.nodeId} speaks peer protocol ${other.protocolVersion}, this node ${PEER_PROTOCOL_VERSION}`,
+        `Node ${other.nodeId} uses peer protocol ${other.protocolVersion}, but this node uses ${PEER_PROTOCOL_VERSION}`,
       );
     }
     if (other.clusterId !== self.clusterId) {
       return refusal(
         'otherCluster',
-        `Node ${other.nodeId} is of cluster ${other.clusterId}, this node of ${self.clusterId}`,
+        `Node ${other.nodeId} belongs to cluster ${other.clusterId}, but this node belongs to ${self.clusterId}`,
       );
     }
     if (other.groupId !== self.groupId) {
       return refusal(
         'otherGroup',
-        `Node ${other.nodeId} is of group ${other.groupId}, this node of ${self.groupId}`,
+        `Node ${other.nodeId} belongs to broker group ${other.groupId}, but this node belongs to ${self.groupId}`,
       );
     }
     if (other.nodeId === self.nodeId) {
       return refusal(
         'sameNode',
-        `Store ${other.storeUuid} uses node id ${self.nodeId}, which is store ${self.storeUuid} here`,
+        `Store ${other.storeUuid} uses node id ${self.nodeId}, which belongs to this node's store ${self.storeUuid}`,
       );
     }
     const nodeId = NodeId(other.nodeId);
@@ -311,7 +311,7 @@ export class PeerRoster {
     return refusal(
       'strangerNode',
       membershipIndex > 0
-        ? `Node ${nodeId} is not known here, and ${strangers.length} such nodes talk to this one already`
+        ? `Node ${nodeId} is unknown, and ${strangers.length} unknown nodes are already connected`
         : `Node ${nodeId} is not a member of this broker group, whose members are ${members}: add it first`,
     );
   }
@@ -321,7 +321,7 @@ export class PeerRoster {
     if (other.segmentSizeBytes !== self.segmentSizeBytes) {
       return refusal(
         'otherConstants',
-        `Node ${other.nodeId} has segments of ${other.segmentSizeBytes} bytes, this node of ${self.segmentSizeBytes}`,
+        `Node ${other.nodeId} has segments of ${other.segmentSizeBytes} bytes, but this node's have ${self.segmentSizeBytes}`,
       );
     }
     const { index, membership } = this.#current;
@@ -333,8 +333,8 @@ export class PeerRoster {
     if (other.membershipIndex === 0 && isNewcomer && isNamed(other.voters)) {
       return refusal(
         'otherConstants',
-        `Node ${other.nodeId} is a learner here, but was founded as a voter with ${voters}: ` +
-          'start it with an empty directory and the members that this group was founded with',
+        `Node ${other.nodeId} is a learner here, but was founded as a voter with ${voters}: start it with ` +
+          'an empty directory and the members that this broker group was founded with',
       );
     }
     // A founder at index 0 still names the founding members, whatever our own membership is by now.
@@ -363,7 +363,7 @@ export class PeerRoster {
     if (expected === undefined || expected === other.storeUuid) return null;
     return refusal(
       'otherStore',
-      `Node ${member} comes with store ${other.storeUuid}, but this group knows it as store ${expected}`,
+      `Node ${member} has store ${other.storeUuid}, but this broker group recorded store ${expected}`,
     );
   }
 }

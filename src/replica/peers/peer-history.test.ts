@@ -157,7 +157,7 @@ test('a refusal says what is missing, in numbers', () => {
   assert.ok(verdict.kind === 'older');
   assert.equal(
     verdict.clause,
-    'comes with term 4 and last entry 89 of term 4, but acknowledged entry 90 of term 4 in that term',
+    'reports term 4 and last entry 89 of term 4, but acknowledged entry 90 of term 4 in that term',
   );
 });
 

@@ -43,7 +43,7 @@ export function verifyHistory(known: RememberedPeer, claimed: ClaimedHistory): H
   const { refusedBootId } = known;
   if (refusedBootId === null || !claimed.bootIds.includes(refusedBootId)) return start;
   return forked(
-    `comes from start ${refusedBootId} of its store, which was refused as an old image`,
+    `reports start ${refusedBootId} of its store, which was already refused as an outdated copy`,
   );
 }
 
@@ -51,22 +51,21 @@ function verifyStart(known: RememberedPeer, claimed: ClaimedHistory): HistoryVer
   const startsSince = claimed.bootCount - known.bootCount;
   if (startsSince < 0) {
     // This may be a delayed call from an earlier process, so the refusal is not permanent.
-    const clause = `comes with start ${claimed.bootCount} of its store after start ${known.bootCount} was seen`;
+    const clause = `reports start ${claimed.bootCount} of its store, but start ${known.bootCount} was already seen`;
     return { kind: 'older', clause, isLasting: false };
   }
   const then = claimed.bootIds[startsSince];
   if (then === undefined) return { kind: 'laterStart', isProven: false };
   if (then !== known.bootId) {
     return forked(
-      `comes with a store whose start ${known.bootCount} was ${then}, ` +
-        `while ${known.bootId} was seen`,
+      `reports that start ${known.bootCount} of its store had the id ${then}, but ${known.bootId} was recorded`,
     );
   }
   return startsSince === 0 ? { kind: 'sameStart' } : { kind: 'laterStart', isProven: true };
 }
 
 function missingPromise(promise: PeerPromise, { term, last }: ClaimedHistory): string | null {
-  const has = `comes with term ${term} and last entry ${nameOf(last)}`;
+  const has = `reports term ${term} and last entry ${nameOf(last)}`;
   if (term < promise.term) return `${has}, but was seen in term ${promise.term}`;
   if (term === promise.term && isBefore(last, promise.last)) {
     return `${has}, but acknowledged entry ${nameOf(promise.last)} in that term`;

@@ -37,7 +37,7 @@ interface Place<Link> {
   farewell: Timer | null;
 }
 
-export const NOT_A_MEMBER = 'it is not a member of the group any more';
+export const NOT_A_MEMBER = 'it is no longer a member of the broker group';
 const PORT_MAX = 65_535;
 
 export class PeerLinks<Link extends ManagedLink> {
@@ -108,7 +108,7 @@ export class PeerLinks<Link extends ManagedLink> {
       place.isMember = isMember;
       return;
     }
-    if (place !== undefined) this.#remove(peer, place, `it is called at ${address} now`);
+    if (place !== undefined) this.#remove(peer, place, `its address changed to ${address}`);
     if (!isCallable(address)) {
       this.#options.onUnusable(peer, address);
       return;

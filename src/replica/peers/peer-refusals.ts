@@ -48,9 +48,9 @@ export class PeerRefusals {
     );
     throw new FatalError(
       'refusedByGroup',
-      `Cannot go on as node ${self}: ${refusedBy.length} of ${membership.members.length} members refuse it. ` +
-        'See that the right directory is mounted; if this is the one, remove the node from the group and ' +
-        `add a new one with an empty directory and a new id. ${answers.join('; ')}`,
+      `Cannot continue as node ${self}: ${refusedBy.length} of ${membership.members.length} members refuse it. Check that the right ` +
+        'directory is mounted. If it is, remove the node from the broker group and add a ' +
+        `new one with an empty directory and a new id. ${answers.join('; ')}`,
     );
   }
 }

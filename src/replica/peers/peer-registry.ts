@@ -17,7 +17,7 @@ export interface PeerRegistryOptions<Link extends ManagedLink> extends LocalRost
   readonly onFatal: (error: unknown) => void;
 }
 
-const ANOTHER_START = 'another start of its store is connected';
+const ANOTHER_START = 'another process with the same store is connected';
 
 interface BookedLink extends ManagedLink {
   readonly connected: boolean;
@@ -58,7 +58,7 @@ export class PeerRegistry<Link extends BookedLink> {
     this.roster.setMembership(current).catch(this.#options.onFatal);
     this.#links.setMembers(current.membership.members);
     for (const peer of this.roster.mistrusted()) {
-      const why = 'the membership names another store of the node';
+      const why = 'the membership records a different store for the node';
       this.#admitted.get(peer)?.end(why);
       this.#links.get(peer)?.reset(why);
     }
@@ -109,7 +109,7 @@ export class PeerRegistry<Link extends BookedLink> {
       session.end(ANOTHER_START);
       return false;
     }
-    this.#admitted.get(peer)?.end('a newer stream of the peer took its place');
+    this.#admitted.get(peer)?.end('a newer stream from the peer replaced it');
     this.#admitted.set(peer, session);
     this.#dropEarlierStarts(peer);
     if (this.roster.isMember(peer)) return true;

@@ -154,7 +154,7 @@ export class OutboundSession {
       return;
     }
     if (content.kind !== 'welcome' || this.#state !== 'greeting') {
-      this.#lane.corrupt(`an unexpected ${content.kind} came as an answer`);
+      this.#lane.corrupt(`received an unexpected ${content.kind} as a reply`);
       return;
     }
     this.#state = 'judging';
@@ -204,7 +204,7 @@ export class InboundSession {
       return;
     }
     if (content.kind !== 'hello' || this.#verifying) {
-      this.#lane.corrupt(`an unexpected ${content.kind} came`);
+      this.#lane.corrupt(`received an unexpected ${content.kind}`);
       return;
     }
     this.#verifying = true;

@@ -30,7 +30,8 @@ export function refusal(code: RefusalCode, sentence: string): Refusal {
 export function olderStore(peer: NodeId, clause: string): Refusal {
   return refusal(
     'olderStore',
-    `Node ${peer} ${clause}: its directory is an older image, which has forgotten promises. ` +
-      'Remove the node from the group, and add a new one with an empty directory and a new id',
+    `Node ${peer} ${clause}: its directory is an outdated copy, which may lack votes and ` +
+      'acknowledged entries. Remove the node from the broker group, and add a new one ' +
+      'with an empty directory and a new id',
   );
 }

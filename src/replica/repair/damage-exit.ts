@@ -22,7 +22,7 @@ export async function exitForDamage(
     return new FatalError('diskFailed', error.message, { cause: error });
   }
   const message =
-    `Cannot go on with a damaged log: ${damage.message}. This node exits, and fetches what is lost from the ` +
-    'others of its group when it starts again';
+    `Cannot continue with a damaged log: ${damage.message}. This node exits, and fetches the ` +
+    'damaged entries from its peers at the next start';
   return new FatalError('logDamaged', message);
 }

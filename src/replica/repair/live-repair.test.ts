@@ -196,7 +196,7 @@ test('the only member fails the read at once, and keeps its log', async () => {
   spoil(logs, own);
   await assert.rejects(readVictim(logs, own), DamagedEntries);
   await settled();
-  assert.match(own.repair.status.damage ?? '', /only member of its group$/);
+  assert.match(own.repair.status.damage ?? '', /only member of its broker group$/);
   assert.deepEqual(own.repair.tasks, [{ kind: 'repair', unit: 'blocks', done: 0, total: 1 }]);
   assert.equal(own.log.durable.last.index, logs.chain.lastIndex);
   assert.deepEqual(own.failures, []);

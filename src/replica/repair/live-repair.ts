@@ -262,7 +262,7 @@ export class LiveRepair {
     lastIndex: LogIndex,
   ): Promise<readonly Uint8Array[] | string> {
     const { log, client } = this.#options;
-    if (client === undefined || this.#stopping.signal.aborted) return 'this node stops';
+    if (client === undefined || this.#stopping.signal.aborted) return 'this node is stopping';
     const { clusterId, groupId, nodeId, segmentSizeBytes } = log.identity;
     const caller = { clusterId, groupId, nodeId, segmentSizeBytes };
     const range = {

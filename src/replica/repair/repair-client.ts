@@ -59,7 +59,7 @@ async function collect(frames: AsyncIterable<RepairFrame>): Promise<AskOutcome |
   const parts: Uint8Array[] = [];
   for await (const frame of frames) {
     if (frame.kind === 'head') {
-      if (head !== null) return 'it sent two heads';
+      if (head !== null) return 'it sent two reply headers';
       head = frame.head;
       if (head.sizeBytes > REPAIR_ANSWER_SIZE_BYTES_MAX) return 'its answer is too large';
     } else {

@@ -167,9 +167,9 @@ test('what the group has removed from its log is waited for in words of its own'
     missing: 'entry 4',
     needsSnapshot: true,
     why: [
-      'n2 has removed what is before entry 7',
+      'n2 has removed the entries before 7',
       'n3 does not have it',
-      'n2 does not say where its log begins: it has no snapshot',
+      'n2 did not report where its log begins: it has no snapshot',
     ],
   });
   abort.abort();

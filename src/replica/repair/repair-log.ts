@@ -161,7 +161,7 @@ class Filling {
         const anchor = wanted.anchor === 'first' ? wanted.from : wanted.to;
         if (anchor < answer.firstIndex) {
           removers.push(peer);
-          why.push(`${peer.nodeId} has removed what is before entry ${answer.firstIndex}`);
+          why.push(`${peer.nodeId} has removed the entries before ${answer.firstIndex}`);
           continue;
         }
         lackingCount += 1;
@@ -196,7 +196,7 @@ class Filling {
     const answer = await this.#options.snapshots.newest({ nodeId, raftAddress }, ask);
     if (answer.kind !== 'answer') {
       const problem = answer.kind === 'gone' ? 'it has no snapshot' : answer.why;
-      why.push(`${nodeId} does not say where its log begins: ${problem}`);
+      why.push(`${nodeId} did not report where its log begins: ${problem}`);
       return false;
     }
     const { base } = answer.value;

@@ -130,10 +130,10 @@ test('what is not there is said with what is committed', async (t) => {
 });
 
 for (const [what, change, words] of [
-  ['another cluster', { clusterId: 'other' }, /of test-cluster\/g1, not of other\/g1/],
-  ['another group', { groupId: 'g2' }, /not of test-cluster\/g2/],
+  ['another cluster', { clusterId: 'other' }, /to test-cluster\/g1, not to other\/g1/],
+  ['another group', { groupId: 'g2' }, /not to test-cluster\/g2/],
   ['another segment size', { segmentSizeBytes: 8192 }, /segments of 4194304 bytes, not of 8192/],
-  ['the node itself', { nodeId: 'n1' }, /This node is n1 itself/],
+  ['the node itself', { nodeId: 'n1' }, /this node's own id, n1/],
 ] as const) {
   test(`a question of ${what} is refused in words`, async (t) => {
     const { ask, refusals } = await setUp(t);

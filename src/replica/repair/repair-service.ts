@@ -151,10 +151,10 @@ class RepairSender {
 function problemOf(read: RepairRead, { identity }: RepairSource): string | null {
   const { clusterId, groupId, nodeId, segmentSizeBytes } = identity;
   if (read.clusterId !== clusterId || read.groupId !== groupId) {
-    return `This node is of ${clusterId}/${groupId}, not of ${read.clusterId}/${read.groupId}`;
+    return `This node belongs to ${clusterId}/${groupId}, not to ${read.clusterId}/${read.groupId}`;
   }
   if (read.segmentSizeBytes !== segmentSizeBytes) {
     return `This node has segments of ${segmentSizeBytes} bytes, not of ${read.segmentSizeBytes}`;
   }
-  return read.nodeId === nodeId ? `This node is ${nodeId} itself` : null;
+  return read.nodeId === nodeId ? `The caller uses this node's own id, ${nodeId}` : null;
 }

@@ -23,13 +23,13 @@ export function readerProblem(
 ): string | null {
   const { clusterId, groupId, nodeId, segmentSizeBytes } = identity;
   if (caller.clusterId !== clusterId || caller.groupId !== groupId) {
-    return `This node is of ${clusterId}/${groupId}, not of ${caller.clusterId}/${caller.groupId}`;
+    return `This node belongs to ${clusterId}/${groupId}, not to ${caller.clusterId}/${caller.groupId}`;
   }
   if (caller.segmentSizeBytes !== segmentSizeBytes) {
     return `This node has segments of ${segmentSizeBytes} bytes, not of ${caller.segmentSizeBytes}`;
   }
   if (!NODE_ID.test(caller.nodeId)) return 'The caller has no valid node id';
-  if (caller.nodeId === nodeId) return `This node is ${nodeId} itself`;
+  if (caller.nodeId === nodeId) return `The caller uses this node's own id, ${nodeId}`;
   return caller.toNodeId === nodeId ? null : `This node is ${nodeId}, not ${caller.toNodeId}`;
 }
 

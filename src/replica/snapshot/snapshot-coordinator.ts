@@ -194,7 +194,10 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
   take(): Promise<TakeOutcome> {
     const { rebuilder } = this.#options;
     if (!rebuilder.isNeeded) return this.#taker.request();
-    return Promise.resolve({ kind: 'failed', why: 'this replica waits for a snapshot itself' });
+    return Promise.resolve({
+      kind: 'failed',
+      why: 'this replica is itself waiting for a snapshot',
+    });
   }
 
   onLead(): void {
@@ -293,7 +296,8 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
     if (index <= core.commitIndex && !rebuilder.isSnapshotMissing)
       return { kind: 'answer', value: null };
     const address = this.#addressOf(NodeId(caller.nodeId));
-    if (address === null) return { kind: 'failed', why: `no address of ${caller.nodeId}` };
+    if (address === null)
+      return { kind: 'failed', why: `the address of ${caller.nodeId} is unknown` };
     const release = parts.files.hold(snapshot.appliedIndex);
     try {
       const answer = await this.#receiver.pull(address, offer);
@@ -304,7 +308,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
       return answer;
     } catch (error) {
       this.#options.onFatal(error);
-      return { kind: 'failed', why: 'this node stops' };
+      return { kind: 'failed', why: 'this node is stopping' };
     } finally {
       release();
     }
@@ -344,7 +348,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
 
   #offerProblem({ snapshot, base }: SnapshotOffer): string | null {
     const { desc } = base;
-    if (desc === null) return 'A log from which nothing was removed needs no snapshot';
+    if (desc === null) return 'A complete log needs no snapshot';
     const { segmentSizeBytes } = this.#options.log.identity;
     const { appliedIndex, logStart } = snapshot;
     const fits =
@@ -352,7 +356,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
       logStart.index > desc.last.index &&
       logStart.offset >= desc.endOffset + SEGMENT_HEADER_SIZE_BYTES &&
       appliedIndex >= logStart.index;
-    return fits ? null : 'The snapshot does not fit the log that would follow it';
+    return fits ? null : 'The snapshot does not match the log that would follow it';
   }
 
   #onSent(peer: NodeId, snapshot: SnapshotDesc): void {
@@ -383,12 +387,12 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
       if (address === null || !rebuilder.isSnapshotMissing || this.#pauses.closed) continue;
       const asked = await parts.port.newest(address, { caller: callerOf(log, nodeId) });
       if (asked.kind !== 'answer') {
-        why.push(`${nodeId}: ${asked.kind === 'gone' ? 'it has none' : asked.why}`);
+        why.push(`${nodeId}: ${asked.kind === 'gone' ? 'it has no snapshot' : asked.why}`);
         continue;
       }
       const { snapshot } = asked.value;
       if (snapshot.logStart.index <= baseIndexOf(log)) {
-        why.push(`${nodeId}: its newest is older than this log`);
+        why.push(`${nodeId}: its newest snapshot is older than this log`);
         continue;
       }
       const pulled = await this.#receiver.pull(address, asked.value);

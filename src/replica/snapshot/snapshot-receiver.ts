@@ -79,7 +79,7 @@ export class SnapshotReceiver {
       running.isGivenUp = true;
       await running.done;
     }
-    if (this.#closed) return { kind: 'failed', why: 'this node stops' };
+    if (this.#closed) return { kind: 'failed', why: 'this node is stopping' };
     const pull: Pull = {
       info,
       from: from.nodeId,
@@ -133,7 +133,7 @@ export class SnapshotReceiver {
     });
     try {
       for (let number = chunksHere; number < chunkCount; number++) {
-        if (self().isGivenUp) return { kind: 'failed', why: 'another snapshot took its place' };
+        if (self().isGivenUp) return { kind: 'failed', why: 'another snapshot replaced it' };
         const answer = await reads.next();
         if (answer.kind !== 'answer') return answer;
         await files.writePart(info, number, answer.value);

@@ -118,7 +118,7 @@ export class SnapshotSender {
     if (address === null) return this.#fail(to, info, 'it has no address');
     // A compacted log has a snapshot, unless that was damaged; then a new one will be taken.
     if (info === null || base === null || info.logStart.index <= base.last.index) {
-      return this.#fail(to, info, 'there is no snapshot that fits the log');
+      return this.#fail(to, info, 'no snapshot matches the log');
     }
     const offer = this.#offerOf(info, to);
     const release = files.hold(info.appliedIndex);

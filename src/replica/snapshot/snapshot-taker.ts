@@ -22,7 +22,7 @@ export interface SnapshotTakerOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-const STOPPING = 'this node stops';
+const STOPPING = 'this node is stopping';
 
 /** The writer of a snapshot was told to stop. */
 class Stopped extends Error {
@@ -138,7 +138,7 @@ export class SnapshotTaker {
 
   /** @throws Stopped */
   async #breathe(): Promise<void> {
-    if (!(await this.#pauses.wait(0))) throw new Stopped('A snapshot is not finished');
+    if (!(await this.#pauses.wait(0))) throw new Stopped('The snapshot was interrupted');
   }
 
   #onProblem(error: unknown): void {

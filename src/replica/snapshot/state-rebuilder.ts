@@ -163,7 +163,7 @@ export class StateRebuilder {
     } catch (error) {
       if (!(error instanceof CorruptionError) || log.base !== base) throw error;
       // The damage is in the log, not in the snapshot.
-      throw new FatalError('logDamaged', `Cannot go on with a damaged log: ${error.message}`, {
+      throw new FatalError('logDamaged', `Cannot continue with a damaged log: ${error.message}`, {
         cause: error,
       });
     }

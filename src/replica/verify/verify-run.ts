@@ -140,7 +140,7 @@ class Verifier {
     };
     if (this.#run.skipsDerived) return skipped('as asked');
     if (log.damageCount > 0)
-      return skipped('the log is damaged: there is nothing to derive it from');
+      return skipped('the log is damaged, so the state cannot be derived from it');
     if (replica.state.appliedIndex === 0) return skipped('nothing is applied yet');
     const result = await this.#rederived();
     if (typeof result === 'string') return skipped(result);
@@ -194,7 +194,7 @@ class Verifier {
       return logStart.index > desc.last.index && appliedIndex <= replica.state.appliedIndex;
     });
     if (snapshots === null || usable === undefined) {
-      return `the log begins behind entry ${desc.last.index}, and no snapshot here reaches back to it`;
+      return `the log begins after entry ${desc.last.index}, and no local snapshot covers the earlier entries`;
     }
     const { appliedIndex } = usable;
     return { appliedIndex, chunks: () => snapshots.chunks(appliedIndex) };

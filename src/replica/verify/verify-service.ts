@@ -56,10 +56,7 @@ class Runner {
 
   answer(run: VerifyRun, call: RpcStream<VerifyFrame>): Promise<void> {
     if (this.#running !== null || this.#stopping.signal.aborted) {
-      throw new RpcError(
-        status.RESOURCE_EXHAUSTED,
-        'Another verification is under way on this node',
-      );
+      throw new RpcError(status.RESOURCE_EXHAUSTED, 'Another verification is running on this node');
     }
     const damages: LogDamage[] = [];
     const verifying = this.#run(run, call, damages);
@@ -87,7 +84,8 @@ class Runner {
     try {
       call.write({ kind: 'verdict', verdict: await verifyReplica(parts, run, onProgress, signal) });
     } catch (error) {
-      if (error instanceof VerifyStopped) throw new RpcError(status.UNAVAILABLE, 'This node stops');
+      if (error instanceof VerifyStopped)
+        throw new RpcError(status.UNAVAILABLE, 'This node is stopping');
       // The process ends with this error, so the damage is reported first.
       await this.#reportLater(damages.splice(0));
       throw error;

@@ -84,7 +84,7 @@ export class Archive {
     if (publicKey !== null && publicTextOf(publicKey) !== head.publicKey)
       throw new ArchiveRefusal(
         `${HEAD_NAME} is signed with another key`,
-        'give the key of this archive. If this is it, the archive is forged',
+        "give this archive's key. If this is the right key, the archive is forged",
       );
     if (masterKey !== null && !head.isEncrypted)
       throw new ArchiveRefusal(
@@ -99,7 +99,7 @@ export class Archive {
     const bytes = await this.store.get(name);
     if (bytes === null) throw new CorruptionError(`${name} is missing`);
     const ending = `-${sha256Of(bytes)}.json`;
-    if (!name.endsWith(ending)) throw new CorruptionError(`${name} is changed`);
+    if (!name.endsWith(ending)) throw new CorruptionError(`${name} was modified`);
     const value = signedValueOf(name, bytes, this.#publicKey);
     const { archive, place } = parsed(recordLabel, name, value);
     if (archive !== undefined && archive !== archiveIdOf(this.head))
@@ -204,12 +204,12 @@ export class Archive {
     );
     if (bytes === null) throw new CorruptionError(`${data.name} is missing`);
     if (bytes.length !== range.sizeBytes)
-      throw new CorruptionError(`${data.name} is changed: it has another size`);
+      throw new CorruptionError(`${data.name} was modified: its size differs`);
     let at = 0;
     return wanted.map(([sizeBytes, sha256]) => {
       const block = bytes.subarray(at, at + sizeBytes);
       at += sizeBytes;
-      if (sha256Of(block) !== sha256) throw new CorruptionError(`${data.name} is changed`);
+      if (sha256Of(block) !== sha256) throw new CorruptionError(`${data.name} was modified`);
       return block;
     });
   }
@@ -275,7 +275,7 @@ export class Archive {
       damage ??
       new ArchiveRefusal(
         'the key file does not open it',
-        'give the key file that it was last rotated to',
+        'give the key file from the latest rotation',
       )
     );
   }

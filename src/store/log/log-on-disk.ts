@@ -69,6 +69,7 @@ export interface LogOnDisk {
 }
 
 export function damageText({ path, position, index, found, extent }: LogDamage): string {
-  const where = extent === 'device' ? ' on the device, though the system remembers it right' : '';
+  const where =
+    extent === 'device' ? ' on the device, although the page cache has a good copy' : '';
   return `entry ${index} in ${path} at byte ${position} is damaged${where}: found ${found}`;
 }

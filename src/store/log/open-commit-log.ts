@@ -256,7 +256,9 @@ function damageOf(owned: Owned, damage: Damage, tornBytes: number): FatalError {
   const what = `Cannot open the log in ${options.directory}: ${verdict.problem}`;
   const isFinal = verdict.kind === 'refuse';
   if (isFinal || options.mayAskPeers !== true) {
-    const way = isFinal ? 'or let it rejoin empty' : 'or start it where it reaches its peers';
+    const way = isFinal
+      ? 'or let it rejoin with an empty directory'
+      : 'or start it where it can reach its peers';
     return new FatalError('logDamaged', `${what}. Restore this node ${way}`);
   }
   const reopen = (tornBytesNow: number) => withReasons(() => openOwned(owned, tornBytesNow));

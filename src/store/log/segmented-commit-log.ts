@@ -285,7 +285,7 @@ export class SegmentedCommitLog implements CommitLog {
   /** The owner of the log writer reports its failure here. */
   fail(error: DiskError): void {
     if (this.#failure !== null) return;
-    const message = `${error.message}; what was written last may not be on the disk`;
+    const message = `${error.message}; the latest writes may not be on the disk`;
     this.#failure = new FatalError('diskFailed', message, { cause: error });
     this.#parts.lane.stop();
     this.#ledger.fail(this.#failure);

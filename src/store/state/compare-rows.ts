@@ -47,9 +47,9 @@ export async function compareRows(options: CompareOptions): Promise<RowCompariso
       rowCount += 1;
       const other = wanted.get(key);
       wanted.delete(key);
-      if (other === undefined) tell('there is a row, and should be none', key);
+      if (other === undefined) tell('there is an unexpected row', key);
       else if (!Buffer.from(value.buffer, value.byteOffset, value.length).equals(other)) {
-        tell('the row has another value', key);
+        tell('the row has a different value', key);
       }
     }
     for (const key of wanted.keys()) {

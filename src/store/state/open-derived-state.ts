@@ -178,7 +178,10 @@ function tryOpen(options: CommonOptions, openStore: () => KvStore): Opened {
     const state = stateOn(options, store, meta);
     const { levelMax } = options.rules?.commands ?? COMMANDS;
     if (state.admin.featureLevel <= levelMax) return { kind: 'ready', state };
-    const error = new NewerRecord(state.admin.featureLevel, 'the feature level of the group');
+    const error = new NewerRecord(
+      state.admin.featureLevel,
+      'the feature level of the broker group',
+    );
     return { kind: 'newer', error, store };
   } catch (error) {
     // LMDB reports damage as a plain Error; rows that make no sense are RangeError or InvariantError.

@@ -211,7 +211,7 @@ test('the hash index of a replica that began with a snapshot is accepted, and a 
   assert.deepEqual(await differences(), []);
   const [row] = kv.range('b', 'c');
   await kv.commit(new Map([[row!.key, row!.value.subarray(0, -8)]]));
-  assert.deepEqual(await differences(), ['table b: the rows have other entries']);
+  assert.deepEqual(await differences(), ['table b: the rows have different entries']);
 });
 
 test('slices that are copied at different indexes are each compared at their own', async () => {

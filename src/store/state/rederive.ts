@@ -66,7 +66,7 @@ export interface Rederived extends RowComparison {
 export class RederiveOutrun extends Error {
   override readonly name = 'RederiveOutrun';
   constructor() {
-    super('the group writes faster than this node can derive its state a second time');
+    super('the broker group writes faster than this node can derive its state a second time');
   }
 }
 
@@ -122,7 +122,7 @@ class Comparison {
     // Sound replicas can keep an entry in different rows, which may have fallen into different slices.
     if (this.#hashSumDifference !== 0 && (await this.#hashIndexDiffers())) {
       this.#differenceCount++;
-      this.#differences.push(`table ${hashRuns.prefix}: the rows have other entries`);
+      this.#differences.push(`table ${hashRuns.prefix}: the rows have different entries`);
     }
     const [rowCount, differenceCount] = [this.#rowCount, this.#differenceCount];
     return {

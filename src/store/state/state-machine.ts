@@ -219,7 +219,7 @@ export class StateMachine extends StateReader implements DerivedState {
     assert(this.#closing === null, 'a closed state is not looked at');
     assert(this.#appliedIndex > 0, 'a view is taken of something');
     if (this.#commitFailure !== null) throw failureOf(this.#commitFailure);
-    if (this.#hasGivenUp) throw failureOf(new Error('The process stops'));
+    if (this.#hasGivenUp) throw failureOf(new Error('The process is stopping'));
     if (this.unflushedEntries === 0) return this.#store.view();
     const taken = new Promise<KvView>((resolve, reject) => {
       this.#viewWaiters.push({ resolve, reject });
@@ -311,7 +311,7 @@ export class StateMachine extends StateReader implements DerivedState {
       if (!isCommitted) {
         this.#hasGivenUp = true;
         this.#commit = null;
-        this.#failViews(viewWaiters, new Error('No room, and the process stops'));
+        this.#failViews(viewWaiters, new Error('The disk is full, and the process is stopping'));
         return;
       }
     } catch (error) {

@@ -32,7 +32,7 @@ test('commands reach the named group only, and show what remains', { timeout: 17
     };
 
     const unclear = await run(`${reset} --queue 0 --to latest`, 2);
-    match(unclear.stderr, /there are broker-a, broker-b\n.*--group/);
+    match(unclear.stderr, /there are broker-a, broker-b\n.*--broker-group/);
     const unknown = await run(`${reset} --queue 0 --to latest --group broker-c`, 11);
     match(unknown.stderr, /No node of broker group broker-c/);
     deepEqual(await moved(), []);
@@ -117,6 +117,6 @@ test('commands reach the named group only, and show what remains', { timeout: 17
       match(stderr, /^(.* \.\.\.\n)*error: .*: incomplete, without broker group broker-b\n/);
     }
     match((await run('backup partial', 6)).stdout, /partial\/broker-a is complete/);
-    match((await run('backup verify partial', 8)).stderr, /broker-b is no complete backup/);
+    match((await run('backup verify partial', 8)).stderr, /broker-b is not a complete backup/);
   }),
 );

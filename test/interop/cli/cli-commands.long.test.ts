@@ -85,12 +85,12 @@ suite('commands against a real node', { concurrency: 3, timeout: 280_000 }, () =
     ends(filtered, 0);
     const bodies = jsonLines<{ body: string }>(filtered.stdout).map(({ body }) => body);
     deepEqual(bodies.sort(), ['paid', 'void']);
-    match(filtered.stderr, /2 messages consumed by group two/);
+    match(filtered.stderr, /2 messages consumed by consumer group two/);
 
     const sql = ['consume', 'eaten', '--group', 'sql', '--sql', "TAGS <> 'void'", '--until-empty'];
     const matching = await mqRaft(owner, cwd, ...sql);
     ends(matching, 0);
-    match(matching.stderr, /2 messages consumed by group sql/);
+    match(matching.stderr, /2 messages consumed by consumer group sql/);
 
     const table = await run('consume eaten --group all --max 3');
     ends(table, 0);
@@ -108,7 +108,7 @@ suite('commands against a real node', { concurrency: 3, timeout: 280_000 }, () =
     consumer.kill('SIGINT');
     const end = await consumer.end();
     ends(end, 130);
-    match(end.stderr, /1 message consumed by group g/);
+    match(end.stderr, /1 message consumed by consumer group g/);
   });
 
   test('status and version', async () => {

@@ -67,6 +67,6 @@ export async function underLoad(
 /** The node was told, said so, and went. */
 export async function hasGone(cluster: TestCluster, nodeId: string): Promise<void> {
   equal(await cluster.exitOf(nodeId), EXIT_CODE.removedFromGroup);
-  match(cluster.logOf(nodeId), /was removed from its group .* never used again/);
+  match(cluster.logOf(nodeId), /was removed from its broker group .* cannot be reused/);
   cluster.dropNode(nodeId);
 }

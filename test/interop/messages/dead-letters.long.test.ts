@@ -44,7 +44,11 @@ suite('dead letters', { timeout: 120_000 }, () => {
 
       isBroken = false;
       const replayed = await mqRaft(owner, cwd, 'dlq', 'replay', 'billing', '--all');
-      equal(replayed.stdout, '1 message was sent again to group billing\n', replayed.stderr);
+      equal(
+        replayed.stdout,
+        '1 message was sent again to consumer group billing\n',
+        replayed.stderr,
+      );
       await waitFor('the message to come again', async () => seen[2] ?? null);
       deepEqual(
         seen,

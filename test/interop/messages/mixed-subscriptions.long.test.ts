@@ -35,6 +35,9 @@ test('clients of one group with different tags are named in the log and by check
     const { checks } = JSON.parse(end.stdout) as CheckLine;
     const found = checks.find(({ id }) => id === 'sameSubscriptions');
     equal(found?.verdict, 'warning');
-    match(found.observed, /^group billing, topic mixed: \S+ asks for "a", \S+ asks for "b"$/);
+    match(
+      found.observed,
+      /^consumer group billing, topic mixed: \S+ asks for "a", \S+ asks for "b"$/,
+    );
   });
 });

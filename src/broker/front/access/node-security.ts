@@ -69,7 +69,7 @@ export class NodeSecurity {
     this.#inForce = inForce(report);
     const shortfall = shortfallOf(report, required);
     if (shortfall !== null) {
-      this.#refusal = `This node serves nobody: its group requires ${securityText(required)}, and ${shortfall}. Restart it with these settings.`;
+      this.#refusal = `This node serves nobody: its broker group requires ${securityText(required)}, and ${shortfall}. Restart it with these settings.`;
     } else if (!this.#isServing) {
       // A node that began to refuse while serving has left the routes, and only a restart brings it back.
       this.#refusal = null;

@@ -96,7 +96,7 @@ const REPLICATION = 'Replicas follow Raft. Their state is shown by: mq-raft stat
 
 /** Message templates by RocketMQ's request code. */
 const MESSAGE_TEMPLATES: ReadonlyMap<number, string> = new Map([
-  [223, 'The offsets of a group are shown by: mq-raft group describe GROUP.'],
+  [223, 'The offsets of a consumer group are shown by: mq-raft group describe GROUP.'],
   [306, CLEANUP],
   [316, CLEANUP],
   [321, 'Queues have no files of their own. To read one: mqadmin printMsgByQueue.'],

@@ -173,7 +173,7 @@ async function serveSecond(
     return await serve({ host, port: secondPort });
   } catch (error) {
     if (!(error instanceof FatalError)) throw error;
-    logger.info({ event: 'remoting.no_second_port', why: error.message }, 'Goes on without it');
+    logger.info({ event: 'remoting.no_second_port', why: error.message }, 'Continuing without it');
     return null;
   }
 }
@@ -291,7 +291,7 @@ class Clients {
     const { code } = request;
     if (error instanceof NoAnswer) {
       const fields = { event: 'remoting.cut', code, peer: peer.address, why: error.message };
-      const message = 'Cut a connection whose client could misread an error';
+      const message = 'Closed a connection whose client could misread an error';
       this.#environment.logger.info(fields, message);
       return null;
     }
@@ -307,7 +307,7 @@ class Clients {
     if (error instanceof InvariantError || error instanceof FatalError) throw error;
     this.#environment.logger.error(
       { event: 'remoting.unexpected', code, err: error },
-      'Request failed on a bug',
+      'Request failed with an internal error',
     );
     return {
       code: CODE.systemError,

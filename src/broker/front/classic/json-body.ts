@@ -23,7 +23,7 @@ export function objects(json: unknown, countMax: number): readonly Json[] {
 export function texts(json: unknown, countMax: number): readonly string[] {
   const isText = (each: unknown) => typeof each === 'string';
   if (Array.isArray(json) && json.length <= countMax && json.every(isText)) return json;
-  throw new CorruptionError(`A list of at most ${countMax} texts was expected`);
+  throw new CorruptionError(`A list of at most ${countMax} strings was expected`);
 }
 
 /** An absent member reads as an empty object. */
@@ -36,7 +36,7 @@ export function objectIn(json: Json, name: string): Json {
 export function text(json: Json, name: string): string {
   const value = json[name] ?? '';
   if (typeof value === 'string') return value;
-  throw new CorruptionError(`"${name}" is no text`);
+  throw new CorruptionError(`"${name}" is not a string`);
 }
 
 export function numberIn(json: Json, name: string): number {

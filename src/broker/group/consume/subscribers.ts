@@ -160,7 +160,7 @@ export class Subscribers {
     if (commands !== null) return commands;
     throw new BrokerError(
       'forbidden',
-      `Consumer group "${facts.group}" has had ${READERS.perGroupMax} broadcasting members, counted in each topic, and takes no new one. Give members client ids that survive a restart. Then use another consumer group, or let all members start anew: mq-raft group delete ${facts.group}`,
+      `Consumer group "${facts.group}" has had ${READERS.perGroupMax} broadcasting members, counted in each topic, and accepts no more. Give members client ids that survive a restart. Then use another consumer group, or let all members start over: mq-raft group delete ${facts.group}`,
     );
   }
 

@@ -121,7 +121,7 @@ export class Declarations {
       if (featureLevel >= LEVEL_OF.lostGroups) continue;
       throw new BrokerError(
         'unsupported',
-        `This requires feature level ${LEVEL_OF.lostGroups}; broker group ${name} is at ${featureLevel}. See \`mq-raft cluster features --group ${name}\`.`,
+        `This requires feature level ${LEVEL_OF.lostGroups}; broker group ${name} is at ${featureLevel}. See \`mq-raft cluster features --broker-group ${name}\`.`,
       );
     }
     return standings;

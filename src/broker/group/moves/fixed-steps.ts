@@ -89,7 +89,9 @@ function waitsBeforeSeal(
   if (survey.silences.length > 0 && (isFirst || isSilent)) return survey.silences;
   const error = survey.heard.get(to)?.trouble ?? 'has retired';
   if (error !== '') {
-    return [{ what: `broker group ${to}, which ${error}`, remedy: `mq-raft check --group ${to}` }];
+    return [
+      { what: `broker group ${to}, which ${error}`, remedy: `mq-raft check --broker-group ${to}` },
+    ];
   }
   const behind = needed.filter((group) => held.get(group)?.topicId !== placement.topicId);
   if (behind.length > 0) return behind.map((group) => placementWait(topic, group));

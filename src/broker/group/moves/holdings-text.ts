@@ -81,13 +81,13 @@ function backlogIn(
   if (count === 0) return [];
   const owner = groupOfRetryTopic(topic) === null ? groupOfReservedTopic(topic) : null;
   if (owner !== null) {
-    const replay = `mq-raft dlq replay ${word(owner)} --all --group ${brokerGroup}`;
+    const replay = `mq-raft dlq replay ${word(owner)} --all --broker-group ${brokerGroup}`;
     const what = `${counted(count, 'dead letter')} of ${owner} in ${brokerGroup}`;
     return [{ what, remedy: `${replay}, or give them up: ${purge}` }];
   }
   if (here.takesDeadLetters) {
     const what = `${counted(count, 'dead letter')} in topic ${topic} in ${brokerGroup}`;
-    const replay = `mq-raft dlq replay CONSUMER_GROUP --all --group ${brokerGroup}`;
+    const replay = `mq-raft dlq replay CONSUMER_GROUP --all --broker-group ${brokerGroup}`;
     return [{ what, remedy: `${replay}, or give them up: ${purge}` }];
   }
   const what = `${counted(count, 'message')} of ${topic} in ${brokerGroup} that no consumer group reads`;
@@ -110,7 +110,7 @@ export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wa
     [
       here.transactionCount,
       `${counted(here.transactionCount, 'open transaction')} of ${topic}`,
-      `mq-raft transaction list --group ${brokerGroup}`,
+      `mq-raft transaction list --broker-group ${brokerGroup}`,
     ],
     [
       here.outboundCount,
@@ -138,7 +138,7 @@ export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wa
 }
 
 function purgeOf(topic: string, brokerGroup: string): string {
-  return `mq-raft topic purge ${word(topicOfLiteHome(topic) ?? topic)} --group ${brokerGroup}`;
+  return `mq-raft topic purge ${word(topicOfLiteHome(topic) ?? topic)} --broker-group ${brokerGroup}`;
 }
 
 export function minutesText(ms: number): string {

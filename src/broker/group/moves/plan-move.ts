@@ -6,7 +6,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { MOVES } from './limits.ts';
 import { orderHomeOf, type TopicFacts } from './survey.ts';
 
-export const TAKES_DEAD_LETTERS = 'it takes the dead letters of a consumer group';
+export const TAKES_DEAD_LETTERS = 'it receives the dead letters of a consumer group';
 
 export interface Aim {
   /** Where a topic that stays spread is open. */

@@ -19,7 +19,7 @@ export function conversionWarnings(facts: TopicFacts, moves: readonly Move[]): r
     .slice(0, MOVES.waitsMax)
     .map(
       (group) =>
-        `programs of ${group} have read ${facts.topic} with PullMessage. One that only pauses, and goes on with the offset in its memory, can skip messages: ${remedyFor(group)}`,
+        `programs of ${group} have read ${facts.topic} with PullMessage. One that only pauses, and continues with the offset in its memory, can skip messages: ${remedyFor(group)}`,
     );
 }
 
@@ -32,7 +32,7 @@ export function importWarnings(facts: TopicFacts, moves: readonly Move[]): reado
     .filter(([group, { isImported }]) => isImported && moves.some((move) => closes(group, move)))
     .map(
       ([group]) =>
-        `mq-raft import has copied ${topic} into ${group}, and can go on only there. Finish the migration first`,
+        `mq-raft import has copied ${topic} into ${group}, and can continue only there. Finish the migration first`,
     );
 }
 
@@ -42,5 +42,5 @@ export function refuseHarm(warnings: readonly string[]): void {
 }
 
 export function namelessWarning(group: string, leaving: string): string {
-  return `consumers of ${group} have pulled from ${leaving} with a client that does not send the broker name. One that only pauses, and then saves the offset in its memory, can make its group skip messages: ${remedyFor(group)}`;
+  return `consumers of ${group} have pulled from ${leaving} with a client that does not send the broker name. One that only pauses, and then saves the offset in its memory, can make its consumer group skip messages: ${remedyFor(group)}`;
 }

@@ -75,7 +75,7 @@ export class SpreadSteps {
         : [
             {
               what: `broker group ${group}, which ${error}`,
-              remedy: `mq-raft check --group ${group}`,
+              remedy: `mq-raft check --broker-group ${group}`,
             },
           ];
     });

@@ -57,7 +57,7 @@ export async function askEach<Answer>(
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       const what = `broker group ${brokerGroup} to answer (${error.message})`;
-      const remedy = `mq-raft check --group ${brokerGroup}, or if it is gone for good: mq-raft cluster declare-lost ${brokerGroup}`;
+      const remedy = `mq-raft check --broker-group ${brokerGroup}, or if it is gone for good: mq-raft cluster declare-lost ${brokerGroup}`;
       return { heard: [], silences: [{ what, remedy }] };
     }
   });

@@ -63,7 +63,7 @@ export async function recordSubscriptions(
 ): Promise<readonly number[]> {
   const { metadata, proposer } = context;
   if (subscriptions.length > SUBSCRIPTION_SYNC.perCallMax) {
-    const message = `Tell ${SUBSCRIPTION_SYNC.perCallMax} subscriptions at most.`;
+    const message = `A request can have at most ${SUBSCRIPTION_SYNC.perCallMax} subscriptions.`;
     throw new BrokerError('badRequest', message);
   }
   for (const { group, topic } of subscriptions) {

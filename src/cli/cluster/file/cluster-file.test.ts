@@ -80,7 +80,7 @@ function stepsOf(text: string, seen: Survey, prunes = false): readonly string[] 
     ...problems.map(({ line, what }) => `${line}: ${what}`),
     ...steps.map(
       (step) =>
-        commandOf(step).replace(/^mq-raft | --group broker-a/g, '') +
+        commandOf(step).replace(/^mq-raft | --broker-group broker-a/g, '') +
         (step.awaits === null ? '' : ' (later)'),
     ),
     ...kept.map((what) => `keeps ${what}`),

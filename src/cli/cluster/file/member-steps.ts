@@ -33,7 +33,7 @@ const flagWords = (flags: string): readonly string[] => flags.split(' ').filter(
 export function addStep(group: string, node: FileNode, awaits: string | null): Step {
   const { nodeId, raftAddress, isStandby } = node;
   const flags = [...(isStandby ? ['--as-standby'] : []), ...flagWords(locationFlags(node))];
-  const words = ['member', 'add', nodeId, '--addr', raftAddress, ...flags, '--group', group];
+  const words = ['member', 'add', nodeId, '--addr', raftAddress, ...flags, '--broker-group', group];
   return { words, awaits, kind: 'change', adds: node };
 }
 
@@ -53,7 +53,7 @@ export function sitesSteps(
   };
   const flags = flagWords(policyFlags(change));
   const isWeighty = (change.commitsInTwo ?? change.standbyLagMaxMessages) !== undefined;
-  const words = ['site', 'set', ...flags, '--group', name];
+  const words = ['site', 'set', ...flags, '--broker-group', name];
   return flags.length === 0 ? [] : [{ words, awaits, kind: isWeighty ? 'rule' : 'change' }];
 }
 
@@ -86,7 +86,7 @@ export function compareGroup(
         'locate',
         node.nodeId,
         ...flagWords(locationFlags(node)),
-        '--group',
+        '--broker-group',
         name,
       ];
       steps.push({ words, awaits: null, kind: 'change' });
@@ -135,7 +135,7 @@ function displacedIn(
 
 function displacementStep(group: string, members: readonly MemberReport[]): Step {
   const risks = members.some(({ role }) => role === 'voter') ? IN_PLACE_RISKS : [];
-  const flags = [...risks.flatMap((risk) => ['--allow', risk]), '--group', group];
+  const flags = [...risks.flatMap((risk) => ['--allow', risk]), '--broker-group', group];
   return {
     words: ['member', 'remove', ...members.map(({ nodeId }) => nodeId), ...flags],
     awaits: null,
@@ -183,7 +183,7 @@ function voterSteps(
   const steps: Step[] = [];
   const push = (kind: Step['kind'], words: readonly string[], needed = newcomers): void => {
     const awaits = lacking(needed) ?? (steps.length === 0 ? null : 'the previous step');
-    steps.push({ words: ['member', ...words, '--group', name], awaits, kind });
+    steps.push({ words: ['member', ...words, '--broker-group', name], awaits, kind });
   };
   const pairs = prunes ? pairsOf(leavers, newcomers, running.report.lock?.action) : [];
   for (const [old, node] of pairs)

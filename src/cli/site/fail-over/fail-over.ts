@@ -64,7 +64,7 @@ Examples:
 async function failOver(invocation: Invocation, options: Options): Promise<CliExit> {
   const { environment } = invocation;
   const { to } = options;
-  if (!SITE_NAME.test(to)) throw usageError(`--to '${to}' is no region`, SITE_NAME_RULE);
+  if (!SITE_NAME.test(to)) throw usageError(`--to '${to}' is not a region`, SITE_NAME_RULE);
   let plan = await planNow(invocation, options);
   for (const group of plan.groups) noteOwnSettings(invocation, group);
   if (options.dryRun === true) return show(invocation, options, untouched(plan));

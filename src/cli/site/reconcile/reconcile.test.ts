@@ -442,7 +442,7 @@ test('it refuses a foreign directory, one in use, and a group that never failed 
   await sendAll(main, 'own');
   const survivor = await failOver(main, keptCountOf(main));
   const other = await reconcile(survivor, [diskOf(namesake)], '--resend');
-  deepEqual([other.exit, /holds another history/.test(other.stderr)], [4, true]);
+  deepEqual([other.exit, /a different history/.test(other.stderr)], [4, true]);
 
   const { terminal, words } = await reconcilingTerminal(survivor, [diskOf(main)]);
   const foreign = { directory: '/b', clusterId: 'pay', groupId: 'broker-b', nodeId: 'b1' };

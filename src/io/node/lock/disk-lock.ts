@@ -154,7 +154,7 @@ async function lockedError(directory: string): Promise<FatalError> {
 export async function lostError(directory: string): Promise<FatalError> {
   const who = await userOf(directory);
   const how = who === null ? 'its file LOCK is gone' : `${who} has taken it over`;
-  return new FatalError('directoryLocked', `Cannot go on with ${directory}: ${how}`);
+  return new FatalError('directoryLocked', `Cannot continue with ${directory}: ${how}`);
 }
 
 /** @returns null if LOCK names no process that may be alive; a new owner writes it shortly after taking the other locks */

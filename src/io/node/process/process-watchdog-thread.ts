@@ -83,9 +83,9 @@ function messageAbout({ kind, stuckMs }: Stall): string {
     case 'diskCall':
       return `Cannot write the log: one write or sync has not ended for ${stuckMs} ms`;
     case 'mainHeld':
-      return `Cannot go on: the event loop has been held by the disk for ${stuckMs} ms`;
+      return `Cannot continue: the event loop has been blocked by the disk for ${stuckMs} ms`;
     case 'main':
-      return `Cannot go on: the event loop has not turned for ${stuckMs} ms`;
+      return `Cannot continue: the event loop has been blocked for ${stuckMs} ms`;
     default:
       return unreachable(kind);
   }

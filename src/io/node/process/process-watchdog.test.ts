@@ -62,7 +62,7 @@ test('a hung event loop is ended by the watchdog, which says so', async (t) => {
   const { ended } = await start(t, watched('{ diskMsMax: 60000, mainMsMax: 1500 }', then));
   const { code, stderr } = await ended;
   equal(code, 70, stderr);
-  match(stderr, /"level":"fatal".*the event loop has not turned for 2000 ms/);
+  match(stderr, /"level":"fatal".*the event loop has been blocked for 2000 ms/);
 });
 
 test('a hung call of the disk is ended by the watchdog while the event loop hangs too', async (t) => {

@@ -2,20 +2,15 @@
 
 import { unreachable } from '../../../base/assert.ts';
 import type { RegistrationEvent } from '../../../broker/cluster/registration.ts';
-import type { BackupServiceEvent } from '../../../replica/backup/backup-source.ts';
-import type { CheckpointEvent } from '../../../replica/consistency-check/checkpoint-verifier.ts';
-import type { DamageEvent } from '../../../replica/damage-response.ts';
 import type { PeerEvent } from '../../../replica/peers/peer-transport.ts';
-import type { RepairEvent } from '../../../replica/repair/repair-log.ts';
-import type { RepairServiceEvent } from '../../../replica/repair/repair-service.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { ReplicaEvent } from '../../../replica/replica-options.ts';
 import type { SnapshotEvent } from '../../../replica/snapshot/snapshot-event.ts';
-import type { ScrubEvent } from '../../../store/log/scrub/scrubber.ts';
 import type { RoomEvent } from '../../../store/log/segments/disk-space.ts';
 import type { DerivedEvent } from '../../../store/state/open-derived-state.ts';
 import type { SnapshotFileEvent } from '../../../store/state/snapshot/snapshot-files.ts';
 import type { Logger } from '../../process/logger.ts';
+import { logBackupEvent } from './integrity-logging.ts';
 import { logLiveRepairEvent } from './repair-logging.ts';
 
 export function logRoles(logger: Logger, replica: Replica): void {
@@ -34,10 +29,13 @@ const EXCLUSIONS = {
     'raft.refused_by_group',
     'Most members refuse this node: it stops unless that changes soon',
   ],
-  removedFromGroup: ['raft.removed_from_group', 'This node was removed from its group and stops'],
+  removedFromGroup: [
+    'raft.removed_from_group',
+    'This node was removed from its broker group and is stopping',
+  ],
   superseded: [
     'raft.superseded',
-    'The group has failed over without this node, which takes no more part in it',
+    'The broker group has failed over without this node, which is no longer a member',
   ],
 } as const;
 
@@ -130,13 +128,13 @@ const SNAPSHOT_LINES: Readonly<
     'snapshot.pulling',
     'Downloading a snapshot, resuming any earlier attempt',
   ],
-  snapshotPulled: ['info', 'snapshot.pulled', 'The snapshot is here, verified and durable'],
+  snapshotPulled: ['info', 'snapshot.pulled', 'The snapshot is downloaded, verified and durable'],
   snapshotInstalled: [
     'warn',
     'snapshot.installed',
     'The log restarts at a snapshot, which is usable once its entries have arrived',
   ],
-  stateRebuilt: ['info', 'snapshot.state_rebuilt', 'Derived state was made from a snapshot'],
+  stateRebuilt: ['info', 'snapshot.state_rebuilt', 'Derived state was restored from a snapshot'],
   snapshotMissing: [
     'error',
     'snapshot.missing',
@@ -258,7 +256,7 @@ export function logRegistrationEvent(logger: Logger, event: RegistrationEvent): 
     case 'historyRefused':
       logger.error(
         { event: 'namesrv.history_refused', ...fields },
-        'A name server sends no clients to this group',
+        'A name server sends no clients to this broker group',
       );
       return;
     case 'rivalRefused':
@@ -271,146 +269,6 @@ export function logRegistrationEvent(logger: Logger, event: RegistrationEvent): 
       logger.warn(
         { event: 'namesrv.claim_refused', ...fields },
         'A name server knows a newer leader',
-      );
-      return;
-    default:
-      unreachable(kind);
-  }
-}
-
-/** Events of a log repair at start-up. */
-export function logRepairEvent(logger: Logger, event: RepairEvent): void {
-  const { kind, ...fields } = event;
-  switch (kind) {
-    case 'repairStarted':
-      logger.error({ event: 'repair.started', ...fields }, 'The log is damaged: under repair');
-      return;
-    case 'repairProgress':
-      logger.info({ event: 'repair.entries_fetched', ...fields }, 'Entries were put back');
-      return;
-    case 'repairContradicted':
-      logger.warn(
-        { event: 'repair.entries_void', ...fields },
-        'The broker group has committed entries that conflict with this log',
-      );
-      return;
-    case 'repairCutInFront':
-      logger.warn(
-        { event: 'repair.log_begins_later', ...fields },
-        'The broker group has deleted the missing entries: this log now starts later, like those of the other members',
-      );
-      return;
-    case 'repairGivenUp':
-      logger.warn(
-        { event: 'repair.tail_cut', ...fields },
-        'No member has the entries: truncated as a torn write',
-      );
-      return;
-    case 'repairWaits':
-      logger.warn(
-        { event: 'repair.waiting', ...fields },
-        event.kind === 'repairWaits' && event.needsSnapshot
-          ? 'The broker group has deleted the missing entries: this node needs a snapshot'
-          : 'No member can supply the missing entries yet: retrying',
-      );
-      return;
-    case 'repairDone':
-      logger.info({ event: 'repair.done', ...fields }, 'The log is repaired');
-      return;
-    default:
-      unreachable(kind);
-  }
-}
-
-/** Events of serving other nodes' repairs. */
-export function logRepairServiceEvent(logger: Logger, event: RepairServiceEvent): void {
-  const { kind, ...fields } = event;
-  switch (kind) {
-    case 'repairServed':
-      logger.info({ event: 'repair.entries_given', ...fields }, 'Gave entries to another node');
-      return;
-    case 'repairRefused':
-      logger.warn({ event: 'repair.refused', ...fields }, 'Refused to give entries');
-      return;
-    case 'repairSourceRotten':
-      logger.error({ event: 'repair.source_rotten', ...fields }, 'This log is damaged, too');
-      return;
-    default:
-      unreachable(kind);
-  }
-}
-
-export type IntegrityEvent = ScrubEvent | DamageEvent | CheckpointEvent;
-
-export function logIntegrityEvent(logger: Logger, event: IntegrityEvent): void {
-  const { kind, ...fields } = event;
-  switch (kind) {
-    case 'scrubFound':
-      logger.error({ event: 'scrub.damage_found', ...fields }, 'The log on disk is damaged');
-      return;
-    case 'scrubReadFlaky':
-      logger.warn(
-        { event: 'scrub.read_flaky', ...fields },
-        'A read failed its check but succeeded when repeated: check cables, memory and the controller',
-      );
-      return;
-    case 'scrubNotSaved':
-      logger.warn({ event: 'scrub.not_saved', ...fields }, 'Cannot save the progress of the pass');
-      return;
-    case 'scrubPassed':
-      logger.info({ event: 'scrub.passed', ...fields }, 'The whole log was read again');
-      return;
-    case 'damageKept':
-      logger.error(
-        { event: 'scrub.damage_kept', ...fields },
-        'The log on disk is damaged, but this node keeps running because the broker group needs it',
-      );
-      return;
-    case 'handingOver':
-      logger.warn(
-        { event: 'scrub.handing_over', ...fields },
-        'Transferring leadership before exiting',
-      );
-      return;
-    case 'checkpointAgreed':
-      logger.info({ event: 'checkpoint.agreed', ...fields }, 'The checkpoint matches');
-      return;
-    case 'stateDiverged':
-      logger.error(
-        { event: 'state.diverged', ...fields },
-        'This replica differs from the checkpoint of the leader',
-      );
-      return;
-    case 'othersDiffer':
-      logger.error(
-        { event: 'state.others_differ', ...fields },
-        'Other replicas differ from this one',
-      );
-      return;
-    default:
-      unreachable(kind);
-  }
-}
-
-function logBackupEvent(logger: Logger, event: BackupServiceEvent): void {
-  const { kind, ...fields } = event;
-  switch (kind) {
-    case 'backupBegun':
-      logger.info({ event: 'backup.begun', ...fields }, 'A backup is taken from this node');
-      return;
-    case 'backupGiven':
-      logger.info({ event: 'backup.given', ...fields }, 'A backup has finished reading');
-      return;
-    case 'backupPinEnded':
-      logger.warn(
-        { event: 'backup.pin_ended', ...fields },
-        'The log is no longer pinned for a backup',
-      );
-      return;
-    case 'backupSourceRotten':
-      logger.error(
-        { event: 'backup.source_rotten', ...fields },
-        'Found damage in the local log or snapshot; the backup continues from another node',
       );
       return;
     default:

@@ -13,7 +13,7 @@ export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): 
       const [one, other] = event.subscribers;
       logger.warn(
         { event: 'consumer.subscriptions_differ', group, topic, subscribers: event.subscribers },
-        `Clients ${one.clientId} and ${other.clientId} of one group have different filters: each skips messages of the other`,
+        `Clients ${one.clientId} and ${other.clientId} of one consumer group have different filters: each skips messages of the other`,
       );
       return;
     }
@@ -36,6 +36,6 @@ export function logTransactionParked(logger: Logger, parked: TransactionParked):
   const { topic, messageId } = parked;
   logger.error(
     { event: 'transaction.parked', topic, messageId },
-    'No producer decides about this transaction: mq-raft transaction list --parked',
+    'No producer has resolved this transaction: mq-raft transaction list --parked',
   );
 }

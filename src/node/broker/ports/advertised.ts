@@ -35,7 +35,7 @@ export async function checkAdvertised(
   signal: AbortSignal,
 ): Promise<void> {
   const fields = { event: 'process.advertised', ...advertised, listening: { grpc, raft, http } };
-  logger.info(fields, 'What clients, peers and name servers are told to connect to');
+  logger.info(fields, 'Addresses advertised to clients, peers and name servers');
   const isAsListening =
     advertised.grpc === grpc && advertised.raft === raft && advertised.http === http;
   // Only this process can answer at a loopback address on which it listens.
@@ -80,7 +80,7 @@ async function otherThanMe(
     }
     const { status } = reply.response;
     if (status.storeUuid === storeUuid) return null;
-    return `node ${status.nodeId} of group ${status.groupId} answers there`;
+    return `node ${status.nodeId} of broker group ${status.groupId} answers there`;
   } catch (error) {
     if (!(error instanceof BrokerCallFailure)) throw error;
     return error.message;

@@ -33,7 +33,7 @@ import { bind, type RpcService } from '../../../rpc/server.ts';
 import { sourceOf } from '../../../store/log/repair/repair-source.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
-import { logRepairServiceEvent } from '../logging/broker-logging.ts';
+import { logRepairServiceEvent } from '../logging/integrity-logging.ts';
 
 /** Fits a forwarded send of the largest message with its envelope. */
 const REQUEST_SIZE_BYTES_MAX = 32 * MIB;

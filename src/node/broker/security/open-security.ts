@@ -48,7 +48,10 @@ export async function keepRequirement(
   security.onChange((required) => {
     const fields = { required: securityText(required), inForce: securityText(security.inForce) };
     if (security.refusal === null)
-      logger.info({ event: 'security.required', ...fields }, 'Complies with its group');
+      logger.info(
+        { event: 'security.required', ...fields },
+        'Meets the security requirement of its broker group',
+      );
     else logger.error({ event: 'security.cannot_comply', ...fields }, security.refusal);
     if (noted !== null && isSame(noted, required)) return;
     noted = required;

@@ -30,7 +30,7 @@ export async function notedRequirement(disk: Disk, directory: string): Promise<R
     if (!(error instanceof CorruptionError)) throw error;
     throw new FatalError(
       'identityRefused',
-      `Cannot start: ${path} is damaged, so this node does not know what security its group requires. Copy the file from another member`,
+      `Cannot start: ${path} is damaged, so this node does not know what security its broker group requires. Copy the file from another member`,
       { cause: error },
     );
   }

@@ -90,11 +90,10 @@ export function requireTrust(directory: string, failures: readonly DiskFailure[]
   if (last === undefined) return;
   throw new FatalError(
     'diskDistrusted',
-    `The disk of ${directory} failed ${FAILURE_COUNT_MAX} times within an hour, last at ` +
-      `${new Date(last.atMs).toISOString()} (${last.operation} ${last.path}: ${last.code}), so this node ` +
-      'stays down; the others of its group hold what was acknowledged. Look at the disk and the log of ' +
-      'the kernel, and replace what is broken. Then delete ' +
-      `${failurePathsOf(directory).join(' and ')}, and start the node again`,
+    `The disk of ${directory} failed ${FAILURE_COUNT_MAX} times within an hour, last at ${new Date(last.atMs).toISOString()} (${last.operation} ${last.path}: ${last.code}), so ` +
+      'this node stays down; its peers have all acknowledged messages. Check the disk ' +
+      `and the kernel log, and replace what is broken. Then delete ${failurePathsOf(directory).join(' and ')}, and start the ` +
+      'node again',
   );
 }
 

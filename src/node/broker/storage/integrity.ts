@@ -31,7 +31,7 @@ import { withScratchDatabase } from '../../../store/state/scratch-database.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import { type BrokerOptions, scrubLimitsOf } from '../broker-options.ts';
-import { type IntegrityEvent, logIntegrityEvent } from '../logging/broker-logging.ts';
+import { type IntegrityEvent, logIntegrityEvent } from '../logging/integrity-logging.ts';
 import { noteDivergence } from './divergence-note.ts';
 
 /** A second database is as large as the first, or a little larger while it grows. */
@@ -90,7 +90,7 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
   scrubber?.start();
   verifier.start();
   const { directory } = options;
-  logger.debug({ event: 'soundness.started', directory }, 'Looks after its log');
+  logger.debug({ event: 'soundness.started', directory }, 'Log integrity checks started');
   return {
     verify,
     report: () => ({

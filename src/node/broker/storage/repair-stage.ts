@@ -14,7 +14,7 @@ import type { LogRepairer } from '../../../store/log/repair/log-repairer.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';
-import { logRepairEvent, logRepairServiceEvent } from '../logging/broker-logging.ts';
+import { logRepairEvent, logRepairServiceEvent } from '../logging/integrity-logging.ts';
 import { forNodes } from '../ports/peer-port.ts';
 import type { StartStage } from '../start-stage.ts';
 

@@ -58,16 +58,17 @@ export function signedValueOf(
 ): unknown {
   const [, body, signature = ''] =
     /^(\{[^\n]*\})\n([\w+/]{86}==)\n$/.exec(Buffer.from(bytes).toString()) ?? [];
-  if (body === undefined) throw new CorruptionError(`${name} is changed: it is no signed record`);
+  if (body === undefined)
+    throw new CorruptionError(`${name} was modified: it is not a signed record`);
   if (
     publicKey !== null &&
     !verify(null, Buffer.from(body), publicKey, Buffer.from(signature, 'base64'))
   )
-    throw new CorruptionError(`${name} is changed: its signature is wrong`);
+    throw new CorruptionError(`${name} was modified: its signature is wrong`);
   try {
     return JSON.parse(body);
   } catch (error) {
-    throw new CorruptionError(`${name} is changed: it is no JSON`, { cause: error });
+    throw new CorruptionError(`${name} was modified: it is not JSON`, { cause: error });
   }
 }
 

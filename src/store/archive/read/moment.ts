@@ -111,6 +111,6 @@ export function lacks(name: string, last: Piece | undefined, atMs: number): Arch
     );
   return new ArchiveRefusal(
     `it cannot restore ${name} as of ${isoOf(atMs)}`,
-    'mq-raft archive verify lists the times that it can',
+    'mq-raft archive verify lists the times that can be restored',
   );
 }

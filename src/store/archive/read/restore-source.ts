@@ -79,7 +79,7 @@ export async function archiveSource(
     copyLog: async (write) => {
       const { stateDigest } = await summarizeSnapshot(snapshotChunks(), security);
       if (stateDigest !== manifest.stateDigest)
-        throw new CorruptionError('The snapshot is of another state than its manifest says');
+        throw new CorruptionError("The snapshot's state does not match its manifest");
       const files = { write, end: async () => {} };
       await copyEntries(
         options,
@@ -126,7 +126,7 @@ async function copyEntries(
   }
   const { index, headerCrc } = writer.tip;
   if (index !== cut.position.index || headerCrc !== cut.position.headerCrc)
-    throw new CorruptionError('The log ends with another entry than its manifest says');
+    throw new CorruptionError("The log's last entry does not match its manifest");
 }
 
 function noteSecurity(entry: Entry, security: BackupSecurity): void {

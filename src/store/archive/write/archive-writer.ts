@@ -63,7 +63,10 @@ export class ArchiveWriter {
       error instanceof CorruptionError && others.length === 0 ? null : Promise.reject(error),
     );
     if (archive === null && others.length > 0)
-      throw new ArchiveRefusal(`it is not empty, and has no ${HEAD_NAME}`, 'give an empty place');
+      throw new ArchiveRefusal(
+        `it is not empty, and has no ${HEAD_NAME}`,
+        'give an empty location',
+      );
     if (archive === null) {
       // Two archivers that begin at once write the same bytes.
       const head: Head = {
@@ -82,7 +85,7 @@ export class ArchiveWriter {
     if (archive.head.cluster !== cluster)
       throw new ArchiveRefusal(
         `it is the archive of cluster ${archive.head.cluster}, not of ${cluster}`,
-        'give each cluster its own',
+        'give each cluster its own archive',
       );
     await archive.dataKeys();
     return new ArchiveWriter(archive, signingKey);

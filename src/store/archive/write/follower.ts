@@ -80,7 +80,7 @@ export class Follower {
     if (standing.atMs > clock.wallMs() + TIME_SLACK_MS)
       throw new ArchiveRefusal(
         `the clock of the leader of ${standing.brokerGroup} is far ahead of this machine's`,
-        'set the clocks',
+        'synchronize the clocks',
       );
     const { tip } = stream;
     const wantedMs = Math.max(provenMs, standing.atMs - limits.idlePeriodMs);
@@ -153,8 +153,8 @@ export class Follower {
         : await orDamage(recordedManifest, archive.piece(recordedManifest));
     if (recorded !== null && 'error' in recorded) {
       throw new ArchiveRefusal(
-        `${brokerGroup} has recorded what it holds, but ${recorded.error.message}`,
-        'mount or repair the archive. To go on without what it has lost, set the setting archive to off, and back',
+        `${brokerGroup} has recorded entries as archived, but ${recorded.error.message}`,
+        'mount or repair the archive. To continue without the lost entries, set the cluster setting archive to off, then set it again',
       );
     }
     this.#knownManifest = recordedManifest;

@@ -121,7 +121,7 @@ export class StreamWriter {
         }
       }
       if (builder.carried.to.index < lastIndex)
-        throw new BackupNodeFailure('lost', 'its entries have broken off');
+        throw new BackupNodeFailure('lost', 'its stream of entries ended early');
       await write(Math.max(atMs, builder.latestMs));
     } finally {
       await Promise.allSettled(writing);

@@ -94,7 +94,7 @@ export class GoodEntries {
     let reader = this.#readerAt(place);
     for (let index = mark.index; index <= range.to; index = advance(index, 1)) {
       const entry = await entryAt(reader, place);
-      if (entry?.desc.index !== index) throw new CorruptionError(`Entry ${index} is not good`);
+      if (entry?.desc.index !== index) throw new CorruptionError(`Entry ${index} is damaged`);
       const end = advance(place, entry.desc.sizeBytes);
       place = skipSegmentHeader(end, segmentSizeBytes);
       if (place !== end && index < range.to) reader = this.#readerAt(place);

@@ -55,10 +55,10 @@ test('what is wrong is not taken, and changes nothing', async () => {
   bent[4]!.bytes[80]! ^= 1;
   const good = answerOf(chain.entries, wanted, open);
   for (const [problem, answer] of [
-    [/no entry came/, { ...good, entries: [] }],
-    [/another entry 5/, answerOf(others.entries, wanted, open)],
-    [/entry 5 was asked for/, { ...good, entries: good.entries.slice(0, 1) }],
-    [/a bad entry came: badPayloadCrc/, answerOf(bent, wanted, open)],
+    [/it sent no entry/, { ...good, entries: [] }],
+    [/its entry 5 differs/, answerOf(others.entries, wanted, open)],
+    [/lacks the requested entry 5/, { ...good, entries: good.entries.slice(0, 1) }],
+    [/it sent an invalid entry: badPayloadCrc/, answerOf(bent, wanted, open)],
     [
       /entry 6 does not follow entry 4/,
       { ...good, entries: [chain.entries[3]!, chain.entries[5]!] },
@@ -197,7 +197,7 @@ test('one entry cannot be had anywhere: the log is not opened, and says which', 
   await assert.rejects(openTestLog(disk, { identity }), (error) => {
     assert.ok(error instanceof FatalError && !(error instanceof LogNeedsRepair));
     assert.equal(error.reason, 'logDamaged');
-    assert.match(error.message, /this concerns entry 6, although entry 9 was noted as durable/);
+    assert.match(error.message, /this affects entry 6, although entry 9 was recorded as durable/);
     return true;
   });
   const again = await repairerOf(disk);

@@ -258,11 +258,11 @@ export class LogRepairer implements RepairSource {
   ): Promise<OfferOutcome> {
     const last = entries.at(-1)?.tip;
     if (last?.index !== hole.lastIndex) {
-      const without = `entry ${hole.lastIndex} was asked for, it came without`;
+      const without = `its reply lacks the requested entry ${hole.lastIndex}`;
       return { kind: 'unusable', problem: problem ?? without };
     }
     if (!fitsRight(hole.right, last, this.identity.segmentSizeBytes)) {
-      const other = `it has another entry ${last.index} than there was here`;
+      const other = `its entry ${last.index} differs from the one that was stored here`;
       if (commitIndex < last.index) return { kind: 'unusable', problem: other };
       return this.#contradicted(hole.right, last.index, other);
     }
@@ -338,16 +338,16 @@ export class LogRepairer implements RepairSource {
     const first = entries[0];
     const next = this.#prefix.index + 1;
     if (first?.desc.index !== next) {
-      const without = `entry ${next} was asked for, it came without`;
+      const without = `its reply lacks the requested entry ${next}`;
       return { kind: 'unusable', problem: problem ?? without };
     }
     if (commitIndex < next) {
-      return { kind: 'unusable', problem: `it does not know entry ${next} as committed yet` };
+      return { kind: 'unusable', problem: `its commit index has not reached entry ${next} yet` };
     }
     if (!this.#isJoined(first, new Map())) {
       // The committed entry does not follow our last entry, so ours is not committed.
       if (table.lastIndex <= provenCommitIndex) {
-        return { kind: 'unusable', problem: `its entry ${next} does not follow what is here` };
+        return { kind: 'unusable', problem: `its entry ${next} does not continue the local log` };
       }
       table.truncateFrom(table.lastIndex);
       this.#holes = this.#findHoles();

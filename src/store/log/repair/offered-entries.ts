@@ -21,7 +21,7 @@ export function checkOffered(
   anchor: 'first' | 'last',
   segmentSizeBytes: number,
 ): CheckedEntries {
-  if (offered.length === 0) return { entries: [], problem: 'no entry came' };
+  if (offered.length === 0) return { entries: [], problem: 'it sent no entry' };
   const entries: CheckedEntry[] = [];
   const end = (problem: string | null): CheckedEntries => {
     return { entries: anchor === 'first' ? entries : entries.reverse(), problem };
@@ -44,7 +44,7 @@ export function checkOffered(
 /** @returns a description of the problem if the entry is bad */
 export function checkedAlone(bytes: Uint8Array, segmentSizeBytes: number): CheckedEntry | string {
   const verified = verifyEntry(bytes);
-  if (verified.kind !== 'entry') return `a bad entry came: ${verified.kind}`;
+  if (verified.kind !== 'entry') return `it sent an invalid entry: ${verified.kind}`;
   const { header } = verified;
   const { desc, headerCrc } = header;
   const room = segmentSizeBytes - (desc.physicalOffset % segmentSizeBytes);

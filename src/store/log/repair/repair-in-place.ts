@@ -130,7 +130,9 @@ export class RepairInPlace implements LogRepairs {
     if (!chain.holds(stretch.last)) return NOTHING_TO_DO;
     // The log writer may still have the removed file open, and what it writes there is lost.
     if (fileSizeBytes === null && (suppliers.length === 0 || !this.#isFinal(stretch))) {
-      const left = unrestored(stretch, 0, 'no file', ['a file that may be in use is not replaced']);
+      const left = unrestored(stretch, 0, 'no file', [
+        'the file may be in use, so it cannot be replaced now',
+      ]);
       return { restored: null, left: { ...left, needsRestart: true } };
     }
     const local = copies.flatMap((copy) => entriesIn(stretch, copy));
@@ -205,7 +207,7 @@ export class RepairInPlace implements LogRepairs {
     onRestored();
     const unwritten = rewriteOf(stretch, [await copyOf(fromDevice(disk), stretch)], pieces);
     if (unwritten.pieces.length + unwritten.blockedPages.length === 0) return 'restored';
-    return 'the device does not keep what is written there: replace the disk';
+    return 'the device loses data written at that position: replace the disk';
   }
 
   /** Copies the damaged bytes to quarantine, and creates a missing file. @returns false if there is no room */
@@ -242,7 +244,7 @@ export class RepairInPlace implements LogRepairs {
 }
 
 const DISK_FULL = 'the disk is full';
-const OTHER_BYTES = 'other bytes than were written';
+const OTHER_BYTES = 'bytes that differ from those written';
 
 function endOf({ position, bytes }: Piece): number {
   return position + bytes.length;

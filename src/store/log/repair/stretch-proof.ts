@@ -132,7 +132,7 @@ export class StretchProver {
       }
       why.push(`${supplier.name}: what it sent is not entry ${index} of this log`);
     }
-    return { why: why.length === 0 ? ['this node is the only member of its group'] : why };
+    return { why: why.length === 0 ? ['this node is the only member of its broker group'] : why };
   }
 
   #add(entry: CheckedEntry, supplier: string | null): void {

@@ -146,7 +146,7 @@ export async function assess(stretch: Stretch, bytes: Uint8Array): Promise<Asses
   const problems: Problem[] = [];
   const differsAt = head.findIndex((byte, at) => bytes[at] !== byte);
   if (differsAt >= 0)
-    problems.push({ position: differsAt, index, found: 'another segment header' });
+    problems.push({ position: differsAt, index, found: 'a different segment header' });
   const entries: Uint8Array[] = [];
   const walker = walkerOver(stretch, bytes);
   for (const tip of stretch.tips) {
@@ -180,7 +180,7 @@ function problemIn({ header, damage }: FoundEntry, position: number): Problem | 
   if (damage === null) return null;
   const { index } = header.desc;
   if (damage.kind === 'badFiller') {
-    return { position: damage.position, index, found: 'a byte that is not zero behind a filler' };
+    return { position: damage.position, index, found: 'a non-zero byte after a filler' };
   }
   return { position, index, found: `bytes that are not entry ${index} (${damage.kind})` };
 }

@@ -171,7 +171,10 @@ test('a base of another store, or none, is refused and removes nothing', async (
   await disk.writeFile(path, encodeBaseFile(other));
   await assert.rejects(openTestLog(disk, { identity }), /belongs to store another/);
   disk.vanish(path);
-  await assert.rejects(openTestLog(disk, { identity }), /base is missing, so nobody knows/);
+  await assert.rejects(
+    openTestLog(disk, { identity }),
+    /base is missing, so the start of the log is unknown/,
+  );
   await disk.writeFile(path, new Uint8Array(8192).fill(7));
   await assert.rejects(openTestLog(disk, { identity }), /damaged in both copies/);
   assert.deepEqual(segmentNames(disk), before);

@@ -46,7 +46,7 @@ export function assessBase(evidence: BaseEvidence, path: string): FoundBase {
     return { kind: 'base', record: originRecord(storeUuid ?? ''), isDamaged: true };
   }
   const state = file.length === 0 ? 'missing' : 'damaged in both copies';
-  return { kind: 'refuse', problem: `${path} is ${state}, so nobody knows where the log begins` };
+  return { kind: 'refuse', problem: `${path} is ${state}, so the start of the log is unknown` };
 }
 
 /** Collects the evidence other than the file's bytes. */

@@ -67,8 +67,9 @@ export async function readBootstrapRecord(
   if (decoded !== null) return decoded;
   throw new FatalError(
     'identityRefused',
-    `Cannot start: ${path} is damaged, so this node does not know with whom its group was founded. ` +
-      'Restore the file from a backup, or replace the node by a new one with a new id',
+    `Cannot start: ${path} is damaged, so the founding members of the broker group are ` +
+      'unknown. Restore the file from a backup, or replace the node with one that has a ' +
+      'new id',
   );
 }
 

@@ -198,7 +198,7 @@ for (const form of LOG_FORMS) {
       superblock: { ...superblock, hardState: { term: Term(0), votedFor: null } },
     }));
     assert.ok(verdict.kind === 'refuse');
-    assert.match(verdict.problem, new RegExp(`remembers term 0, but entry ${N + 9} has term 1`));
+    assert.match(verdict.problem, new RegExp(`records term 0, but entry ${N + 9} has term 1`));
   });
 
   test(`${form}: row 14: what is left of a cut is above W, and is cut`, async () => {

@@ -247,8 +247,8 @@ for (const form of LOG_FORMS) {
       refusal.message,
       `Cannot open the log in ${TEST_DIRECTORY}: ${FIRST_SEGMENT} at byte ${physicalOffset - START} ` +
         `(physical offset ${physicalOffset}): expected entry ${N + 2}, found the entry with a damaged body ` +
-        `(badPayloadCrc); this concerns entry ${N + 2}, although entry ${N + 5} was noted as durable. ` +
-        'Restore this node or start it where it reaches its peers',
+        `(badPayloadCrc); this affects entry ${N + 2}, although entry ${N + 5} was recorded as durable. ` +
+        'Restore this node or start it where it can reach its peers',
     );
   });
 
@@ -280,7 +280,7 @@ for (const form of LOG_FORMS) {
     const at = last.physicalOffset - START - SMALL;
     disk.rot(SECOND_SEGMENT, at, new Uint8Array(last.sizeBytes));
     const refusal = await assertRefused(story, disk, 'lost tail');
-    const lost = `without entry ${N + 5}, although entry ${N + 5} was noted as durable`;
+    const lost = `without entry ${N + 5}, although entry ${N + 5} was recorded as durable`;
     assert.match(refusal.message, new RegExp(lost));
   });
 
@@ -318,7 +318,7 @@ for (const form of LOG_FORMS) {
     survivor.rot(`${TEST_DIRECTORY}/superblock`, 0, old);
     const story = { disk: survivor, steps, chain, durableCount: 1 };
     const refusal = await assertRefused(story, survivor, 'old superblock');
-    assert.match(refusal.message, new RegExp(`remembers term 0, but entry ${N + 1} has term 3`));
+    assert.match(refusal.message, new RegExp(`records term 0, but entry ${N + 1} has term 3`));
   });
 
   test(`${form}: what is cut is kept in quarantine`, async () => {

@@ -118,7 +118,7 @@ export function decideRecovery(
   }
   const [first] = holes;
   if (first !== undefined && evidence.mayAskPeers === true) {
-    const problem = `${describeStop(stop)}; ${textOfHole(first)} may be torn or rotten`;
+    const problem = `${describeStop(stop)}; ${textOfHole(first)} may be partly written or corrupt`;
     return { kind: 'ambiguous', holes: [first], watermark: watermark.index, problem };
   }
   let tornBytes = 0;
@@ -176,7 +176,7 @@ function watermarkOf(findings: RecoveryFindings, evidence: RecoveryEvidence): Wa
   const { superblock, note } = evidence;
   let watermark: Watermark = {
     index: superblock.commitHint,
-    why: `the superblock knows entry ${superblock.commitHint} as committed`,
+    why: `the superblock records entry ${superblock.commitHint} as committed`,
   };
   const consider = (index: LogIndex, why: string): void => {
     if (index > watermark.index) watermark = { index, why };
@@ -186,7 +186,7 @@ function watermarkOf(findings: RecoveryFindings, evidence: RecoveryEvidence): Wa
     consider(index, `the log was closed after entry ${index}`);
   }
   if (note !== null) {
-    consider(note.index, `entry ${note.index} was noted as durable`);
+    consider(note.index, `entry ${note.index} was recorded as durable`);
   } else {
     const remaining = findings.remains?.provenCommitIndex ?? findings.provenCommitIndex;
     consider(remaining, `a later entry proves entry ${remaining} committed`);
@@ -197,7 +197,7 @@ function watermarkOf(findings: RecoveryFindings, evidence: RecoveryEvidence): Wa
     const distance = later.physicalOffset - stop.physicalOffset;
     const before = LogIndex(later.index - 1);
     if (distance > UNSYNCED_SPAN_SIZE_BYTES_MAX) {
-      consider(before, `entry ${later.index} behind it was written later`);
+      consider(before, `entry ${later.index} was written after it`);
     }
   }
   return watermark;
@@ -208,19 +208,19 @@ function termBehind({ table, remains }: RecoveryFindings, superblock: Superblock
   const { term } = superblock.hardState;
   const last = table.lastIndex;
   if (term < table.termOf(last)) {
-    return `the superblock remembers term ${term}, but entry ${last} has term ${table.termOf(last)}`;
+    return `the superblock records term ${term}, but entry ${last} has term ${table.termOf(last)}`;
   }
   const later = remains?.regions.find((region) => region.tip.term > term);
   if (later === undefined) return null;
   const { index } = later.tip;
-  return `the superblock remembers term ${term}, but entry ${index} has term ${later.tip.term}`;
+  return `the superblock records term ${term}, but entry ${index} has term ${later.tip.term}`;
 }
 
 /** If the base and the note, both valid, disagree about one entry, one of the files belongs to another log. */
 function otherBase({ table }: RecoveryFindings, note: DurableNote | null): string | null {
   const { base } = table;
   if (note === null || note.index !== base.index || fitsNote(base, note)) return null;
-  return `the base and the newest note disagree about entry ${base.index}`;
+  return `the log base and the sync watermark disagree about entry ${base.index}`;
 }
 
 function describeLoss(
@@ -232,7 +232,7 @@ function describeLoss(
   const where =
     stop === null
       ? `the log ends at physical offset ${table.end} without ${missing}`
-      : `${describeStop(stop)}; this concerns ${missing}`;
+      : `${describeStop(stop)}; this affects ${missing}`;
   return `${where}, although ${watermark.why}`;
 }
 

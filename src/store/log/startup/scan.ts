@@ -190,7 +190,7 @@ class Scan {
     assert(finding.kind !== 'unreadable', 'the source returns every byte');
     switch (finding.kind) {
       case 'noEntry':
-        return finding.isZero ? ZEROS : `bytes that are no entry (${finding.problem})`;
+        return finding.isZero ? ZEROS : `bytes that are not an entry (${finding.problem})`;
       case 'misplaced':
         return finding.isAtItsOffset && finding.misfit !== null
           ? misfitText(finding.misfit)

@@ -70,7 +70,7 @@ export function checkLogIdentity(identity: LogIdentity): void {
     if (isStorableName(name)) continue;
     throw new FatalError(
       'badConfiguration',
-      `Cannot use ${JSON.stringify(name)} as a name of a cluster or group: 1 to 256 bytes are needed`,
+      `Cannot use ${JSON.stringify(name)} as the name of a cluster or broker group: it must have 1 to 256 bytes`,
     );
   }
   const fits =
@@ -80,8 +80,8 @@ export function checkLogIdentity(identity: LogIdentity): void {
   if (fits) return;
   throw new FatalError(
     'badConfiguration',
-    `Cannot use segments of ${segmentSizeBytes} bytes: a multiple of ${SEGMENT_SIZE_STEP_BYTES} ` +
-      `from ${SEGMENT_SIZE_BYTES_MIN} to ${SEGMENT_SIZE_BYTES_MAX} is needed`,
+    `Cannot use segments of ${segmentSizeBytes} bytes: the size must be a multiple of ${SEGMENT_SIZE_STEP_BYTES} from ${SEGMENT_SIZE_BYTES_MIN} to ` +
+      `${SEGMENT_SIZE_BYTES_MAX}`,
   );
 }
 
@@ -103,7 +103,10 @@ export async function openStore(
   const found = assessBase({ file: baseFile, storeUuid, ...evidence }, paths.base);
   if (found.kind === 'refuse') {
     const what = `Cannot open the log in ${paths.directory}: ${found.problem}`;
-    throw new FatalError('logDamaged', `${what}. Restore this node or let it rejoin empty`);
+    throw new FatalError(
+      'logDamaged',
+      `${what}. Restore this node or let it rejoin with an empty directory`,
+    );
   }
   const { record: base, isDamaged: isBaseDamaged } = found;
   const current = paths.at(base.generation);
@@ -229,8 +232,8 @@ async function surveySegments(
     if (isOdd || sizeBytes > segmentSizeBytes) {
       throw new FatalError(
         'logDamaged',
-        `Cannot open the log in ${paths.directory}: ${paths.segment(start)} has ${sizeBytes} bytes, but ` +
-          `segments start at multiples of ${segmentSizeBytes} and have as many. Move the file away`,
+        `Cannot open the log in ${paths.directory}: ${paths.segment(start)} has ${sizeBytes} bytes, but a segment must have ${segmentSizeBytes} bytes ` +
+          'and start at a multiple of that size. Move the file away',
       );
     }
     for (let missing = first + segments.length * segmentSizeBytes; missing < start; ) {

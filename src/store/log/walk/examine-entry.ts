@@ -118,8 +118,8 @@ export function hex32(value: number): string {
 }
 
 function sizeProblem(desc: EntryDesc, room: number): string | null {
-  if (desc.sizeBytes > room) return 'an entry that leaves its segment';
-  if (desc.type === 'filler' && desc.sizeBytes !== room) return 'a filler of another size';
+  if (desc.sizeBytes > room) return 'an entry that extends past its segment';
+  if (desc.type === 'filler' && desc.sizeBytes !== room) return 'a filler of the wrong size';
   return null;
 }
 

@@ -38,13 +38,13 @@ export function segmentFilesIn(
 
 /** The entry at `at`, which must be whole and follow the tip. @throws CorruptionError */
 export function entryAfter(tip: Tip, bytes: Uint8Array, at: number, segmentSizeBytes: number) {
-  const refusal = (why: string) => new CorruptionError(`Entry ${tip.index + 1} as it came${why}`);
+  const refusal = (why: string) => new CorruptionError(`Received entry ${tip.index + 1}${why}`);
   const decoded = decodeEntryHeader(bytes, at);
   if (decoded.kind !== 'header') throw refusal(`: ${decoded.kind}`);
   const { desc, headerCrc } = decoded.header;
   const entry = bytes.subarray(at, at + storedSizeBytes(desc));
   if (!follows(tip, decoded.header, entry, segmentSizeBytes))
-    throw refusal(' does not follow from what is here');
+    throw refusal(' does not continue the copied log');
   if (entry.length < storedSizeBytes(desc)) throw refusal(' is cut off');
   const problem = payloadProblem(entry, desc);
   if (problem !== null) throw refusal(`: ${problem}`);

@@ -93,7 +93,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
     },
     files: list(it['files'], 'files').map(fileOf),
   };
-  if (Buffer.compare(encodeManifest(manifest), bytes) !== 0) refuse('a byte of it was changed');
+  if (Buffer.compare(encodeManifest(manifest), bytes) !== 0) refuse('its checksum does not match');
   return manifest;
 }
 

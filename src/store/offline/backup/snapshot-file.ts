@@ -38,7 +38,7 @@ export async function checkSnapshot(
   if ((await disk.sizeOf(path)) === null) throw new CorruptionError(`${path} is missing`);
   const info = await readSnapshotInfo(disk, path);
   if (!isSameSnapshot(info, snapshot)) {
-    throw new CorruptionError(`${path} is another snapshot than it should be`);
+    throw new CorruptionError(`${path} is not the expected snapshot`);
   }
   const hash = createHash('sha256');
   let sizeBytes = 0;
@@ -47,7 +47,7 @@ export async function checkSnapshot(
       // Chunks start at multiples of the largest chunk size. The zeros between them are part of the file.
       const position = number * SNAPSHOT_CHUNK_SIZE_BYTES;
       const gap = await disk.read(path, sizeBytes, position - sizeBytes);
-      if (!isZero(gap)) throw new CorruptionError(`${path}: no zeros at ${sizeBytes}`);
+      if (!isZero(gap)) throw new CorruptionError(`${path}: expected zeros at ${sizeBytes}`);
       const chunk = await readChunkAt(disk, path, number);
       hash.update(gap);
       hash.update(chunk);
@@ -57,7 +57,7 @@ export async function checkSnapshot(
   };
   const summary = await summarizeSnapshot(chunks(), security);
   if (sizeBytes !== (await disk.sizeOf(path)))
-    throw new CorruptionError(`${path} has another size`);
+    throw new CorruptionError(`${path} has the wrong size`);
   const file = { path: snapshotName(snapshot.appliedIndex), sizeBytes, sha256: hash.digest('hex') };
   return { file, ...summary };
 }

@@ -266,7 +266,7 @@ class Taking {
   async #pause(): Promise<void> {
     const { clock, signal, standstillMsMax } = this.#options;
     if (clock.monotonicMs() - this.#movedAtMs > standstillMsMax) {
-      throw new BackupStopped(`nothing has come for ${standstillMsMax / 1000} s; ${this.#whyNot}`);
+      throw new BackupStopped(`received nothing for ${standstillMsMax / 1000} s; ${this.#whyNot}`);
     }
     signal.throwIfAborted();
     await new Promise<void>((resolve) => {
@@ -285,7 +285,7 @@ class Taking {
     const { disk, onEvent } = this.#options;
     this.#startCount += 1;
     if (this.#startCount >= BACKUP_STARTS_MAX) {
-      throw new BackupStopped(`The log is retained faster than it is copied: ${why}`);
+      throw new BackupStopped(`Retention deletes the log faster than it is copied: ${why}`);
     }
     if (this.#copy === null) return;
     onEvent({ kind: 'begunAnew', why });

@@ -41,8 +41,8 @@ export function encodeUnfinished(it: UnfinishedBackup): Uint8Array {
 
 /** @throws CorruptionError */
 export function decodeUnfinished(bytes: Uint8Array): UnfinishedBackup {
-  const it = object(parsed(bytes), 'the note of an unfinished backup');
-  if (it['formatVersion'] !== BACKUP_FORMAT_VERSION) refuse('another format version');
+  const it = object(parsed(bytes), 'the progress file of an unfinished backup');
+  if (it['formatVersion'] !== BACKUP_FORMAT_VERSION) refuse('unsupported format version');
   return {
     identity: identityOf(it['identity']),
     base: baseOf(it['base']),

@@ -63,7 +63,7 @@ export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBack
     snapshot.logStart.index > begin &&
     snapshot.logStart.offset >= (begin === 0 ? 0 : (base.desc?.endOffset ?? 0)) &&
     snapshot.appliedIndex <= lastIndex;
-  if (!fits) throw new CorruptionError('The snapshot does not go with the log');
+  if (!fits) throw new CorruptionError('The snapshot does not match the log');
   const state = await checkSnapshot(
     disk,
     paths.snapshot(snapshot.appliedIndex),
@@ -118,10 +118,9 @@ export async function verifyBackup(options: VerifyOptions): Promise<VerifiedBack
   const { tip } = log;
   const isSameLog =
     tip.headerCrc === last.headerCrc && tip.term === last.term && tip.end === last.end;
-  if (!isSameLog)
-    throw new CorruptionError('The log ends with another entry than the manifest says');
+  if (!isSameLog) throw new CorruptionError("The log's last entry does not match the manifest");
   if (state.stateDigest !== manifest.stateDigest) {
-    throw new CorruptionError('The snapshot is of another state than the manifest says');
+    throw new CorruptionError("The snapshot's state does not match the manifest");
   }
   const found = [...log.files, state.file];
   for (const [i, file] of manifest.files.entries()) {

@@ -157,7 +157,7 @@ class LogVerifier {
         if (damage.kind === 'unreadablePayload' || damage.kind === 'unreadableFiller') return null;
         if (damage.kind !== 'badFiller') return `${what} is damaged (${damage.kind})`;
         const inPiece = (damage.position - position - bytes.length) % BACKUP_PIECE_SIZE_BYTES;
-        return `${path} at ${damage.position - inPiece}: a filler is not zeros`;
+        return `${path} at ${damage.position - inPiece}: a filler has non-zero bytes`;
       }
       default:
         return unreachable(found);
@@ -188,7 +188,9 @@ class LogVerifier {
     if (desc.type === 'config') {
       const decoded = decodeMembership(payload);
       if (decoded.kind === 'problem') {
-        throw new CorruptionError(`Entry ${desc.index}: its membership is bad: ${decoded.problem}`);
+        throw new CorruptionError(
+          `Entry ${desc.index}: its membership is invalid: ${decoded.problem}`,
+        );
       }
       this.#memberships.push({ index: desc.index, membership: decoded.membership });
     }

@@ -397,12 +397,12 @@ const refusals: readonly (readonly [
   [
     'entries that are lost and not named',
     ({ scene }) => ({ ...scene, rot: [...scene.rot, ...everywhere(14)] }),
-    /entries 14 cannot be read by anybody either: --accept-loss 9-14 gives them up, too/,
+    /entries 14 are also unreadable in every directory: --accept-loss 9-14 gives them up, too/,
   ],
   [
     'an end that was durable and cannot be read',
     ({ scene }) => ({ ...scene, rot: [...scene.rot, ...everywhere(scene.lengths['n1'] ?? 0)] }),
-    /cannot be read by anybody either|was durable: what is between must be given up as well/,
+    /are also unreadable in every directory|was durable: the accepted loss must extend/,
   ],
 ];
 
@@ -448,7 +448,7 @@ test('where the entry that names the members is lost, the address of the one tha
   const range = rangeOf({ from: 2, to: 2 });
   const refused = await verdictOn(disk, directories, range, null);
   ok(refused !== 'no snapshot' && refused.kind === 'refused');
-  match(refused.problems.join(), /no entry that is left says where n1 is reached/);
+  match(refused.problems.join(), /no remaining entry has the address of n1/);
   const plan = planIn(await verdictOn(disk, directories, range, '10.0.0.1:10912'));
   deepEqual(plan.membership.members, [
     { nodeId: 'n1', storeUuid: 'uuid-1', raftAddress: '10.0.0.1:10912', priority: 0 },

@@ -150,7 +150,7 @@ async function moveBase(
 async function condemnDatabase(disk: Disk, { directory, newClusterId }: AcceptTask): Promise<void> {
   const databases = new DerivedDirectory(disk, directory);
   await databases.create();
-  const why = `It is of the log before the cluster became ${newClusterId}`;
+  const why = `It was derived from the log before the cluster became ${newClusterId}`;
   await databases.condemn(await databases.current(), why);
 }
 
@@ -159,7 +159,7 @@ async function publishSnapshot(disk: Disk, task: AcceptTask): Promise<void> {
   const staged = stagedSnapshotOf(task);
   if ((await disk.sizeOf(staged)) !== null) return disk.publish(staged, path);
   if ((await disk.sizeOf(path)) !== null) return;
-  throw new FatalError('logDamaged', `${staged} is missing: nothing can be started without it`);
+  throw new FatalError('logDamaged', `${staged} is missing: the node cannot start without it`);
 }
 
 function snapshotPath(directory: string, appliedIndex: LogIndex): string {
@@ -186,7 +186,7 @@ function missingOf(
   if (log.lastHeaderCrc !== expectedCrc) {
     throw new FatalError(
       'logDamaged',
-      `${task.directory} ends with entry ${lastIndex}, which is not the one that was decided upon`,
+      `${task.directory} ends with entry ${lastIndex}, which differs from the recovery plan`,
     );
   }
   return wanted.filter(({ desc }) => desc.index > lastIndex);

@@ -138,10 +138,10 @@ export function planLoss(evidence: LossEvidence): LossPlanVerdict {
 
 function nameProblems(newClusterId: string, oldClusterId: string): string[] {
   if (!CLUSTER_ID.test(newClusterId)) {
-    return [`'${newClusterId}' is no cluster id: ${CLUSTER_ID_RULE}`];
+    return [`'${newClusterId}' is not a valid cluster id: ${CLUSTER_ID_RULE}`];
   }
   if (newClusterId !== oldClusterId) return [];
-  return ['the new cluster id is the old one: the others could join again'];
+  return ['the new cluster id must differ from the old one, or the other nodes could rejoin'];
 }
 
 /** Orders logs as an election would (Raft 5.4.1); among equal ones, the one that gives up least comes first. */
@@ -174,7 +174,7 @@ function conflictsAmong(logs: readonly DirectoryLog[], provenIndex: LogIndex): s
       const index = conflictIn(a.marks, b.marks, LogIndex(end));
       if (index === null) return [];
       return [
-        `${nodeOf(a)} and ${nodeOf(b)} hold different entries ${index}, and entry ${provenIndex} is proven committed: one of them is damaged, or not of this group`,
+        `${nodeOf(a)} and ${nodeOf(b)} hold different entries ${index}, and entry ${provenIndex} is proven committed: one of them is damaged, or belongs to another broker group`,
       ];
     }),
   );
@@ -192,7 +192,7 @@ function outsideOf(accepted: EntryRange, lost: readonly EntryRange[]): string[] 
     range.from === range.to ? `${range.from}` : `${range.from}-${range.to}`,
   );
   return [
-    `entries ${texts.join(', ')} cannot be read by anybody either: --accept-loss ${from}-${to} gives them up, too`,
+    `entries ${texts.join(', ')} are also unreadable in every directory: --accept-loss ${from}-${to} gives them up, too`,
   ];
 }
 
@@ -213,7 +213,7 @@ function endProblems(
   const needed = Math.max(provenIndex, winner.durableIndex, ...unread);
   if (needed <= lastIndex) return [];
   return [
-    `the log ends with entry ${lastIndex}, but entry ${needed} was durable: what is between must be given up as well, up to ${needed}, with a snapshot at or behind it`,
+    `the log ends with entry ${lastIndex}, but entry ${needed} was durable: the accepted loss must extend to ${needed}, with a snapshot at or after that entry`,
   ];
 }
 
@@ -224,11 +224,11 @@ function snapshotProblems(winner: DirectoryLog, { path, info }: FoundSnapshot): 
   const problems: string[] = [];
   if (term !== appliedTerm) {
     problems.push(
-      `${path} is of term ${appliedTerm}, but entry ${appliedIndex} of ${nodeOf(winner)} is of term ${term}: it is of another history`,
+      `${path} has term ${appliedTerm}, but entry ${appliedIndex} of ${nodeOf(winner)} has term ${term}: it belongs to another history`,
     );
   }
   if (winner.kept !== null && logStart.index > winner.kept.tip.index + 1) {
-    problems.push(`${path} needs entries from ${logStart.index} on, which are not there`);
+    problems.push(`${path} needs entries from ${logStart.index} on, which are missing`);
   }
   return problems;
 }
@@ -264,7 +264,7 @@ function aloneAmong(
 }
 
 function addressProblem(log: DirectoryLog): string {
-  return `no entry that is left says where ${nodeOf(log)} is reached: give the address of its --raft with --addr`;
+  return `no remaining entry has the address of ${nodeOf(log)}: give its --raft address with --addr`;
 }
 
 function baseOfKept(

@@ -97,9 +97,9 @@ export function planRecovery(
     ...needless(members, ranking),
     ...(CLUSTER_ID.test(newClusterId)
       ? []
-      : [`'${newClusterId}' is no cluster id: ${CLUSTER_ID_RULE}`]),
+      : [`'${newClusterId}' is not a valid cluster id: ${CLUSTER_ID_RULE}`]),
     ...(newClusterId === winner.clusterId
-      ? ['the new cluster id is the old one: the lost could join again']
+      ? ['the new cluster id must differ from the old one, or the lost nodes could rejoin']
       : []),
   ];
   if (problems.length > 0) return { kind: 'refused', ranking, problems };
@@ -172,11 +172,11 @@ function strangersAmong(ranking: readonly Survivor[]): string[] {
     .filter(({ clusterId, groupId }) => clusterId !== first.clusterId || groupId !== first.groupId)
     .map(
       ({ directory, clusterId, groupId }) =>
-        `${directory} belongs to group ${groupId} of ${clusterId}, not to ${first.groupId} of ${first.clusterId}`,
+        `${directory} belongs to broker group ${groupId} of ${clusterId}, not to ${first.groupId} of ${first.clusterId}`,
     );
   const ids = ranking.map(({ nodeId }) => nodeId);
   const twice = ids.filter((id, i) => ids.indexOf(id) !== i);
-  return [...problems, ...twice.map((id) => `two directories are of ${id}: one is a copy`)];
+  return [...problems, ...twice.map((id) => `two directories belong to ${id}: one is a copy`)];
 }
 
 function unusable({ directory, problem, lastIndex }: Survivor): string[] {
@@ -188,7 +188,7 @@ function unusable({ directory, problem, lastIndex }: Survivor): string[] {
 function disagreementTexts(disagreements: readonly Disagreement[]): string[] {
   return disagreements.map(
     ({ a, b, index }) =>
-      `${a} and ${b} hold different entries at or below entry ${index}, which is proven committed: one of them is damaged, or not of this group`,
+      `${a} and ${b} hold different entries at or below entry ${index}, which is proven committed: one of them is damaged, or belongs to another broker group`,
   );
 }
 

@@ -68,7 +68,7 @@ async function reportIn(
   const text = new TextDecoder().decode(await disk.read(path, 0, sizeBytes));
   const report = parsedReport(text);
   if (report !== null) return report;
-  throw new FatalError('logDamaged', `${path} is no report of a recovery: move it away`);
+  throw new FatalError('logDamaged', `${path} is not a recovery report: move it away`);
 }
 
 function parsedReport(text: string): Report | null {

@@ -65,7 +65,7 @@ export async function surveySurvivor(options: SurveyOptions): Promise<Survivor |
   });
   const { view, last, provenCommitIndex, memberships } = inspection;
   const superblock = view.superblock.newest;
-  if (superblock === null) return `${directory} has no valid superblock: it has forgotten its vote`;
+  if (superblock === null) return `${directory} has no valid superblock: its vote is lost`;
   const { clusterId, groupId, nodeId, storeUuid } = superblock.identity;
   const lastIndex = acceptedEnd(inspection);
   return {

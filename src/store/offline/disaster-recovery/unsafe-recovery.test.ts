@@ -328,9 +328,9 @@ const refusals: readonly (readonly [
       },
     ],
     [],
-    /belongs to group h/,
+    /belongs to broker group h/,
   ],
-  ['a copy of a directory', [anySurvivor, anySurvivor], [], /two directories are of n1/],
+  ['a copy of a directory', [anySurvivor, anySurvivor], [], /two directories belong to n1/],
 ];
 for (const [what, survivors, disagreements, want] of refusals) {
   test(`a recovery refuses ${what}`, () => {
@@ -340,7 +340,7 @@ for (const [what, survivors, disagreements, want] of refusals) {
 
 test('the old cluster id is refused as the new one', () => {
   const verdict = planRecovery([anySurvivor], [], { ...CHOICES, newClusterId: 'c' });
-  match(problemsOf(verdict), /the lost could join again/);
+  match(problemsOf(verdict), /the lost nodes could rejoin/);
 });
 
 test('where the membership was never changed, those it has met are the lost ones', () => {

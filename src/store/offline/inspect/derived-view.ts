@@ -69,7 +69,7 @@ async function appliedIn(disk: ReadDisk, path: string): Promise<AppliedView> {
   } catch (error) {
     // The file has no checksums, so damage can produce a number beyond 2^53.
     if (!(error instanceof InvariantError)) throw error;
-    return { kind: 'unreadable', why: 'its row of progress makes no sense' };
+    return { kind: 'unreadable', why: 'its progress row is invalid' };
   }
 }
 

@@ -44,9 +44,9 @@ export function bodyOf(entry: FoundEntry): EntryBody {
       return bad('payload', damage.kind, expected, `payload CRC ${hex32(crc32(payloadOf(entry)))}`);
     }
     case 'badPadding':
-      return bad('padding', 'badPadding', 'zeros behind the payload', 'a byte that is not zero');
+      return bad('padding', 'badPadding', 'zeros after the payload', 'a byte that is not zero');
     case 'badFiller':
-      return bad('padding', 'badPadding', 'zeros behind the filler', 'a byte that is not zero');
+      return bad('padding', 'badPadding', 'zeros after the filler', 'a byte that is not zero');
     case 'unreadablePayload':
       return bad('unreadable', 'EIO', 'a payload', UNREADABLE_TEXT);
     case 'unreadableFiller':

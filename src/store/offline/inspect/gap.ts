@@ -70,7 +70,7 @@ export class Gap {
   #tailDamage({ path, from, to, physicalOffset }: Stretch): GapDamage {
     const sizeBytes = to - from;
     const place = { path, position: from, sizeBytes, physicalOffset, index: this.place.index };
-    const expected = 'zeros behind the last entry';
+    const expected = 'zeros after the last entry';
     return { kind: 'tailBytes', ...place, expected, found: 'bytes that are not zero' };
   }
 }

@@ -39,7 +39,7 @@ export async function databaseRow(
     const page = Number.isSafeInteger(at) ? await disk.read(path, at, meta.pageSizeBytes) : null;
     const nodes = page === null || page.length < meta.pageSizeBytes ? null : nodesOf(page);
     if (page === null || nodes === null) {
-      return { kind: 'unreadable', why: `its page ${pageNumber} makes no sense` };
+      return { kind: 'unreadable', why: `its page ${pageNumber} is invalid` };
     }
     const { kind } = headerOf(page);
     if (kind === PAGE_KIND.leaf) return leafRow(page, nodes, key);
@@ -72,7 +72,7 @@ function leafRow(page: Uint8Array, nodes: readonly LmdbNode[], key: Uint8Array):
   const valueEnd = node.valueAt + node.valueSizeBytes;
   // The wanted row is too small for overflow pages.
   if (node.kind !== NODE_KIND.plain || valueEnd > page.length) {
-    return { kind: 'unreadable', why: 'the row has another form' };
+    return { kind: 'unreadable', why: 'the row has an unexpected format' };
   }
   return { kind: 'row', value: page.slice(node.valueAt, valueEnd) };
 }

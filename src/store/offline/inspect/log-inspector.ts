@@ -141,7 +141,10 @@ export class LogInspector {
         return this.#searchBehind(summary, UNREADABLE);
       case 'noEntry':
         if (finding.isZero) return this.#searchBehind(summary, ZEROS);
-        return this.#searchBehind(summary, noEntry(`bytes that are no entry (${finding.problem})`));
+        return this.#searchBehind(
+          summary,
+          noEntry(`bytes that are not an entry (${finding.problem})`),
+        );
       case 'misplaced':
         return this.#searchBehind(summary, noEntry(finding.found));
       case 'entry':
@@ -219,7 +222,7 @@ export class LogInspector {
     );
     const payloadAt = position + ENTRY_HEADER_SIZE_BYTES;
     const stretch = { path, position: payloadAt, sizeBytes: desc.payloadSizeBytes };
-    const words = { expected: 'a membership that makes sense', found: decoded.problem };
+    const words = { expected: 'a valid membership', found: decoded.problem };
     await this.#reportEntry(header, { kind: 'membership', ...stretch, ...words }, summary);
   }
 

@@ -106,7 +106,7 @@ const planted: readonly Planted[] = [
   {
     what: 'bytes behind the log',
     plant: (image) => image.bytesOf(FILES.third).fill(7, 5000, 5100),
-    want: [['tailBytes', 'zeros behind the last entry']],
+    want: [['tailBytes', 'zeros after the last entry']],
     startup: 'opens',
   },
   {

@@ -124,8 +124,8 @@ export class RecordAudit {
     }
     const says = tryReadU64(view, at + PHYSICAL_OFFSET_AT);
     if (says !== physicalOffset) {
-      const expected = `a message that says it lies at ${physicalOffset}`;
-      const found = `one that says ${says ?? 'a number beyond 2^53'}`;
+      const expected = `a message with physical offset ${physicalOffset}`;
+      const found = `physical offset ${says ?? 'a number beyond 2^53'}`;
       findings.push({ kind: 'record', ...stretch, expected, found });
     }
     if ((view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.held) !== 0) return findings;
@@ -144,7 +144,7 @@ export class RecordAudit {
     const queue = `${name}/${queueId}`;
     const topic = this.#topics.get(name);
     if (topic === undefined && !this.#hasLoss) {
-      const expected = 'a topic that was made before its messages';
+      const expected = 'a topic that was created before its messages';
       return {
         kind: 'topic',
         expected,

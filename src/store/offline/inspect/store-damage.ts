@@ -71,20 +71,20 @@ function ringDamage({ paths, ring }: StoreView): readonly Damage[] {
     const found = problemOfRingSlot(slot);
     if (found === null) return [];
     const position = i * DURABLE_NOTE_SIZE_BYTES;
-    const expected = `a good note or zeros in slot ${i} of ${DURABLE_NOTE_COUNT}`;
+    const expected = `a valid watermark record or zeros in slot ${i} of ${DURABLE_NOTE_COUNT}`;
     const sizeBytes = DURABLE_NOTE_SIZE_BYTES;
     return [beside('durableRing', path, { position, sizeBytes, expected, found })];
   });
   const isEmpty = ring.slots.every(({ kind }) => kind === 'unused');
   if (!isEmpty) return [...wholeFile, ...bad];
-  const expected = 'at least the note that the directory was made with';
+  const expected = 'at least the initial watermark record';
   const nothing = { position: null, sizeBytes: null, expected, found: 'only zeros' };
   return [...wholeFile, beside('durableRing', path, nothing)];
 }
 
 function problemOfRingSlot(slot: RingSlot): string | null {
-  if (slot.kind === 'damaged') return 'a damaged note';
-  if (slot.kind === 'note' && !slot.restIsZero) return 'bytes that are not zero behind the note';
+  if (slot.kind === 'damaged') return 'a damaged watermark record';
+  if (slot.kind === 'note' && !slot.restIsZero) return 'non-zero bytes after the watermark record';
   return null;
 }
 

@@ -158,18 +158,20 @@ async function requireSameHistory(
   history: SurvivingHistory,
 ): Promise<void> {
   const other = new NotReconcilable(
-    `${directory} holds another history than the broker group that answers, under the same names`,
+    `${directory} has the same names as the running broker group, but a different history`,
   );
   const incarnation = incarnationOf(last.term);
   if (incarnation > history.incarnation) {
     throw new NotReconcilable(
-      `${directory} knows of a later failover than the broker group that answers, which may be the old site`,
+      `${directory} records a later failover than the running broker group, which may be the old site`,
     );
   }
   if (incarnation === history.incarnation) {
     if (shared === null || incarnationOf(shared.term) !== incarnation) throw other;
   } else if (history.forkAfter(incarnation) === null) {
-    throw new NotReconcilable(`${directory} ends before a failover whose place was not recorded`);
+    throw new NotReconcilable(
+      `${directory} ends before a failover whose log position was not recorded`,
+    );
   }
   const run = history.runs.find(({ term }) => term === shared?.term);
   if (run === undefined || shared === null) return;

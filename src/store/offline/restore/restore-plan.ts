@@ -101,19 +101,18 @@ function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreCho
   const problems: string[] = [];
   const old = manifest.identity.clusterId;
   if (!CLUSTER_ID.test(clusterId))
-    problems.push(`'${clusterId}' is no cluster id: ${CLUSTER_ID_RULE}`);
+    problems.push(`'${clusterId}' is not a valid cluster id: ${CLUSTER_ID_RULE}`);
   if (clusterId === old) {
-    problems.push(
-      `${old} is the cluster that was backed up: its members would take part in the new one`,
-    );
+    problems.push(`${old} is the cluster that was backed up: its members could join the new one`);
   }
   if (members.length === 0 || members.length > MEMBERS_MAX) {
-    problems.push(`${members.length} members: a group has 1 to ${MEMBERS_MAX}`);
+    problems.push(`${members.length} members: a broker group has 1 to ${MEMBERS_MAX}`);
   }
   const ids = members.map(({ nodeId }) => nodeId);
   const used: readonly string[] = usedIds(manifest);
   for (const [i, id] of ids.entries()) {
-    if (!WORD.test(id)) problems.push(`'${id}' is no node id: 1 to 64 of A-Z a-z 0-9 _ -`);
+    if (!WORD.test(id))
+      problems.push(`'${id}' is not a valid node id: use 1 to 64 of A-Z a-z 0-9 _ -`);
     if (ids.indexOf(id) !== i) problems.push(`${id} is named twice`);
     if (used.includes(id)) {
       problems.push(
@@ -121,10 +120,11 @@ function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreCho
       );
     }
   }
-  if (only !== null && !ids.includes(only)) problems.push(`${only} is none of ${ids.join(', ')}`);
+  if (only !== null && !ids.includes(only))
+    problems.push(`${only} is not one of ${ids.join(', ')}`);
   if (used.length > NODE_IDS_REMOVED_MAX) {
     problems.push(
-      `${used.length} nodes were members, more than ${NODE_IDS_REMOVED_MAX} can be kept in mind`,
+      `${used.length} nodes were members, but at most ${NODE_IDS_REMOVED_MAX} former node ids can be recorded`,
     );
   }
   return problems;

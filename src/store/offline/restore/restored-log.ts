@@ -69,7 +69,7 @@ export class RestoredLog {
   #renamed(bytes: Uint8Array): Uint8Array {
     const decoded = decodeSegmentHeader(bytes.subarray(0, SEGMENT_HEADER_SIZE_BYTES));
     if (decoded.kind !== 'header')
-      throw new CorruptionError('A segment header that was good is not');
+      throw new CorruptionError('A segment header was damaged after it was verified');
     const { clusterId } = this.#options.identity;
     return encodeSegmentHeader({ ...decoded.header, clusterId });
   }

@@ -17,13 +17,13 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     level: 2,
     version: '0.2.0',
     brings:
-      'messages in order, at a given time, in transactions, with a priority and in lite topics; policies of groups; users and what they may do',
+      'FIFO, delayed, transactional, priority and lite messages; consumer group policies; users and permissions',
   },
   {
     level: 3,
     version: '0.3.0',
     brings:
-      'the topics that a group has subscribed to; the last use of automatically created groups; reads from followers; retention of a few queues at a time; the queues of deleted topics; message types that do not bind classic producers; old secrets that stay valid after a rotation; the access mode and TLS that a group requires of its nodes; the catalogue, fixed topics and moves; locations, standbys and failover; the account of each topic',
+      'the topics that a consumer group has subscribed to; the last use of automatically created consumer groups; reads from followers; retention of a few queues at a time; the queues of deleted topics; message types that do not bind classic producers; old secrets that stay valid after a rotation; the access mode and TLS that a broker group requires of its nodes; the catalogue, fixed topics and moves; locations, standbys and failover; the account of each topic',
   },
   {
     level: 4,

@@ -38,7 +38,7 @@ test('records follow each other without padding', () => {
 
 test('what is no record stops the reader at its place', () => {
   const cases: readonly (readonly [Uint8Array, RegExp])[] = [
-    [Buffer.alloc(4), /4 bytes are no record/],
+    [Buffer.alloc(4), /4 bytes are not a record/],
     [Buffer.alloc(64), /unknown kind, magic 0/],
     [Buffer.from('000000184d51433200000000000000000000000000000000', 'hex'), /unknown kind/],
     [LAST.subarray(0, LAST.length - 1), /impossible size/],

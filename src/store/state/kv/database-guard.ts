@@ -49,7 +49,7 @@ export class DatabaseGuard {
     const damage = await this.#damage(onProgress);
     if (damage !== null) return damage;
     const attemptCount = (await this.#disk.sizeOf(this.#markPath)) ?? 0;
-    if (attemptCount >= OPEN_ATTEMPTS_MAX) return 'the last attempts to open it did not end';
+    if (attemptCount >= OPEN_ATTEMPTS_MAX) return 'the last attempts to open it did not finish';
     // The file's size is the count, so no content can be misread.
     await this.#disk.writeFile(this.#markPath, new Uint8Array(attemptCount + 1));
     return null;
@@ -69,9 +69,10 @@ export class DatabaseGuard {
     const sizeBytes = await this.#disk.sizeOf(this.#dataPath);
     // An empty file is what a crash leaves when the environment had just been created.
     if (sizeBytes === null || sizeBytes === 0) return null;
-    if (sizeBytes < META_PAGE_COUNT * PAGE_SIZE_BYTES_MIN) return `${sizeBytes} bytes are too few`;
+    if (sizeBytes < META_PAGE_COUNT * PAGE_SIZE_BYTES_MIN)
+      return `the file has only ${sizeBytes} bytes`;
     const header = await this.#disk.read(this.#dataPath, 0, META_SIZE_BYTES);
-    if (!hasSignature(header)) return 'the file is not one of LMDB';
+    if (!hasSignature(header)) return 'the file is not an LMDB database';
     const isChecked = sizeBytes <= ALWAYS_CHECKED_SIZE_BYTES_MAX || (await this.#countRun());
     if (!isChecked) return null;
     return checkPages({ disk: this.#disk, path: this.#dataPath, sizeBytes, onProgress });

@@ -31,7 +31,7 @@ export interface KvChanges extends Iterable<KvChange> {
  */
 export class ViewRevoked extends Error {
   override readonly name = 'ViewRevoked';
-  constructor(why = 'Another database has taken the place of the one that was looked at') {
+  constructor(why = 'The database was replaced while it was being read') {
     super(why);
   }
 }

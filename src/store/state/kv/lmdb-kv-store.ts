@@ -316,7 +316,7 @@ function* rowsOf(
       if (!open.has(cursor)) cursor = cursorAt(`${previous}\x00`);
     }
     open.delete(cursor);
-    if (!endsAt(database, range, previous)) throw failures.damaged('a range of rows breaks off');
+    if (!endsAt(database, range, previous)) throw failures.damaged('a range of rows ends early');
   } catch (error) {
     throw failures.ofRead(error);
   } finally {

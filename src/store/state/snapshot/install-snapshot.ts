@@ -88,10 +88,10 @@ export class SnapshotInstaller {
 
   add(entry: CommittedEntry): void {
     const { index, payloadOffset } = entry;
-    refuseUnless(index === this.#next, `entry ${index} in the place of ${this.#next}`);
+    refuseUnless(index === this.#next, `found entry ${index} instead of ${this.#next}`);
     refuseUnless(
       payloadOffset >= this.header.logStart.offset,
-      `entry ${index} lies before the log`,
+      `entry ${index} is before the start of the log`,
     );
     this.#indexer.add(entry);
     this.#next = advance(index, 1);
@@ -150,14 +150,17 @@ async function loadRows(
       const form = tables.of(key);
       // The chunk is intact, so the unknown table comes from a newer program.
       if (form === null) throw new NewerRecord(null, 'a table in a snapshot');
-      refuseUnless(form.snapshot !== 'derived', 'a row of a table that no snapshot has');
+      refuseUnless(
+        form.snapshot !== 'derived',
+        'a row of a table that does not belong in a snapshot',
+      );
       if (key === TABLE.meta) meta = value;
       else overlay.put(key, value);
     }
     if (overlay.changeCount >= INSTALL_COMMIT_ROWS) await commit(overlay, store);
   }
   refuseUnless(header !== null && meta !== null, 'no header, or no meta row');
-  refuseUnless(describes(meta, header), 'the rows are not those announced');
+  refuseUnless(describes(meta, header), 'the rows do not match the header');
   await commit(overlay, store);
   return { header, meta };
 }

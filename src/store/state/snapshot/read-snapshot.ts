@@ -30,13 +30,13 @@ export async function* readSnapshot(
   let rowCount = 0;
   let isEnded = false;
   for await (const bytes of chunks) {
-    refuseUnless(!isEnded, 'something follows the last chunk');
+    refuseUnless(!isEnded, 'unexpected data after the last chunk');
     const chunk = checkedChunk(bytes, number++);
     if (chunk.kind === 'end') {
       isEnded = true;
       refuseUnless(head === null && parser.restSizeBytes === 0, 'the last row is cut short');
       refuseUnless(digest.digest().equals(chunk.sha256), 'the digest does not match');
-      refuseUnless(chunk.rowCount === rowCount, 'another number of rows');
+      refuseUnless(chunk.rowCount === rowCount, 'the row count does not match');
       continue;
     }
     digest.update(chunk.body);

@@ -159,7 +159,7 @@ export class SnapshotFiles {
       await this.#verify(part, info.chunkCount);
       const found = await readSnapshotInfo(this.#disk, part);
       if (!isSameSnapshot(found, info)) {
-        throw new CorruptionError('Snapshot: another one than was announced');
+        throw new CorruptionError('Snapshot: it differs from the announced one');
       }
     } catch (error) {
       if (error instanceof CorruptionError) await this.#disk.remove(part);
@@ -193,7 +193,7 @@ export class SnapshotFiles {
     try {
       const info = await readSnapshotInfo(this.#disk, path);
       if (info.appliedIndex === appliedIndex) return info;
-      throw new CorruptionError(`Snapshot: ${path} is of entry ${info.appliedIndex}`);
+      throw new CorruptionError(`Snapshot: ${path} was taken at entry ${info.appliedIndex}`);
     } catch (error) {
       if (!(error instanceof CorruptionError)) throw error;
       await this.#setAside(path, error.message);

@@ -177,10 +177,10 @@ export function checkedChunk(bytes: Uint8Array, number: number): CheckedChunk {
   );
   refuseUnless(
     view.getUint32(NUMBER_AT) === number,
-    `chunk ${view.getUint32(NUMBER_AT)} in the place of chunk ${number}`,
+    `found chunk ${view.getUint32(NUMBER_AT)} instead of chunk ${number}`,
   );
   const body = bytes.subarray(CHUNK_HEADER_SIZE_BYTES);
-  refuseUnless(view.getUint32(BODY_SIZE_AT) === body.length, `chunk ${number} has another size`);
+  refuseUnless(view.getUint32(BODY_SIZE_AT) === body.length, `chunk ${number} has the wrong size`);
   refuseUnless(view.getUint32(BODY_CRC_AT) === crc32(body), `chunk ${number} is damaged`);
   const kind = view.getUint32(KIND_AT);
   if (kind === KIND_STREAM) return { kind: 'stream', body };

@@ -44,7 +44,7 @@ export class RowParser {
       const end = endOf(view, at);
       refuseUnless(
         view.getUint16(at) > 0 && end - at <= SNAPSHOT_ROW_SIZE_BYTES_MAX,
-        'a row that cannot be',
+        'an invalid row',
       );
       if (end > bytes.length) break;
       count++;

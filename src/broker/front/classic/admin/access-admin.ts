@@ -163,7 +163,7 @@ function checkPolicyType(type: string): void {
 function checkMembers(json: Json, known: readonly string[]): void {
   const odd = Object.keys(json).find((name) => !known.includes(name) && json[name] !== null);
   if (odd === undefined) return;
-  throw invalid(`The member "${quoted(odd)}" is unknown. There are ${known.join(', ')}.`);
+  throw invalid(`The field "${quoted(odd)}" is unknown. Valid fields are ${known.join(', ')}.`);
 }
 
 /** The comparison is case-insensitive, as in RocketMQ. */

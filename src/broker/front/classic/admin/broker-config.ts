@@ -82,7 +82,7 @@ function harmOf({ deletions }: SettingPlan): string | null {
   const harmed = deletions.find(({ group }) => group !== '');
   if (harmed === undefined) return null;
   const { group, messageCount, topic } = harmed;
-  return `it would at once delete ${messageCount} messages of topic "${topic}" that group "${group}" has not consumed`;
+  return `it would at once delete ${messageCount} messages of topic "${topic}" that consumer group "${group}" has not consumed`;
 }
 
 function rowsIn(body: Uint8Array): readonly SettingRow[] {

@@ -28,7 +28,10 @@ export const getConsumerConnections: Handler = async ({ fields }, peer, environm
   const wanted = { grpcRole: 'consumer', group, mayAskOtherGroups: known === undefined } as const;
   const clients = group === '' ? [] : await grpcClients(wanted, peer, environment);
   if (known === undefined && clients.length === 0)
-    throw new Refusal(CODE.consumerNotOnline, `No consumer of group "${group}" is connected.`);
+    throw new Refusal(
+      CODE.consumerNotOnline,
+      `No member of consumer group "${group}" is connected.`,
+    );
   const classic = [...(known?.subscriptions ?? [])].map(([topic, { said }]) => [topic, said]);
   return jsonAnswer({
     connectionSet: [...peers.map(classicConnection), ...clients.map(grpcConnection)],
@@ -47,7 +50,7 @@ export const getProducerConnections: Handler = async ({ fields }, peer, environm
   const clients = group === '' ? [] : await grpcClients(wanted, peer, environment);
   const connectionSet = [...peers.map(classicConnection), ...clients.map(grpcConnection)];
   if (connectionSet.length > 0) return jsonAnswer({ connectionSet });
-  throw new Refusal(CODE.systemError, `No producer of group "${group}" is connected.`);
+  throw new Refusal(CODE.systemError, `No member of producer group "${group}" is connected.`);
 };
 
 export const getAllProducers: Handler = async (_, peer, environment) => {

@@ -49,7 +49,7 @@ async function relay(
   { clock, members }: Environment,
 ): Promise<Answer> {
   const { clientId, consumerGroup } = header;
-  const who = `Consumer "${quoted(clientId)}" of group "${quoted(consumerGroup)}"`;
+  const who = `Client "${quoted(clientId)}" of consumer group "${quoted(consumerGroup)}"`;
   const consumer = [...members.consumersOf(consumerGroup)].find(
     ({ heartbeat }) => heartbeat?.clientId === clientId,
   );

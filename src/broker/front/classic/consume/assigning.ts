@@ -90,7 +90,10 @@ export const setRequestMode: Handler = async ({ body }, peer, environment) => {
     );
   }
   if (isRetryTopic(topic)) {
-    throw new Refusal(CODE.noPermission, 'Members always pull the retry topic of their group.');
+    throw new Refusal(
+      CODE.noPermission,
+      'Members always pull the retry topic of their consumer group.',
+    );
   }
   await popModeOf({ group: consumerGroup, topic, wanted: mode === 'POP' }, peer, environment);
   return OK;

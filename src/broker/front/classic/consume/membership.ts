@@ -87,5 +87,8 @@ export async function membersFor(
     if (clock.monotonicMs() >= untilMs || peer.signal.aborted) break;
     await new Promise<void>((resolve) => clock.setTimer(LIMITS.membersRetryMs, resolve));
   }
-  throw new Refusal(CODE.systemError, `The members of group "${group}" are not known yet.`);
+  throw new Refusal(
+    CODE.systemError,
+    `The members of consumer group "${group}" are not known yet.`,
+  );
 }

@@ -119,9 +119,9 @@ export class JoinHandler {
   #refuseLax({ nodeId, security }: JoinRequest): void {
     const own = this.#options.security?.();
     if (own?.required == null) return;
-    const requires = `This group requires ${securityText(own.required)}`;
+    const requires = `This broker group requires ${securityText(own.required)}`;
     if (security === undefined)
-      throw refusal(`${requires}, and the program of ${nodeId} is too old.`);
+      throw refusal(`${requires}, and the version of ${nodeId} is too old.`);
     const shortfall = shortfallOf(security, own.required);
     if (shortfall !== null)
       throw refusal(`${requires}, and ${shortfall}. Start ${nodeId} with them.`);

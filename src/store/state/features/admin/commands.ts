@@ -36,7 +36,7 @@ export const admin = defineCommand(adminFormat, {
     const { deed } = command;
     // Later records may be unreadable. Stop here, where the message can name the required level.
     if (deed.kind === 'setFeatureLevel' && deed.level > levelMax) {
-      throw new NewerRecord(deed.level, 'the feature level of the group');
+      throw new NewerRecord(deed.level, 'the feature level of the broker group');
     }
     tables.changes.push({ kind: 'admin' });
     const wasTracking = tables.admin.featureLevel >= LEVEL_OF.groupUse;

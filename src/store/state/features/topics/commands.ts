@@ -102,7 +102,7 @@ export interface TopicRetentionPutResult {
 }
 
 export const topicRetentionPut = defineCommand(topicRetentionPutFormat, {
-  summary: 'sets the minimum retention of a topic, which overrides the limits of the group',
+  summary: 'sets the minimum retention of a topic, which overrides the limits of the broker group',
   apply: (tables, command): TopicRetentionPutResult => {
     return { kind: 'topicRetentionPut', existed: tables.topics.putRetention(command) };
   },

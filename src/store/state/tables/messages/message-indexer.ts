@@ -175,9 +175,9 @@ export class MessageIndexer {
   #addMessage(bytes: Buffer, view: DataView, at: number, placedAt: PhysicalOffset): void {
     const message = this.#message.read(bytes, view, at);
     const { topic, physicalOffset } = message;
-    refuseUnless(physicalOffset === placedAt, 'a message of another place in the log');
+    refuseUnless(physicalOffset === placedAt, 'a message with the wrong physical offset');
     const found = this.#topics.find(topic, placedAt);
-    refuseUnless(found !== null, 'a message of a topic that the snapshot does not know');
+    refuseUnless(found !== null, 'a message whose topic is not in the snapshot');
     const terms = this.#terms.read(bytes, view, message);
     this.#messageList.append(found.number, message, terms);
     this.#hashes.follow(found.number, terms);
@@ -194,7 +194,7 @@ export class MessageIndexer {
     if (queueOffset < min) return;
     if (queueOffset > next) this.#fillQueue(topicNumber, queueId, next, queueOffset);
     const isNext = queueOffset === this.#queues.range(topicNumber, queueId).next;
-    refuseUnless(isNext, 'a message of another place in its queue');
+    refuseUnless(isNext, 'a message with the wrong queue offset');
     this.#queues.append(topicNumber, queueId, queueOffset, message);
   }
 }
