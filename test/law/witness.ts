@@ -1,6 +1,8 @@
 /** Follows the log of each broker group, and tells the ledger where each send is stored and what became of that copy. */
+
 import { PhysicalOffset, type QueueOffset } from '../../src/base/units.ts';
 import { topicOfLiteHome } from '../../src/broker/common/names.ts';
+import { itemIdOf } from '../../src/broker/group/metadata/item-ids.ts';
 import { parseDeath } from '../../src/protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
 import { type StoredMessage, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
@@ -162,6 +164,7 @@ export class Witness {
     const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
     const hostGroup = groupOfStoreHost(message.storeHost);
     const isLetter = death !== null && retried === null;
+    const isLocal = this.#ledger.hasSeveral && itemIdOf(state, 'topic', topic) === 0;
     return {
       ...placeOf(message),
       role: isLetter ? 'letter' : retried === null ? 'original' : 'retry',
@@ -169,6 +172,7 @@ export class Witness {
       source: isLetter ? placeOf(death) : null,
       isHeld: (sysFlag & SYS_FLAG.held) !== 0,
       ...(hostGroup !== brokerGroup && { passedBy: hostGroup }),
+      ...(isLocal && { isInLocalTopic: true }),
       bornMs,
       storedMs: this.#ledger.nowMs(),
       events: [],

@@ -7,7 +7,7 @@ import type { Loss } from '../../../src/protocol/requests/account.ts';
 import { keptCopiesOf, lettersOf, movesOf, removalOf } from '../model/copies.ts';
 import type { Excuse } from '../model/excuses.ts';
 import type { Copy, Reader, Send } from '../model/facts.ts';
-import { knownFromMs } from '../model/known.ts';
+import { heardFromMs } from '../model/known.ts';
 import type { Ledger } from '../model/ledger.ts';
 import { isBeforeStart } from '../model/starts.ts';
 import { mayBeUndone } from '../model/undone.ts';
@@ -111,15 +111,10 @@ function isLacked(ledger: Ledger, reader: Reader, send: Send): boolean {
   return !hasCome && reader.accepts(send) && reader.isLite === send.isLite;
 }
 
-function excuseOf(
-  ledger: Ledger,
-  { fromMs, reader, topic }: Undo,
-  send: Send,
-  copy: Copy,
-): Excuse | null {
+function excuseOf(ledger: Ledger, { fromMs, reader }: Undo, send: Send, copy: Copy): Excuse | null {
   const untilMs = ledger.nowMs();
   if (mayBeUndone(ledger, { fromMs, untilMs })) return 'decisionLost';
-  if (knownFromMs(ledger, reader, topic, untilMs) >= fromMs) return 'pollUntold';
+  if (heardFromMs(ledger, { reader, send }, copy, untilMs) >= fromMs) return 'pollUntold';
   if (ledger.leavingOf(send, copy) !== undefined) return 'leftBehind';
   if (isBeforeStart(ledger, reader, send, { fromMs: 0, untilMs })) return 'start';
   return movesOf(copy, reader).some(({ kind }) => kind !== 'rewind') ? 'takenUnfinished' : null;

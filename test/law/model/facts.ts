@@ -76,6 +76,8 @@ export interface Copy extends Place {
   readonly passedBy?: string;
   /** A restored broker group still has it as an outbound hold, and passes it on in a new stream. */
   isOutboundAgain?: true;
+  /** A client had created its topic in this broker group alone, so the others tell it of no consumer. */
+  readonly isInLocalTopic?: true;
   /** Tells the tries of a send apart. */
   readonly bornMs: number;
   readonly storedMs: number;
@@ -112,6 +114,10 @@ export interface Failure extends Interval {
   readonly why: string;
   /** The status of the answer. Left out: none came. */
   readonly code?: number;
+  /** A consumer has sent it to its retry topic. */
+  readonly isOwnCopy?: boolean;
+  /** The broker group that was asked was retiring, or had retired. */
+  readonly isAtLeaving?: boolean;
 }
 
 export interface Fault extends Interval {

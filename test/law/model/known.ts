@@ -1,6 +1,6 @@
 /** From when the broker knows that a reader reads a topic. */
 
-import type { Reader } from './facts.ts';
+import type { Copy, Reader, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 import { mayBeUndone } from './undone.ts';
 
@@ -11,6 +11,26 @@ const TELLING_MS = 4_000;
 export function knownFromMs(ledger: Ledger, reader: Reader, topic: string, atMs: number): number {
   const first = firstPollOf(ledger, reader, topic, atMs);
   return first === undefined ? Infinity : toldFromMs(ledger, first.untilMs);
+}
+
+/** The same for the broker group that has the copy. */
+export function heardFromMs(
+  ledger: Ledger,
+  { reader, send }: { readonly reader: Reader; readonly send: Send },
+  copy: Copy,
+  atMs: number,
+): number {
+  const knownMs = knownFromMs(ledger, reader, send.topic, atMs);
+  // All lite topics of a topic are in the broker group that was polled.
+  if (!copy.isInLocalTopic || copy.role !== 'original' || send.isLite) return knownMs;
+  const own = ledger.subscriptions.find(
+    ({ brokerGroup, group, topic, untilMs }) =>
+      brokerGroup === copy.brokerGroup &&
+      group === reader.group &&
+      topic === send.topic &&
+      untilMs > atMs,
+  );
+  return Math.max(knownMs, own?.fromMs ?? Infinity);
 }
 
 export function firstPollOf(ledger: Ledger, reader: Reader, topic: string, atMs: number) {

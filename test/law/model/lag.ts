@@ -2,7 +2,7 @@
 
 import { keptCopiesOf, lettersOf, takingsOf } from './copies.ts';
 import type { Copy, LagReport, Reader, Send } from './facts.ts';
-import { firstPollOf, knownFromMs } from './known.ts';
+import { firstPollOf, heardFromMs, knownFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
 import { isBeforeStart } from './starts.ts';
 import { lagReportsOf } from './undone.ts';
@@ -54,7 +54,6 @@ function judgeWaiting(ledger: Ledger, reader: Reader, topic: string, all: readon
     const { fromMs, lags, untilMs } = report;
     // A group has no lag in a topic that it has not polled.
     const isPolled = (firstPollOf(ledger, reader, topic, untilMs)?.untilMs ?? Infinity) < fromMs;
-    const isKnown = knownFromMs(ledger, reader, topic, untilMs) < fromMs;
     const isTold = (copy: Copy) =>
       ledger.subscriptions.some(
         (each) =>
@@ -68,7 +67,9 @@ function judgeWaiting(ledger: Ledger, reader: Reader, topic: string, all: readon
       .map((send) => ({ send, copies: waitingCopiesOf(ledger, reader, send, report) }))
       .filter(({ copies }) => copies.length > 0);
     const waiting = queued.flatMap(({ copies, send }) => {
-      const untold = isPolled && (isKnown || copies.some(isTold)) ? null : 'pollUntold';
+      const isHeard = (copy: Copy) => heardFromMs(ledger, { reader, send }, copy, untilMs) < fromMs;
+      const untold =
+        isPolled && (copies.some(isHeard) || copies.some(isTold)) ? null : 'pollUntold';
       const isPassed =
         untold === null &&
         lag < queued.length &&

@@ -14,7 +14,7 @@ import {
 } from './copies.ts';
 import type { LOSSES, NOT_OWED } from './excuses.ts';
 import type { Copy, Interval, Reader, Send } from './facts.ts';
-import { knownFromMs } from './known.ts';
+import { heardFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
 import { isDeadSince, judgeLetters } from './letters.ts';
 import { excuseOfReset, lastOpening, resetsBefore } from './openings.ts';
@@ -157,7 +157,7 @@ function missedFromMs(ledger: Ledger, reader: Reader, send: Send, owed: Interval
     ({ fromMs, lags, untilMs }) =>
       fromMs > queuedMs &&
       [...lags.values()].every((lag) => lag === 0) &&
-      knownFromMs(ledger, reader, send.topic, untilMs) < fromMs,
+      send.copies.every((copy) => heardFromMs(ledger, { reader, send }, copy, untilMs) < fromMs),
   );
   return report?.untilMs ?? Infinity;
 }

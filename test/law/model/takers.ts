@@ -10,7 +10,7 @@ import {
   SKEW_MS_MAX,
 } from './facts.ts';
 import { isKept } from './keeping.ts';
-import { knownFromMs } from './known.ts';
+import { heardFromMs, knownFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
 
 /** A message, and a reader that it may be owed to. */
@@ -113,10 +113,10 @@ function holdsBack(ledger: Ledger, { reader, send }: Debt, copy: Copy, removedMs
   if (ledger.decisions.some(isDeletedSince)) return false;
   // A retry may be stored in the next topic of that name, which the reader has to poll anew.
   const isInNext = ledger.isDeleted(send.topic, send.firstTryMs, copy.storedMs);
-  const knownMs = knownFromMs(
+  const knownMs = heardFromMs(
     ledger,
-    reader,
-    send.topic,
+    { reader, send },
+    copy,
     isInNext ? copy.storedMs : send.firstTryMs,
   );
   // The leader decides some time before its entry commits.
