@@ -121,7 +121,9 @@ export class ClassicProducer {
     const isEqual = (other: Send) =>
       other !== send && other.token === send.token && other.topic === send.topic;
     const isOpen = ({ failures, firstTryMs }: Send) =>
-      world.ledger.classicRepeats === 'drop' ? firstTryMs <= troubleMs : failures.length > 0;
+      world.ledger.classicRepeats === 'drop'
+        ? firstTryMs <= troubleMs
+        : failures.some(({ isOwnCopy }) => !isOwnCopy);
     return world.ledger.sends.some(
       (other) => isEqual(other) && SENDERS.get(other) === host && isOpen(other),
     );
@@ -178,11 +180,13 @@ export class ClassicProducer {
       if (answer?.code === 0) return { answer, brokerName };
       program.troubled();
       const why = `${brokerName} (${to}): ${answer?.remark ?? 'no answer'}`;
-      // A leaving broker group refuses the copies of failed messages on purpose.
-      const isMeant = isRetry({ topic }) && why.includes('is leaving.');
-      const failure = { host: program.host, brokerGroup, node: to, fromMs, why };
-      for (const send of isMeant ? [] : sends)
-        ledger.failed(send, { ...failure, ...(answer !== null && { code: answer.code }) });
+      const isOwnCopy = isRetry({ topic });
+      const failure = { host: program.host, brokerGroup, node: to, fromMs, why, isOwnCopy };
+      for (const send of sends)
+        program.world.onlooker.failed(send, {
+          ...failure,
+          ...(answer !== null && { code: answer.code }),
+        });
       if (chosen !== undefined) break;
       if (answer !== null && !RETRIED_CODES.includes(answer.code)) break;
       program.world.saw('classic retry');

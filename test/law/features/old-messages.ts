@@ -76,6 +76,15 @@ export async function putBack(stage: Stage, topic: string, addressee?: string): 
     send.isPutBackAgain = true;
   }
   if (answer !== null) send.okMs = ledger.nowMs();
+  // The operator stops asking a broker group that has retired or is lost.
+  else if (cluster.names.includes(brokerGroup))
+    ledger.failed(send, {
+      host: 'operator',
+      brokerGroup,
+      node: null,
+      fromMs: send.firstTryMs,
+      why: `${brokerGroup}: not put back`,
+    });
   ledger.tell(
     send,
     `${JSON.stringify(kind)} is put back through ${brokerGroup}: ${answer !== null}`,

@@ -165,6 +165,14 @@ export const EXCUSES = {
     when: 'it may have been passed on to a node that had a fault',
     row: 'a node on its way has failed',
   },
+  copySourceSilent: {
+    when: 'a consumer sent its own copy while a broker group had no leader',
+    row: 'a broker group that it needs does not answer',
+  },
+  copyAtLeaving: {
+    when: 'a consumer sent its own copy to a retiring broker group',
+    row: 'retiring broker group',
+  },
 
   // Access
   revocationUnderWay: { when: 'the right was being revoked', row: 'a revoked right ends' },

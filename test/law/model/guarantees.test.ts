@@ -21,7 +21,6 @@ const WITHOUT_EXCUSE: Readonly<Record<string, string>> = {
   'a broadcasting member that has reconnected': ONLY_WAITS,
   'its name server is not ready': 'Producers begin after the nodes have registered',
   'a new broadcasting member': 'No run has that many members',
-  'the first ordered message of a spread topic': `${IS_FAULT}, and sets no deadline for the rest`,
   '`--accept-skips`': 'The law allows no skip, also after this option',
   '`restore --accept-gap`': 'No run lasts a day',
   '`resume --consumers-back`': 'A run gives this option only when all consumers are back',

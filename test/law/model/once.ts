@@ -1,10 +1,12 @@
 /** On a topic with a period, each key is stored once. These checks know no excuse. */
 import { hasEvent, queuedCopiesOf } from './copies.ts';
-import type { Copy, Send } from './facts.ts';
+import type { Copy, Failure, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
 /** The token of a message is its key. Each start of its producer makes another send of it. */
 export const KEYED_TOPIC = 'transfers';
+
+const UNDECIDED = 'ONCE_UNDECIDED';
 
 /** At the end, each producer has sent until it heard that its key is stored. */
 export function judgeKeys(ledger: Ledger): void {
@@ -57,7 +59,7 @@ function judgeAnswers(ledger: Ledger, send: Send, all: readonly Send[]): void {
     ledger.violate('unaccounted', `the OK for ${send.name} names no equal message`, send, null);
   if (hasConflict(send) && copiesOf(false).length === 0)
     ledger.violate('refused', `${send.name} is in conflict with no message`, send, null);
-  const isUndecided = send.failures.some(({ why }) => why.includes('ONCE_UNDECIDED'));
+  const isUndecided = send.failures.some(({ why }) => why.includes(UNDECIDED));
   if (
     isUndecided &&
     !all.some(({ copies, transaction }) => transaction !== null && copies.length > 0)
@@ -65,8 +67,21 @@ function judgeAnswers(ledger: Ledger, send: Send, all: readonly Send[]): void {
     ledger.violate('refused', `${send.name} has met no transaction`, send, null);
 }
 
+/** Whether `judgeAnswers` judges this refusal. A conflict refuses the whole batch, and names one of its keys. */
+export function isAboutKey({ sends }: Ledger, send: Send, { fromMs, host, why }: Failure): boolean {
+  if (send.topic !== KEYED_TOPIC) return false;
+  const isNamed = ({ failures, token }: Send) =>
+    why.includes(conflictOf(token)) &&
+    failures.some((each) => each.host === host && each.fromMs === fromMs);
+  return why.includes(UNDECIDED) || sends.some(isNamed);
+}
+
 export function hasConflict({ failures, token }: Send): boolean {
-  return failures.some(({ why }) => why.includes(`ONCE_CONFLICT: key "${token}"`));
+  return failures.some(({ why }) => why.includes(conflictOf(token)));
+}
+
+function conflictOf(key: string): string {
+  return `ONCE_CONFLICT: key "${key}"`;
 }
 
 /** When the copy vanished with its log. */

@@ -1,7 +1,9 @@
 /** Only a fault, a broken rule or the deletion of its topic makes a try fail. A move, a new broker group and a retirement do not. */
+
 import type { Excuse } from './excuses.ts';
 import type { Failure, Fault, Interval, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
+import { isAboutKey } from './once.ts';
 
 /** The longest time for which a connection is frozen. */
 const FREEZE_MS_MAX = 8_000;
@@ -15,8 +17,7 @@ export function judgeRefusals(ledger: Ledger): void {
     for (const failure of send.failures) {
       const { fromMs, why } = failure;
       const isExplained =
-        // Such a refusal is the answer about a key, which once.ts judges.
-        /ONCE_(CONFLICT|UNDECIDED)/.test(why) ||
+        isAboutKey(ledger, send, failure) ||
         (send.mayBeRefused && failure.code !== undefined) ||
         faultsAt(ledger, send, failure, fromMs).some(
           ({ node }) => (node ?? failure.node) === failure.node,
@@ -57,6 +58,12 @@ function isMissing({ decisions }: Ledger, { topic }: Send, { fromMs, untilMs }: 
 
 function excuseOf(ledger: Ledger, send: Send, failure: Failure): Excuse | null {
   const sinceMs = failure.fromMs - RECOVERY_MS;
+  if (failure.isOwnCopy) {
+    if (failure.isAtLeaving && failure.code !== undefined) return 'copyAtLeaving';
+    const isOutage = ({ fromMs, spares, untilMs }: Fault) =>
+      spares !== undefined && fromMs <= failure.untilMs && failure.fromMs <= untilMs;
+    if (ledger.faults.some(isOutage)) return 'copySourceSilent';
+  }
   if (isMissing(ledger, send, { ...failure, fromMs: sinceMs })) return 'routeOfDeletedTopic';
   // A name server prefers a running node only after that one's next registration.
   const replacedMs = ledger.replacedMs.get(failure.node ?? '') ?? -Infinity;
@@ -73,7 +80,5 @@ function isSpared(
   spares: Fault['spares'],
 ): boolean {
   if (spares === undefined || isLite || key?.by === 'messageGroup') return false;
-  // A consumer's own copy may belong in any broker group.
-  if (failure.why.includes('may have to store this failed message')) return false;
   return spares.topics.includes(topic) && failure.brokerGroup !== spares.outside;
 }

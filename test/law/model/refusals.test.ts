@@ -1,0 +1,54 @@
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Failure } from './facts.ts';
+import { KEYED_TOPIC } from './once.ts';
+import { judgeRefusals } from './refusals.ts';
+import { ALWAYS, Story, TOPIC } from './test-story.ts';
+
+const REFUSAL = {
+  host: '10.1.1.0',
+  brokerGroup: 'broker-b',
+  node: 'n4',
+  fromMs: 0,
+  why: '',
+  code: 2,
+};
+
+/** The violations and the counted excuses. */
+function outcomeOf(story: Story, failure: Partial<Failure>, topic = TOPIC): readonly string[] {
+  story.ledger.failed(Object.assign(story.begin(), { key: null, topic }), {
+    ...REFUSAL,
+    ...failure,
+  });
+  const verdict = story.verdictOf(judgeRefusals);
+  return [
+    ...verdict,
+    ...Object.values(story.ledger.tally).flatMap(({ excused }) => Object.keys(excused)),
+  ];
+}
+
+test("only a consumer's own copy needs the other broker groups, whatever the refusal says", () => {
+  const inOutage = (isOwnCopy: boolean) => {
+    const story = new Story([], true);
+    story.ledger.faults.push({
+      host: null,
+      spares: { topics: [TOPIC], outside: 'broker-a' },
+      ...ALWAYS,
+    });
+    return outcomeOf(story, { isOwnCopy, why: 'broker-a may have to store this failed message' });
+  };
+  deepEqual([inOutage(true), inOutage(false)], [['copySourceSilent'], ['refused']]);
+});
+
+test("a retiring broker group may refuse only a consumer's own copy", () => {
+  deepEqual(outcomeOf(new Story(), { isOwnCopy: true, isAtLeaving: true }), ['copyAtLeaving']);
+  deepEqual(outcomeOf(new Story(), { isOwnCopy: true }), ['refused']);
+  deepEqual(outcomeOf(new Story(), { isAtLeaving: true }), ['refused']);
+});
+
+test('a conflict explains a refusal only if it names a key of that request', () => {
+  const named = (key: string, topic: string) =>
+    outcomeOf(new Story(), { why: `ONCE_CONFLICT: key "${key}"` }, topic);
+  deepEqual(named('m0', KEYED_TOPIC), []);
+  deepEqual([named('m1', KEYED_TOPIC), named('m0', TOPIC)], [['refused'], ['refused']]);
+});
