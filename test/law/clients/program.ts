@@ -1,6 +1,8 @@
 /** A client process. Once it is killed none of its waits ends, so its code needs no checks for that. */
+
 import type { NodeId } from '../../../src/base/units.ts';
 import type { Credentials } from '../../../src/protocol/security/signature.ts';
+import type { Fault } from '../model/facts.ts';
 import type { Server } from '../world/cluster.ts';
 import type { Link } from '../world/link.ts';
 import type { World } from '../world/world.ts';
@@ -30,6 +32,7 @@ export class Program {
   readonly #links = new Set<Link>();
   /** While it is suspended: the timers that are due. */
   #overdue: (() => void)[] | null = null;
+  #suspension: Fault | null = null;
 
   /** @param instance a broadcasting client keeps it across restarts, because it names the file of its offsets */
   constructor(
@@ -110,12 +113,15 @@ export class Program {
   /** As a machine that sleeps: it loses its connections, and keeps its memory. */
   suspend(): void {
     this.#overdue = [];
+    this.#suspension = { host: this.host, fromMs: this.nowMs, untilMs: Infinity };
+    this.world.ledger.faults.push(this.#suspension);
     for (const link of this.#links) link.cut();
   }
 
   resume(): void {
     const overdue = this.#overdue ?? [];
     this.#overdue = null;
+    if (this.#suspension !== null) this.#suspension.untilMs = this.nowMs;
     this.troubled();
     for (const act of overdue) this.after(this.world.random.below(WAKE_MS_MAX), act);
   }

@@ -21,8 +21,8 @@ const COPY_AGE_MS = 8_000;
 
 const [HOME] = GROUP_NAMES;
 const PAUSE_MS = 1_000;
-/** So many that two guests of a run hardly ever draw the same. */
-const GUEST_NUMBERS = 250 * 256;
+/** By run: how many guests have come. */
+const GUEST_COUNTS = new WeakMap<object, number>();
 const STAY_MS_MAX = 12_000;
 /** How long a removed guest goes on after its last bound. */
 const INSISTS_MS = 6_000;
@@ -114,7 +114,8 @@ async function visit(stage: Stage, isMissed: boolean): Promise<boolean> {
   const groups = [...cluster.groups];
   const isEnforced = groups.every(enforces) && cluster.settings['access-mode'] === 'enforce';
   if (!isEnforced || (isMissed && groups.length < 2)) return false;
-  const number = random.below(GUEST_NUMBERS);
+  const number = GUEST_COUNTS.get(ledger) ?? 0;
+  GUEST_COUNTS.set(ledger, number + 1);
   const user = `guest${number}x`;
   await operator.ask({ kind: 'topicPut', topic: user, queueCount: 1 });
   for (const group of [user, `${user}-pull`])

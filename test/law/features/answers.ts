@@ -9,6 +9,8 @@ import type { Feature, Stage } from './feature.ts';
 
 /** A node that has started reaches its peers and knows the other broker groups by then. */
 const RECOVERED_MS = 10_000;
+/** The requester and the replier. */
+const REPLY_HOSTS = ['10.9.0.1', '10.9.0.2'];
 
 export const POLL_UPS: Feature = {
   name: 'look-ups',
@@ -49,7 +51,10 @@ export const POLL_UPS: Feature = {
 };
 
 function isCalmSince({ ledger }: Stage, fromMs: number): boolean {
-  const troubles = [...ledger.faults.filter(({ host }) => host === null), ...ledger.laggings];
+  const troubles = [
+    ...ledger.faults.filter(({ host }) => host === null || REPLY_HOSTS.includes(host)),
+    ...ledger.laggings,
+  ];
   return troubles.every(({ untilMs }) => untilMs < fromMs);
 }
 
@@ -62,7 +67,7 @@ export const REPLIES: Feature = {
     const [at, to] = [cluster.groups[0]!, cluster.pick()].map(({ nodes }) =>
       nodes.size === 0 ? null : random.pick([...nodes.keys()]),
     );
-    const [requester, replier] = ['10.9.0.1', '10.9.0.2'].map(
+    const [requester, replier] = REPLY_HOSTS.map(
       (host) =>
         new ClassicWire(new Program(stage, host, APPLICATION, String(random.below(2 ** 30)))),
     ) as [ClassicWire, ClassicWire];

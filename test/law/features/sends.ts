@@ -14,6 +14,7 @@ import { decide } from '../clients/transactions.ts';
 import { isRecallUndone } from '../model/copies.ts';
 import type { Contents, Send } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
+import { asFault, failOver } from './faults.ts';
 import type { Feature, Stage } from './feature.ts';
 
 /** By level, from 1. */
@@ -65,6 +66,12 @@ export async function insist(
   const second = await producer.send(messages, options);
   if (second.answer !== null) stage.saw('sent again after a failure');
   return second;
+}
+
+/** Afterwards nobody can prove that its last answers have arrived. */
+async function mayRestartLeader(stage: Stage): Promise<void> {
+  if (!stage.has('leader killed') || stage.isCalm || !stage.random.chance(1, 4)) return;
+  await asFault(stage, () => failOver(stage, stage.cluster.pick(), true, 1));
 }
 
 async function sendClassic(
@@ -235,6 +242,7 @@ export const SENDS: readonly Feature[] = [
       const options = stage.random.pick([{}, { queue }]);
       for (let count = 0; count < 3; count++) {
         if ((await insist(stage, producer, [message], options)).answer === null) return false;
+        if (count === 0) await mayRestartLeader(stage);
         await stage.timeline.sleep(stage.random.pick(PAUSES_MS));
       }
       return true;
