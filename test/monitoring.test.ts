@@ -41,7 +41,8 @@ test('every metric that is asked for is served', () => {
 
 test('the page says what to do about each alert', () => {
   const page = read('docs/operations/monitoring.md');
-  const missing = alerts.filter(({ alert }) => !page.includes(`| \`${alert}\` |`));
+  const firstCells = (page.match(/^\|[^|]+/gm) ?? []).join();
+  const missing = alerts.filter(({ alert }) => !firstCells.includes(`\`${alert}\``));
   deepEqual(missing, []);
 });
 
