@@ -95,7 +95,7 @@ export async function startJavaClient(
 }
 
 /** Downloads and compiles at the first call on a machine. @throws Missing */
-export function librariesOf(client: JavaClient) {
+function librariesOf(client: JavaClient) {
   const sources = ['Load', client].map((name) =>
     fileURLToPath(new URL(`../../../bench/peers/java/${name}.java`, import.meta.url)),
   );

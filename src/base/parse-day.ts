@@ -1,10 +1,11 @@
 /** Dates as people write them. A text with two readings is refused. */
 
+import { DAY_MS } from './durations.ts';
+
 const MONTHS =
   'january february march april may june july august september october november december'.split(
     ' ',
   );
-const DAY_MS = 86_400_000;
 const FORMS = 'write 2026-11-20, 20 Nov 2026, today or yesterday';
 
 /** The start of the day in UTC, or why the text names none. */

@@ -3,23 +3,25 @@
  * its option or setting.
  */
 
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from './durations.ts';
+
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
   ms: 1,
   msec: 1,
   millisecond: 1,
-  s: 1_000,
-  sec: 1_000,
-  second: 1_000,
-  m: 60_000,
-  min: 60_000,
-  minute: 60_000,
-  h: 3_600_000,
-  hr: 3_600_000,
-  hour: 3_600_000,
-  d: 86_400_000,
-  day: 86_400_000,
-  w: 604_800_000,
-  week: 604_800_000,
+  s: SECOND_MS,
+  sec: SECOND_MS,
+  second: SECOND_MS,
+  m: MINUTE_MS,
+  min: MINUTE_MS,
+  minute: MINUTE_MS,
+  h: HOUR_MS,
+  hr: HOUR_MS,
+  hour: HOUR_MS,
+  d: DAY_MS,
+  day: DAY_MS,
+  w: 7 * DAY_MS,
+  week: 7 * DAY_MS,
 };
 
 /** As in GNU tools: `k` and `KiB` are 1024, `kB` is 1000. */

@@ -1,6 +1,6 @@
 /** Time zones by their IANA names. The rules come from the runtime, so two processes may disagree about them. */
 
-const DAY_MS = 86_400_000;
+import { DAY_MS } from './durations.ts';
 
 function formatOf(timeZone: string): Intl.DateTimeFormat {
   return new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });

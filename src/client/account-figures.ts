@@ -1,6 +1,8 @@
 /** What the text, the JSON and the CSV of an account have in common. */
+
+import { DAY_MS } from '../base/durations.ts';
 import { dayText } from '../base/parse-day.ts';
-import { DAY_MS, type GroupCounts, type TopicCounts } from '../protocol/requests/account.ts';
+import type { GroupCounts, TopicCounts } from '../protocol/requests/account.ts';
 
 /** The counts that describe the current state. All others are totals. */
 const BALANCES = ['waiting', 'inFlight', 'retained', 'delayed', 'undecided'];

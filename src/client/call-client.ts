@@ -1,6 +1,7 @@
 /** The client of one unary method at one address of the raft port. It knows nothing about leaders. */
 
 import { type CallOptions, type ClientUnaryCall, type ServiceError, status } from '@grpc/grpc-js';
+import { DAY_MS } from '../base/durations.ts';
 import { MIB } from '../base/sizes.ts';
 import { nodeClient } from '../io/node-channel.ts';
 import { type Worded, worded } from '../protocol/failures/reasons.ts';
@@ -120,7 +121,7 @@ function isReset(error: ServiceError | null): boolean {
 }
 
 /** A server of grpc-js computes deadlines in 32 bits, and would end a call with a later one at once. */
-const DEADLINE_MS_MAX = 24 * 86_400_000;
+const DEADLINE_MS_MAX = 24 * DAY_MS;
 
 /** gRPC turns the time of day back into a duration at once, so a clock that jumps later does no harm. */
 function optionsOf(call: { readonly remainingMs: number }): CallOptions {

@@ -442,6 +442,7 @@ export class MqClient {
       case 'catalogue':
       case 'issuer':
       case 'issuers':
+      case 'requester':
         break;
       default:
         unreachable(route);

@@ -372,7 +372,7 @@ export function remotingAddresses(values: BrokerValues): RemotingAddresses | nul
 }
 
 /** Whether the address is a wildcard (`0.0.0.0` or `::`), which cannot be advertised. */
-export function isEveryAddress(address: string): boolean {
+function isEveryAddress(address: string): boolean {
   return ['0.0.0.0', '[::]', '::', '*'].includes(hostOf(address));
 }
 

@@ -90,7 +90,7 @@ export function explained(
   ];
 }
 
-export function standardWords({ standard, standardText }: Setting): string {
+function standardWords({ standard, standardText }: Setting): string {
   if (standardText !== undefined) return standardText;
   return standard === undefined ? 'none: it must be given' : settingText(standard);
 }

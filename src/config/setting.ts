@@ -80,7 +80,7 @@ export interface MemberSetting {
   readonly raftAddress: string;
 }
 
-export function memberText({ nodeId, raftAddress }: MemberSetting): string {
+function memberText({ nodeId, raftAddress }: MemberSetting): string {
   return `${nodeId}=${raftAddress}`;
 }
 

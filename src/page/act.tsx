@@ -47,7 +47,7 @@ export function useAct(): Act {
   };
 }
 
-export function ActError({ act }: { readonly act: Act }): VNode {
+function ActError({ act }: { readonly act: Act }): VNode {
   return <div role="alert">{act.error !== null && <p class="notice bad">{act.error}</p>}</div>;
 }
 

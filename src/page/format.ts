@@ -1,5 +1,6 @@
 /** Numbers and times as people read them. */
 
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/durations.ts';
 import { sizeText } from '../base/size-text.ts';
 import type { Worded } from '../protocol/failures/reasons.ts';
 import type { Words } from './words.ts';
@@ -15,15 +16,15 @@ export function rateText(perSecond: number, { locale }: Words): string {
 }
 
 const UNITS = [
-  ['day', 86_400_000],
-  ['hour', 3_600_000],
-  ['minute', 60_000],
-  ['second', 1_000],
+  ['day', DAY_MS],
+  ['hour', HOUR_MS],
+  ['minute', MINUTE_MS],
+  ['second', SECOND_MS],
 ] as const;
 
 /** Formats a duration in the largest unit that fits: `3 hours`. */
 export function durationText(ms: number, { locale }: Words): string {
-  const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? ['second', 1_000];
+  const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? ['second', SECOND_MS];
   const value = Math.floor(Math.max(0, ms) / unitMs);
   return value.toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
 }

@@ -1,5 +1,6 @@
 /** Fields that take amounts as the command line does. The browser does not submit a form while one cannot be read. */
 import type { VNode } from 'preact';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/durations.ts';
 import { parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
 import { TextField, type TextProps } from './fields.tsx';
 import { useWords } from './language.ts';
@@ -22,7 +23,7 @@ export function quantityOf(kind: Kind, text: string): number {
   return text.trim() === '' ? 0 : (PARSERS[kind](text) ?? Number.NaN);
 }
 
-const UNITS_MS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });
+const UNITS_MS = Object.entries({ d: DAY_MS, h: HOUR_MS, m: MINUTE_MS, s: SECOND_MS });
 
 /** The exact text of a duration field. */
 export function durationInput(ms = 0): string {

@@ -1,4 +1,6 @@
 /** RocketMQ's `messageDelayLevel`: a list of delays, of which a classic client names one by its number. */
+
+import { DAY_MS } from '../base/durations.ts';
 import { parseDuration } from '../base/quantities.ts';
 
 export const STANDARD_DELAY_LEVELS = '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h';
@@ -6,7 +8,7 @@ export const STANDARD_DELAY_LEVELS = '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 1
 export const DELAY_LEVEL_LIMITS = {
   countMax: 256,
   /** Ten years. */
-  delayMsMax: 3_660 * 86_400_000,
+  delayMsMax: 3_660 * DAY_MS,
 } as const;
 
 export function areDelayLevels(levels: string): boolean {

@@ -3,8 +3,10 @@
  * copy, the options of `topic create` and `topic set`, the cluster file, `definitions` and the page follow from it.
  *
  * A value is a duration in milliseconds, and 0 turns the setting off. A topic can also override a cluster setting of any form
- * that is declared with `isPerTopic`. Settings from before feature level 5 keep their own commands, which are frozen.
+ * that is declared with `isPerTopic`.
  */
+
+import { DAY_MS } from '../base/durations.ts';
 import { LEVEL_OF } from './level-of.ts';
 
 interface TopicSettingDeclaration {
@@ -26,8 +28,6 @@ interface TopicSettingDeclaration {
     Record<'en' | 'zh', { readonly label: string; readonly warning: string }>
   >;
 }
-
-const DAY_MS = 86_400_000;
 
 export const TOPIC_SETTINGS = {
   onceMs: {
@@ -55,7 +55,6 @@ export const TOPIC_SETTINGS = {
 export const ONCE_SINCE_SETTING = 'onceSinceMs';
 
 export type TopicSettingName = keyof typeof TOPIC_SETTINGS;
-export type TopicSettingOption = (typeof TOPIC_SETTINGS)[TopicSettingName]['option'];
 export type TopicSettings = { readonly [Name in TopicSettingName]?: number | undefined };
 
 export function isTopicSettingName(name: string): name is TopicSettingName {
@@ -68,15 +67,34 @@ export const TOPIC_SETTING_LIST = Object.keys(TOPIC_SETTINGS)
 
 export type TopicSetting = (typeof TOPIC_SETTING_LIST)[number];
 
+/**
+ * The declared settings and the durations from before feature level 5. Those have frozen fields and commands
+ * (broker/group/metadata/topic-settings.ts) and their own help, and are otherwise handled alike.
+ */
+export const TOPIC_DURATIONS = [
+  { name: 'minRetentionMs', option: 'minRetention' },
+  { name: 'maxRetentionMs', option: 'maxRetention' },
+  { name: 'liteExpiryMs', option: 'liteExpiry' },
+  ...TOPIC_SETTING_LIST,
+] as const;
+
+export type TopicDuration = (typeof TOPIC_DURATIONS)[number];
+export type TopicDurations = { readonly [Name in TopicDuration['name']]?: number | undefined };
+
 type Keyed<Key extends string, Value> = undefined extends Value
   ? { [Each in Key]?: Exclude<Value, undefined> }
   : { [Each in Key]: Value };
 
-/** An object with a property for each setting, under its name or its option. Undefined values are omitted. */
-export function mapTopicSettings<By extends 'name' | 'option', Value>(
-  by: By,
-  toValue: (setting: TopicSetting) => Value,
-): Keyed<TopicSetting[By], Value> {
-  const entries = TOPIC_SETTING_LIST.map((setting) => [setting[by], toValue(setting)]);
-  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+/** The result builds an object with a property for each setting, under its name or its option. Undefined values are omitted. */
+function mapperOf<Setting extends Record<'name' | 'option', string>>(settings: readonly Setting[]) {
+  return <By extends 'name' | 'option', Value>(
+    by: By,
+    toValue: (setting: Setting) => Value,
+  ): Keyed<Setting[By], Value> => {
+    const entries = settings.map((setting) => [setting[by], toValue(setting)]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  };
 }
+
+export const mapTopicSettings = mapperOf(TOPIC_SETTING_LIST);
+export const mapTopicDurations = mapperOf<TopicDuration>(TOPIC_DURATIONS);

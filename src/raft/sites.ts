@@ -18,7 +18,7 @@ import {
 
 /** A region, a zone, or the id of an incarnation. */
 export const SITE_NAME = /^[A-Za-z0-9_-]{1,64}$/;
-export const LIFT_ACTOR_LENGTH_MAX = 128;
+const LIFT_ACTOR_LENGTH_MAX = 128;
 export const LOSS_MESSAGE_LENGTH_MAX = 400;
 
 export const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';

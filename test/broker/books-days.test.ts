@@ -2,13 +2,9 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
+import { DAY_MS } from '../../src/base/durations.ts';
 import { LogIndex } from '../../src/base/units.ts';
-import {
-  ACCOUNT_LIMITS,
-  DAY_MS,
-  dayOf,
-  type TopicAccount,
-} from '../../src/protocol/requests/account.ts';
+import { ACCOUNT_LIMITS, dayOf, type TopicAccount } from '../../src/protocol/requests/account.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { installSnapshot } from '../../src/store/state/snapshot/install-snapshot.ts';
 import { extent } from '../extent.ts';

@@ -2,12 +2,13 @@
 
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { DAY_MS } from '../../src/base/durations.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { signedBy } from '../../src/broker/front/access/actor.ts';
 import { type AccountSource, readAccount, readLosses } from '../../src/client/cluster-account.ts';
 import { QUEUE_OFFSETS_PER_INCARNATION } from '../../src/protocol/fork-offsets.ts';
-import { ACCOUNT_LIMITS, DAY_MS, dayOf } from '../../src/protocol/requests/account.ts';
+import { ACCOUNT_LIMITS, dayOf } from '../../src/protocol/requests/account.ts';
 import { KEY_USER } from '../../src/protocol/security/signature.ts';
 import { sumOf } from '../store/account-audit.ts';
 import { booksOf, HOUR_MS, nonZero, openBooks } from './books-scene.ts';

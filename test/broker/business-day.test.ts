@@ -1,9 +1,10 @@
 /** Days of the account in a time zone. */
 import { deepEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { DAY_MS } from '../../src/base/durations.ts';
 import { dayLeadsIn } from '../../src/base/time-zone.ts';
 import { topicDaysOf } from '../../src/client/day-accounts.ts';
-import { DAY_MS, dayOf } from '../../src/protocol/requests/account.ts';
+import { dayOf } from '../../src/protocol/requests/account.ts';
 import { openBroker, TOPIC } from './broker-fixture.ts';
 
 const HOUR_MS = 3_600_000;

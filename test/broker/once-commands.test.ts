@@ -1,7 +1,8 @@
 /** What operators see of once keys. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { DAY_MS, dayOf } from '../../src/protocol/requests/account.ts';
+import { DAY_MS } from '../../src/base/durations.ts';
+import { dayOf } from '../../src/protocol/requests/account.ts';
 import { TOPIC } from './broker-fixture.ts';
 import { runAt, terminalAt } from './broker-terminal.ts';
 import { openScene } from './keeping-scene.ts';

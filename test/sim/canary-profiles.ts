@@ -55,7 +55,7 @@ const CRASHED_INSTALLS: Profile = {
   snapshotMsMax: 100,
 };
 
-export const CANARY_PROFILES: ReadonlyMap<string, Profile> = new Map(
+const CANARY_PROFILES: ReadonlyMap<string, Profile> = new Map(
   [CUT_AND_CRASH, SPLIT_VOTES, OLD_SNAPSHOTS, CRASHED_INSTALLS].map((profile) => [
     profile.name,
     profile,

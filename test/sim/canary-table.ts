@@ -19,7 +19,7 @@ export interface CanarySource {
   hunt(id: string): readonly CanaryRow[] | Promise<readonly CanaryRow[]>;
 }
 
-export const CORE_SOURCE: CanarySource = {
+const CORE_SOURCE: CanarySource = {
   ids: CANARIES.map(({ id }) => id),
   hunt(id) {
     const canary = CANARIES.find((candidate) => candidate.id === id);
@@ -28,7 +28,7 @@ export const CORE_SOURCE: CanarySource = {
 };
 
 /** The simulator of whole replicas; a hunt by each witness. */
-export const STACK_SOURCE: CanarySource = {
+const STACK_SOURCE: CanarySource = {
   ids: ALL_STACK_CANARIES.map(({ id }) => id),
   async hunt(id) {
     const { bug, witnesses } = stackCanaryNamed(id);

@@ -17,7 +17,7 @@ export interface Regression {
 }
 
 /** Beside the sources: files are written from the project's root and committed. */
-export const REGRESSION_FOLDER = 'test/sim/regressions';
+const REGRESSION_FOLDER = 'test/sim/regressions';
 
 export function writeRegression(regression: Regression, folder = REGRESSION_FOLDER): string {
   mkdirSync(folder, { recursive: true });

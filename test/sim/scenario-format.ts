@@ -115,11 +115,11 @@ export function formatNode(node: SimNode): string {
   return `${node.id} ${role} ${memory} ${indexes} log=${formatLog(node.base, node.log)}${group}`;
 }
 
-export function formatEntries(entries: readonly EntryDesc[]): string {
+function formatEntries(entries: readonly EntryDesc[]): string {
   return `[${entries.map((entry) => show(entry)).join(' ')}]`;
 }
 
-export function formatMembership({ index, membership }: LoggedMembership): string {
+function formatMembership({ index, membership }: LoggedMembership): string {
   const { voters, outgoing, learners, removed } = membership;
   const parts = [voters.join(' ')];
   if (outgoing.length > 0) parts.push(`<- ${outgoing.join(' ')}`);

@@ -6,7 +6,7 @@
 import { Prng } from '../prng.ts';
 import type { StackProfile } from './profiles.ts';
 
-export const OPERATION_KINDS = [
+const OPERATION_KINDS = [
   // What makes sense, more or less.
   'add',
   'promote',

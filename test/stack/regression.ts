@@ -15,7 +15,7 @@ export interface StackRegression {
 }
 
 /** Beside the sources: files are written from the project's root and committed. */
-export const STACK_REGRESSION_FOLDER = 'test/stack/regressions';
+const STACK_REGRESSION_FOLDER = 'test/stack/regressions';
 
 export function writeRegression(regression: StackRegression): string {
   mkdirSync(STACK_REGRESSION_FOLDER, { recursive: true });

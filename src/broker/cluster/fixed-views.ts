@@ -1,10 +1,12 @@
 /** Answers for a whole fixed topic when a client asks one node and names no broker group, as mqadmin does. */
 
+import { assert } from '../../base/assert.ts';
 import { QueueOffset } from '../../base/units.ts';
 import { askEvery } from '../../client/every-group.ts';
 import { withIds } from '../../client/with-ids.ts';
 import type { Clock } from '../../io/clock.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
+import { traitsOf } from '../../protocol/requests/broker-requests.ts';
 import { idsIn } from '../../protocol/requests/item-ids.ts';
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import type {
@@ -25,19 +27,30 @@ export interface FixedViewOptions extends HolderOptions {
 
 type DescribeRequest = Extract<BrokerRequest, { kind: 'topicDescribe' }>;
 
+interface View {
+  /** A method, so that each view can take only the request that declares it. */
+  answer(
+    options: FixedViewOptions,
+    layout: TopicLayout,
+    request: BrokerRequest,
+    context: CallContext,
+  ): Promise<BrokerResponse>;
+}
+
+const VIEWS = { describe, reset, browse };
+
 /** @returns null for other requests and topics */
 export function fixedView(
   options: FixedViewOptions,
   request: BrokerRequest,
   context: CallContext,
 ): Promise<BrokerResponse> | null {
-  const { kind } = request;
-  if (kind !== 'topicDescribe' && kind !== 'resetOffset' && kind !== 'messageBrowse') return null;
+  const name = traitsOf(request).fixedView;
+  if (name === undefined) return null;
+  assert('topic' in request && typeof request.topic === 'string', 'a view names its topic');
   const layout = options.layout(request.topic);
-  if (!isFixed(layout)) return null;
-  if (kind === 'topicDescribe') return describe(options, layout, request, context);
-  if (kind === 'resetOffset') return reset(options, layout, request, context);
-  return browse(options, layout, request, context);
+  const answer: View['answer'] = VIEWS[name];
+  return isFixed(layout) ? answer(options, layout, request, context) : null;
 }
 
 /** Leaves out the queues whose owner does not answer, since their end is unknown. */

@@ -55,7 +55,6 @@ export class Router {
     const { groupId } = this.#options;
     const placement = this.#placement;
     const ask: FixedViewOptions['ask'] = (...asked) => this.#ask(...asked);
-    if (request.kind === 'reply') return deliverReply({ ...this.#options, ask }, request, context);
     const view = fixedView({ ...this.#options, ask }, request, context);
     if (view !== null) return view;
     const route = routeOf(request);
@@ -72,6 +71,9 @@ export class Router {
       case 'issuers':
         assert(request.kind === 'ack' || request.kind === 'renew', 'it has handles');
         return this.#askIssuers(request, context);
+      case 'requester':
+        assert(request.kind === 'reply', 'only a reply has a requester');
+        return deliverReply({ ...this.#options, ask }, request, context);
       case 'orderHome':
       case 'holder': {
         const holder = await this.locate(route.topic, route.to === 'orderHome', context);

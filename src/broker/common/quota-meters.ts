@@ -1,5 +1,6 @@
 /** What this node has counted against each quota. Nothing here is replicated: a new leader starts with full buckets. */
 
+import { SECOND_MS } from '../../base/durations.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { worded } from '../../protocol/failures/reasons.ts';
 import {
@@ -27,8 +28,6 @@ export const QUOTA_LIMITS = {
   /** Defaults give every name its own meters. Beyond this count the oldest meter is dropped. */
   metersMax: 200_000,
 } as const;
-
-const MS_PER_SECOND = 1_000;
 
 /** What meters read from the derived state, or from the front's copy of it. */
 interface MeteredState {
@@ -142,17 +141,17 @@ class TokenBucket {
   }
 
   get tokenCount(): number {
-    return Math.floor(this.#balance / MS_PER_SECOND);
+    return Math.floor(this.#balance / SECOND_MS);
   }
 
   /** Time until there is a token; 0 if there is one now. */
   get waitMs(): number {
-    return Math.max(0, Math.ceil((MS_PER_SECOND - this.#balance) / this.#perSecond));
+    return Math.max(0, Math.ceil((SECOND_MS - this.#balance) / this.#perSecond));
   }
 
   /** A negative count gives tokens back. */
   take(tokenCount: number): void {
-    this.#balance -= tokenCount * MS_PER_SECOND;
+    this.#balance -= tokenCount * SECOND_MS;
   }
 }
 

@@ -2,6 +2,8 @@
  * What went through this node since it started, by topic and consumer group. Every node counts what it applies;
  * metrics show the numbers of the leader only, so nothing is counted twice.
  */
+
+import { SECOND_MS } from '../../base/durations.ts';
 import { TRAFFIC } from './limits/queries.ts';
 import { RecentTraffic } from './recent-traffic.ts';
 
@@ -94,7 +96,6 @@ export class Traffic {
   }
 }
 
-const MS_PER_SECOND = 1_000;
 const SECONDS_PER_MINUTE = 60;
 
 function nothing(): Volume {
@@ -111,7 +112,7 @@ function decay({ rateAtMs }: TopicVolume, nowMs: number): number {
 
 function add(volume: TopicVolume, messageCount: number, sizeBytes: number, nowMs: number): void {
   const kept = decay(volume, nowMs);
-  const memorySeconds = TRAFFIC.memoryMs / MS_PER_SECOND;
+  const memorySeconds = TRAFFIC.memoryMs / SECOND_MS;
   volume.messageCount += messageCount;
   volume.sizeBytes += sizeBytes;
   volume.rate = volume.rate * kept + messageCount / memorySeconds;

@@ -1,11 +1,10 @@
 /** The settings in the units of the services. Each member is read when it is used, so do not copy or spread these objects. */
+
+import { DAY_MS, SECOND_MS } from '../../base/durations.ts';
 import type { Capacities } from '../../protocol/capacity.ts';
 import type { DelayLimits } from './messages/delivery-time.ts';
 import type { TransactionSettings } from './messages/transaction-limits.ts';
 import type { Settings } from './metadata/settings.ts';
-
-const SECOND_MS = 1_000;
-const DAY_MS = 86_400_000;
 
 export interface FollowerReadSettings {
   /** A consumer is sent to a follower if this much of the log follows its next message; null: never. */

@@ -4,9 +4,10 @@ import { type Fixture, GROUP, openBroker, TOPIC } from '../../../test/broker/bro
 import { ClusterTerminal } from '../../../test/cli/cluster-terminal.ts';
 import { answered } from '../../../test/cli/memory-environment.ts';
 import { csvText } from '../../base/csv.ts';
+import { DAY_MS } from '../../base/durations.ts';
 import { dayText } from '../../base/parse-day.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import { ACCOUNT_LIMITS, DAY_MS } from '../../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS } from '../../protocol/requests/account.ts';
 
 async function open(t: TestContext, count = 1, featureLevel = 3) {
   const brokers: Fixture[] = [];

@@ -1,6 +1,7 @@
 /** `mq-raft account`. */
 
 import type { Command } from 'commander';
+import { DAY_MS } from '../../base/durations.ts';
 import { isRelativeDay, parseDay } from '../../base/parse-day.ts';
 import { accountCsv, lossesCsv } from '../../client/account-csv.ts';
 import { dateOf } from '../../client/account-figures.ts';
@@ -18,7 +19,7 @@ import { type TopicDay, todayOf, topicDaysOf } from '../../client/day-accounts.t
 import { NO_ARCHIVE } from '../../protocol/archive-url.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { LEVEL_OF } from '../../protocol/level-of.ts';
-import { ACCOUNT_LIMITS, DAY_MS, dayOf, isOfEveryGroup } from '../../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS, dayOf, isOfEveryGroup } from '../../protocol/requests/account.ts';
 import {
   archiveUrlOf,
   KEY_FILE_OPTION,

@@ -7,7 +7,7 @@ import { nodeLabel } from '../../client/every-node.ts';
 import { AUDIT_KINDS, type AuditQuery } from '../../protocol/requests/audit.ts';
 import type { AuditRecord } from '../../protocol/security/audit-chain.ts';
 import { type AuditDamage, readAuditTrail } from '../../store/offline/inspect/audit-files.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';

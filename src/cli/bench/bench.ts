@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { KIB } from '../../base/sizes.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import {

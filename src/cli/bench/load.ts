@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
+import { SECOND_MS } from '../../base/durations.ts';
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
 import type {
@@ -24,7 +25,6 @@ const SILENCE_MS_MAX = 15_000;
 /** Bounds the memory of an end-to-end run: producers wait when consumers are this far behind. */
 const PENDING_COUNT_MAX = 1_000_000;
 const SEQUENCE_DIGITS = 10;
-const MS_PER_SECOND = 1_000;
 
 export interface LoadPlan {
   readonly brokerGroup: string;
@@ -145,7 +145,7 @@ export class Load {
     await this.#repeat(inFlight, async () => {
       const nowMs = this.#clock.monotonicMs();
       // At a fixed rate latency counts from when the send was due, so a stall shows in every message that it delays.
-      const dueAtMs = perSecond === null ? nowMs : startedAtMs + (next * MS_PER_SECOND) / perSecond;
+      const dueAtMs = perSecond === null ? nowMs : startedAtMs + (next * SECOND_MS) / perSecond;
       if (next >= count || Math.max(nowMs, dueAtMs) - startedAtMs >= durationMs) return false;
       if ((pending?.size ?? 0) >= PENDING_COUNT_MAX) return this.#sleep(POLL_MS);
       const length = Math.min(batchSize, count - next);

@@ -2,6 +2,7 @@
 
 import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
+import { DAY_MS } from '../../base/durations.ts';
 import { chainOf, expiryOf, nameOf } from '../../io/certificate-chain.ts';
 import {
   type CertificateIdentity,
@@ -20,7 +21,6 @@ import {
   AUTHORITY_VALIDITY_MS,
   type CertificateFile,
   ClusterAuthority,
-  DAY_MS,
   hostsOf,
   parseHost,
   readCertificates,

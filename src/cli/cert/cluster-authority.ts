@@ -5,6 +5,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { domainToASCII } from 'node:url';
+import { DAY_MS } from '../../base/durations.ts';
 import { type CertificateIdentity, identityInAltNames } from '../../io/certificate-identity.ts';
 import { DiskError } from '../../io/disk.ts';
 import {
@@ -20,7 +21,6 @@ import type { CliEnvironment } from '../invocation/environment.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { printable } from '../output/text.ts';
 
-export const DAY_MS = 86_400_000;
 export const AUTHORITY_VALIDITY_MS = 3_650 * DAY_MS;
 export const VALIDITY_MS_DEFAULT = 365 * DAY_MS;
 /** Certificates are backdated for machines whose clocks run behind. */

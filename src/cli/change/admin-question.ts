@@ -8,7 +8,7 @@ import {
 } from '../../protocol/admin/admin.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
-import { brokerGroupOption } from './change.ts';
+import { brokerGroupOption } from './change-options.ts';
 
 /** @param stale accept one node's local view, which needs no leader */
 export async function askGroup<Q extends AdminQuestion>(

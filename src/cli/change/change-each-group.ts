@@ -2,7 +2,8 @@
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import { type EachGroupOptions, IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
-import { type ChangeFlags, type ChangeKind, runChange } from './change.ts';
+import { runChange } from './change.ts';
+import type { ChangeFlags, ChangeKind } from './change-options.ts';
 
 export function changeEachGroup(
   invocation: Invocation,

@@ -4,8 +4,6 @@
  *
  * After Ctrl-C or a lost connection, the same command resumes the change.
  */
-import { type Command, Option } from 'commander';
-import { LogIndex } from '../../base/units.ts';
 import { delay } from '../../io/pause.ts';
 import type {
   AdminChange,
@@ -15,26 +13,21 @@ import type {
   JoinTicket,
 } from '../../protocol/admin/admin.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
-import {
-  ALLOWANCES,
-  type Allowance,
-  type Check,
-  type Plan,
-  type PlanStep,
-} from '../../protocol/admin/admin-plan.ts';
-import { CliError, errorReportOf, isTransient, usageError } from '../invocation/cli-error.ts';
+import type { Allowance, Check, Plan, PlanStep } from '../../protocol/admin/admin-plan.ts';
+import { CliError, errorReportOf, isTransient } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
-import {
-  brokenFor,
-  groupFlag,
-  type Invocation,
-  parseCount,
-  parseDurationMs,
-} from '../invocation/invocation.ts';
+import { brokenFor, groupFlag, type Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
 import { catchupText } from './catchup-output.ts';
+import {
+  type ChangeFlags,
+  type ChangeKind,
+  flagOfAllowance,
+  optionsOf,
+  waitOf,
+} from './change-options.ts';
 import {
   changedJsonLine,
   checksText,
@@ -46,76 +39,6 @@ import {
 } from './plan-output.ts';
 
 export const POLL_INTERVAL_MS = 1_000;
-const WAIT_DEFAULT_MS = 5 * 60_000;
-/** Copying a whole log can take hours. */
-export const WAIT_COPY_MS = 24 * 3_600_000;
-
-export interface ChangeFlags {
-  readonly dryRun?: true;
-  readonly yes?: true;
-  readonly ifConfig?: number;
-  readonly ifPlan?: string;
-  readonly steal?: true;
-  /** true: wait for the default time; false: do not wait. */
-  readonly wait?: number | boolean;
-  readonly allow?: readonly Allowance[];
-}
-
-/** How a command confirms and presents its change. */
-export interface ChangeKind {
-  /** The word to type as confirmation; null if the change is not destructive. */
-  readonly confirm: string | null;
-  readonly waitMs?: number;
-  /** Risks accepted through dedicated flags such as --allow-even. */
-  readonly allow?: readonly Allowance[];
-  /** The command accepts risks only through --allow. */
-  readonly hasNoRiskFlags?: true;
-  /** The command only prints a plan. */
-  readonly isPlanOnly?: true;
-  /** The command to suggest, if the plan's action omits some of its arguments. */
-  readonly typed?: string;
-  /** Writes the folder of the new node's machine; without it, a start line is printed. */
-  readonly writeFolder?: ((ticket: JoinTicket) => WrittenMachine) | null;
-  /** Hint about the next step. */
-  readonly next?: string;
-}
-
-export function addChangeOptions(command: Command): Command {
-  command
-    .addOption(brokerGroupOption())
-    .option('--dry-run', 'print the plan and all checks, and change nothing')
-    .option('--yes', 'do not ask')
-    .option('--if-config <n>', 'only if config entry #n is in force', parseConfigIndex)
-    .option('--if-plan <hash>', 'only if the plan is still the one with this hash')
-    .option('--wait [duration]', 'wait this long for completion (default: 5m)', parseWait)
-    .option('--no-wait', 'return once the change has started');
-  return addAllowOption(command).option('--steal', 'take over the lock of another operator');
-}
-
-export function addAllowOption(command: Command): Command {
-  return command.addOption(
-    new Option('--allow <risk>', 'accept a risk reported by a check')
-      .choices(ALLOWANCES)
-      .argParser(collectedRisk),
-  );
-}
-
-export function brokerGroupOption(): Option {
-  return new Option('--broker-group, --group <id>', 'broker group, where the cluster has several');
-}
-
-/** Parses a repeatable --allow. A custom parser replaces commander's check of the choices, so it is repeated here. */
-function collectedRisk(text: string, before: readonly Allowance[] = []): readonly Allowance[] {
-  const risk = ALLOWANCES.find((each) => each === text);
-  if (risk !== undefined) return [...before, risk];
-  throw usageError(`--allow '${text}' is not a known risk`, `one of ${ALLOWANCES.join(', ')}`);
-}
-
-const parseConfigIndex = parseCount('--if-config', 0, Number.MAX_SAFE_INTEGER);
-
-function parseWait(text: string): number {
-  return parseDurationMs(text);
-}
 
 export async function runChange(
   invocation: Invocation,
@@ -138,32 +61,6 @@ export async function runChange(
   const waitMs = waitOf(flags, kind);
   if (started.state !== 'pending' || waitMs === null) return finished(invocation, started, kind);
   return new Waiting(invocation, change, options, kind).until(started, waitMs);
-}
-
-function optionsOf(
-  { environment }: Invocation,
-  flags: ChangeFlags,
-  kind: ChangeKind,
-): ChangeOptions {
-  const { ifConfig, ifPlan = null, steal } = flags;
-  const allow = allowancesOf(flags, kind);
-  return {
-    actor: environment.actor,
-    dryRun: true,
-    ifConfig: ifConfig === undefined ? null : LogIndex(ifConfig),
-    ifPlan,
-    steal: steal === true,
-    allow,
-  };
-}
-
-function allowancesOf(flags: ChangeFlags, kind: ChangeKind): readonly Allowance[] {
-  return [...new Set([...(kind.allow ?? []), ...(flags.allow ?? [])])];
-}
-
-export function waitOf({ wait }: ChangeFlags, { waitMs }: ChangeKind): number | null {
-  if (wait === false) return null;
-  return typeof wait === 'number' ? wait : (waitMs ?? WAIT_DEFAULT_MS);
 }
 
 /** Fetches the plan. It is a dry run, so a failure here means that nothing was changed. */
@@ -242,19 +139,6 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
 
 function cannotDecide({ quorums }: PlanStep): boolean {
   return quorums.some(({ tolerates }) => tolerates < 0);
-}
-
-const ALLOWANCE_FLAGS: Readonly<Record<Allowance, string>> = {
-  evenVoters: '--allow-even',
-  belowThree: '--force-below-3',
-  lessTolerance: '--allow-less-tolerance',
-  planned: '--planned',
-  slowDisk: '--allow-slow-disk',
-  lessSurvival: '--allow lessSurvival',
-};
-
-function flagOfAllowance(allowance: Allowance): string {
-  return ALLOWANCE_FLAGS[allowance];
 }
 
 const CONFLICTS: readonly Check['id'][] = ['configUnmoved', 'planUnmoved'];

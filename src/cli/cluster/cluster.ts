@@ -3,13 +3,9 @@
 import { type Command, Option } from 'commander';
 import { allChecksOf, type CheckReport } from '../../protocol/admin/admin-report.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
-import {
-  addChangeOptions,
-  brokerGroupOption,
-  type ChangeFlags,
-  runChange,
-} from '../change/change.ts';
+import { runChange } from '../change/change.ts';
 import { changeEachGroup } from '../change/change-each-group.ts';
+import { addChangeOptions, brokerGroupOption, type ChangeFlags } from '../change/change-options.ts';
 import { forEachGroup, inEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';

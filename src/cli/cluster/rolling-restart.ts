@@ -1,8 +1,8 @@
 /** `mq-raft rolling-restart`: prints the plan or runs it. */
 
 import { type Command, Option } from 'commander';
-import { brokerGroupOption } from '../change/change.ts';
 import { changeEachGroup } from '../change/change-each-group.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { type NodeCommand, parseCommand } from '../invocation/command-words.ts';
 import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import { groupFlag, parseTimeMs } from '../invocation/invocation.ts';

@@ -7,7 +7,7 @@ import { GROUPS_AT_ONCE_MAX, STATUS_TIMEOUT_MS } from '../../client/limits.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';

@@ -7,7 +7,7 @@ import type { LogIndex } from '../../base/units.ts';
 import { clusterStatus, type MemberStatus } from '../../client/cluster-status.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { VerifyProgress, VerifyRun } from '../../protocol/nodes/verify.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { FEW_AT_ONCE, forEachGroup } from '../invocation/each-group.ts';
 import { Interrupted } from '../invocation/environment.ts';

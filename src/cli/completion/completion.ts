@@ -70,7 +70,7 @@ const LIST_TIMEOUT_MS = 1_000;
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];
 
-export function completionScript(shell: Shell, program: Command): string {
+function completionScript(shell: Shell, program: Command): string {
   const nodes = commandNodes(program);
   switch (shell) {
     case 'bash':

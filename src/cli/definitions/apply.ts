@@ -9,9 +9,9 @@ import {
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 
-import { mapTopicSettings } from '../../protocol/topic-settings.ts';
+import { mapTopicDurations } from '../../protocol/topic-settings.ts';
 
-import { liteChoicesOf, parseDelays } from '../group/group.ts';
+import { liteChoicesOf, parseDelays } from '../group/policy-options.ts';
 
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
@@ -152,7 +152,7 @@ function quotaRequest({ after, name }: StepIn<'quotas'>): QuotaPutRequest {
 }
 
 function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): TopicChangeRequest {
-  const { liteExpiry, maxRetention, minRetention, name, permission, queues } = entry;
+  const { name, permission, queues } = entry;
   // Setting the same types again would enforce them for classic producers.
   const types = entry.types === before?.types ? '' : (entry.types ?? '');
   const named = EVERY_TYPE.filter((type) => types.split(',').includes(messageTypeName(type)));
@@ -164,11 +164,8 @@ function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): T
     ...(queues !== undefined && { queueCount: queues }),
     ...(entry.fixed === true && { isFixed: true }),
     ...(permission !== undefined && { permission: parsePermission(permission) }),
-    ...(minRetention !== undefined && { minRetentionMs: durationMsOf(minRetention) }),
-    ...(maxRetention !== undefined && { maxRetentionMs: durationMsOf(maxRetention) }),
-    ...(liteExpiry !== undefined && { liteExpiryMs: durationMsOf(liteExpiry) }),
     ...(entry.keepUnconsumed !== undefined && { keepsUnconsumed: entry.keepUnconsumed }),
-    ...mapTopicSettings('name', ({ option }) =>
+    ...mapTopicDurations('name', ({ option }) =>
       entry[option] === undefined ? undefined : durationMsOf(entry[option]),
     ),
   };

@@ -1,6 +1,7 @@
 /** Topics, groups, users and quotas as a definitions file has them. Values are normalized, so equal settings compare equal. */
 
 import { assert } from '../../base/assert.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../base/durations.ts';
 import { parseDuration } from '../../base/quantities.ts';
 import type {
   GroupDescription,
@@ -16,11 +17,8 @@ import {
   type QuotaMeasure,
 } from '../../protocol/quota.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
-
-import { mapTopicSettings } from '../../protocol/topic-settings.ts';
-
+import { mapTopicDurations } from '../../protocol/topic-settings.ts';
 import { liteModelOf } from '../group/group-policy-output.ts';
-
 import { permissionText } from '../topic/topic-output.ts';
 
 export const SECTIONS = ['topics', 'groups', 'users', 'quotas'] as const;
@@ -57,11 +55,8 @@ export function topicEntry(topic: TopicDescription) {
     ...(topic.isFixed === true && { fixed: true }),
     permission: permissionText(topic.permission),
     types: typesValue(topic.messageTypes),
-    minRetention: durationValue(topic.minRetentionMs),
-    maxRetention: durationValue(topic.maxRetentionMs ?? 0),
-    liteExpiry: durationValue(topic.liteExpiryMs ?? 0),
+    ...mapTopicDurations('option', ({ name }) => durationValue(topic[name] ?? 0)),
     keepUnconsumed: topic.keepsUnconsumed === true,
-    ...mapTopicSettings('option', ({ name }) => durationValue(topic[name] ?? 0)),
   };
 }
 
@@ -164,7 +159,7 @@ export function backoffValue({ firstDelayMs, lastDelayMs, delaysMs }: DelayField
   return [...new Set([firstDelayMs, lastDelayMs])].map(durationValue).join('..');
 }
 
-const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 });
+const UNITS = Object.entries({ d: DAY_MS, h: HOUR_MS, m: MINUTE_MS, s: SECOND_MS });
 
 export function durationValue(ms: number): string {
   if (ms === 0) return 'none';

@@ -12,9 +12,9 @@ import type { QuotaMeasure } from '../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
 import { parseAddressRange } from '../../protocol/security/address-range.ts';
 
-import { mapTopicSettings } from '../../protocol/topic-settings.ts';
+import { mapTopicDurations } from '../../protocol/topic-settings.ts';
 
-import { LITE_MODELS, parseDelays } from '../group/group.ts';
+import { LITE_MODELS, parseDelays } from '../group/policy-options.ts';
 
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
@@ -107,11 +107,8 @@ const topic = mapOf({
       typesValue(words.flatMap((word) => (word === 'mixed' ? EVERY_TYPE : MESSAGE_TYPES[word]))),
     )
     .exactOptional(),
-  minRetention: duration.exactOptional(),
-  maxRetention: duration.exactOptional(),
-  liteExpiry: duration.exactOptional(),
+  ...mapTopicDurations('option', () => duration.exactOptional()),
   keepUnconsumed: flag.exactOptional(),
-  ...mapTopicSettings('option', () => duration.exactOptional()),
 });
 
 const group = mapOf({

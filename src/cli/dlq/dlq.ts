@@ -1,7 +1,7 @@
 /** `mq-raft dlq list|show|replay|export`: messages that a consumer group could not consume. */
 
 import { type Command, Option } from 'commander';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { groupListJson, groupListText } from '../group/group-policy-output.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { inEachGroup } from '../invocation/each-group.ts';

@@ -14,7 +14,7 @@ export interface GroupState {
   readonly unfinishedTopics: readonly string[];
 }
 
-export const WAITING_KINDS = ['delayed', 'transaction', 'retry', 'notExported'] as const;
+const WAITING_KINDS = ['delayed', 'transaction', 'retry', 'notExported'] as const;
 
 /** Messages that are here and in no exported queue. */
 export interface Waiting {

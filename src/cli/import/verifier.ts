@@ -31,7 +31,7 @@ import { foreignRetries, Originals } from './verify-retries.ts';
 const QUEUES_AT_ONCE_MAX = 8;
 const TOPICS_AT_ONCE_MAX = 4;
 /** Findings that are listed; all are counted. */
-export const FINDINGS_MAX = 1_000;
+const FINDINGS_MAX = 1_000;
 /** A running import is slightly behind. It gets this many pauses to reach the ends that RocketMQ had at the start. */
 const GRACE_PAUSES_MAX = 5;
 const GRACE_PAUSE_MS = 1_000;

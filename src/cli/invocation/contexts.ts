@@ -33,7 +33,7 @@ type World = Pick<CliEnvironment, 'files' | 'configDirectory'>;
 const NO_CONTEXTS: Contexts = { current: null, contexts: [] };
 const FILE_MODE = 0o600;
 
-export function contextsPath({ configDirectory }: World): string {
+function contextsPath({ configDirectory }: World): string {
   return `${configDirectory}/contexts.json`;
 }
 

@@ -21,7 +21,7 @@ import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { type ChosenTarget, chosenTarget } from './target.ts';
 import { chosenTls, type TlsFlags } from './tls-choice.ts';
 
-export const DEFAULT_TIMEOUT_MS = 5_000;
+const DEFAULT_TIMEOUT_MS = 5_000;
 /** A change of the group takes several entries, and may span an election. */
 const ADMIN_TIMEOUT_MS = 15_000;
 

@@ -9,7 +9,7 @@ import { usageError } from './cli-error.ts';
 import { type Context, contextNamed, readContexts } from './contexts.ts';
 import type { CliEnvironment, Target } from './environment.ts';
 
-export const DEFAULT_NAME_SERVERS: readonly string[] = ['127.0.0.1:9876', '127.0.0.1:9877'];
+const DEFAULT_NAME_SERVERS: readonly string[] = ['127.0.0.1:9876', '127.0.0.1:9877'];
 
 export interface TargetOptions {
   readonly endpoints?: string | undefined;

@@ -91,7 +91,7 @@ export function configState({ outgoing, isCommitted }: MembersReport): string {
 }
 
 /** The majorities of the current voter sets. */
-export function quorumText(report: MembersReport): string {
+function quorumText(report: MembersReport): string {
   const quorums = decidingSets(report).map(({ length }) => `${majority(length)} of ${length}`);
   const tolerates = failuresSurvived(report);
   if (tolerates === null) return `quorum ${quorums.join(' AND ')}`;

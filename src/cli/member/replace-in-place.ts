@@ -9,13 +9,8 @@ import type { MemberReport, MembersReport } from '../../protocol/admin/admin-rep
 import { locationOf } from '../../protocol/requests/sites.ts';
 import { askGroup } from '../change/admin-question.ts';
 import { catchupText } from '../change/catchup-output.ts';
-import {
-  type ChangeFlags,
-  POLL_INTERVAL_MS,
-  runChange,
-  WAIT_COPY_MS,
-  waitOf,
-} from '../change/change.ts';
+import { POLL_INTERVAL_MS, runChange } from '../change/change.ts';
+import { type ChangeFlags, WAIT_COPY_MS, waitOf } from '../change/change-options.ts';
 import { CliError, errorReportOf, isTransient } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';

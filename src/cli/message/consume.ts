@@ -75,7 +75,7 @@ export function addConsumeCommand(program: Command, run: Run): Command {
 }
 
 /** `'*'` or no expression selects all messages. */
-export function parseTags(expression: string | undefined): readonly string[] {
+function parseTags(expression: string | undefined): readonly string[] {
   if (expression === undefined || expression.trim() === '*') return [];
   const tags = expression.split('||').map((tag) => tag.trim());
   if (tags.some((tag) => tag === '')) {

@@ -6,7 +6,7 @@ import { GIB } from '../../base/sizes.ts';
 import type { Located } from '../../client/every-group.ts';
 import { readTrace } from '../../client/read-trace.ts';
 import type { FoundMessage, MessageFindRequest } from '../../protocol/broker-api.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';

@@ -7,7 +7,7 @@ import type { Located, OnSilentGroup } from '../../client/every-group.ts';
 import { delay } from '../../io/pause.ts';
 import type { DeliveredMessage, TopicDescription } from '../../protocol/broker-api.ts';
 import { offsetBefore } from '../../protocol/fork-offsets.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { Interrupted } from '../invocation/environment.ts';

@@ -7,7 +7,7 @@ import { onceEach } from '../../base/once-each.ts';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { oncePropertiesOf } from '../../protocol/message/once-key.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, parseSizeBytes, type Run } from '../invocation/invocation.ts';

@@ -4,14 +4,14 @@ import type { Command } from 'commander';
 import { hasReason } from '../../compat/failure-reasons.ts';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { MemberHealth } from '../../protocol/admin/admin-report.ts';
+import { runChange } from '../change/change.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
 import {
   addChangeOptions,
   brokerGroupOption,
   type ChangeFlags,
-  runChange,
   WAIT_COPY_MS,
-} from '../change/change.ts';
-import { changeEachGroup } from '../change/change-each-group.ts';
+} from '../change/change-options.ts';
 import { healthLines, memberHealthJson } from '../cluster/doctor-output.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { forEachGroup } from '../invocation/each-group.ts';

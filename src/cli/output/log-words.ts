@@ -103,7 +103,7 @@ function placeText({ path, position, sizeBytes, physicalOffset }: Damage, direct
   return `${file} at byte ${position}${size}${offset}`;
 }
 
-export function meaningOf({ kind, belowWatermark }: Damage): string {
+function meaningOf({ kind, belowWatermark }: Damage): string {
   if (kind === 'segmentHeaderCopy')
     return 'the other copy is good: the next start replaces this one';
   if (WRITTEN_SO.includes(kind)) return 'its checksums are valid: it was written this way';

@@ -42,7 +42,7 @@ const GAP = '  ';
 export type Paint = (text: string, style: Style) => string;
 
 export const plainPaint: Paint = (text) => text;
-export const colourPaint: Paint = (text, style) =>
+const colourPaint: Paint = (text, style) =>
   style === 'plain' || text === '' ? text : `${CODES[style]}${text}${RESET}`;
 
 /** https://no-color.org: any value that is not empty switches colour off. */

@@ -1,6 +1,6 @@
 /** `mq-raft site lift`: lets a broker group that has lost its second site write again. */
 import type { Command } from 'commander';
-import { addChangeOptions, type ChangeFlags } from '../change/change.ts';
+import { addChangeOptions, type ChangeFlags } from '../change/change-options.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { type ClusterChange, changeAllGroups } from './change-all-groups.ts';
 

@@ -1,7 +1,8 @@
 /** `mq-raft site locate`: changes the recorded location of a member. */
 import type { Command } from 'commander';
 import { isLocated, type Location, locationOf } from '../../protocol/requests/sites.ts';
-import { addChangeOptions, type ChangeFlags, runChange } from '../change/change.ts';
+import { runChange } from '../change/change.ts';
+import { addChangeOptions, type ChangeFlags } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { siteNameOf } from '../invocation/site-name.ts';
 import type { Verb } from '../invocation/verb.ts';

@@ -6,7 +6,7 @@ import {
   policyFlags,
   SITE_KINDS,
 } from '../../protocol/requests/sites.ts';
-import { addChangeOptions, type ChangeFlags } from '../change/change.ts';
+import { addChangeOptions, type ChangeFlags } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { type Invocation, parseCount } from '../invocation/invocation.ts';
 import { siteNameOf } from '../invocation/site-name.ts';

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
 import { type SitesStatus, sitesStatusOf } from '../../client/sites-status.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import type { Verb } from '../invocation/verb.ts';

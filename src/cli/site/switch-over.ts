@@ -1,7 +1,7 @@
 /** `mq-raft site switch-over`: moves the votes and the leaders of all broker groups to the region of their standbys. */
 import type { Command } from 'commander';
 import { SITE_NAME, SITE_NAME_RULE } from '../../raft/sites.ts';
-import { addChangeOptions, type ChangeFlags, WAIT_COPY_MS } from '../change/change.ts';
+import { addChangeOptions, type ChangeFlags, WAIT_COPY_MS } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import type { Verb } from '../invocation/verb.ts';

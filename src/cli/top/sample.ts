@@ -1,5 +1,6 @@
 /** The data of `mq-raft top`: samples of the leaders' counters, and the rates between two of them. */
 
+import { SECOND_MS } from '../../base/durations.ts';
 import { mapBounded } from '../../base/map-bounded.ts';
 import { joinActivities } from '../../client/activity.ts';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
@@ -10,7 +11,6 @@ import { BrokerError } from '../../protocol/broker-error.ts';
 import type { GroupActivity } from '../../protocol/requests/activity.ts';
 
 const REQUEST = { kind: 'activity', withTopics: true } as const;
-const MS_PER_SECOND = 1_000;
 
 interface BrokerGroupSample {
   readonly status: GroupStatus;
@@ -68,7 +68,7 @@ export function frameOf(before: Sample, now: Sample): Frame {
   for (const { activity, old } of answered) {
     const elapsedMs = Math.max(1, activity.monotonicMs - old.monotonicMs);
     const rate = (count: number, oldCount = 0): number =>
-      (Math.max(0, count - oldCount) * MS_PER_SECOND) / elapsedMs;
+      (Math.max(0, count - oldCount) * SECOND_MS) / elapsedMs;
     const oldTopics = new Map(old.topics.map((each) => [each.topic, each]));
     for (const { topic, storedCount, storedBytes, deliveredCount } of activity.topics) {
       const was = oldTopics.get(topic);

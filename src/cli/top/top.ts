@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { delay } from '../../io/pause.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { isReachable } from '../cluster/status-output.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import type { Keyboard } from '../invocation/environment.ts';

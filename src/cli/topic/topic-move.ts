@@ -61,7 +61,7 @@ function parseGroups(text: string, before: readonly string[] = []): readonly str
 }
 
 /** Sorted. Repeated options accumulate. */
-export function parseQueueIds(text: string, before: readonly number[] = []): readonly number[] {
+function parseQueueIds(text: string, before: readonly number[] = []): readonly number[] {
   const odd = () =>
     usageError(
       `--queues '${text}' is not a list of queues from 0 to ${QUEUE_ID_MAX}`,

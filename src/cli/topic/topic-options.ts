@@ -1,8 +1,9 @@
 /** The options of `topic create` and `topic set`, and how their values are read. */
 import { type Command, Option } from 'commander';
+import { DAY_MS } from '../../base/durations.ts';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
-import { TOPIC_SETTING_LIST, type TopicSettingOption } from '../../protocol/topic-settings.ts';
+import { TOPIC_SETTING_LIST, type TopicDuration } from '../../protocol/topic-settings.ts';
 import { usageError } from '../invocation/cli-error.ts';
 
 export const QUEUE_COUNT_MAX = 1024;
@@ -57,7 +58,6 @@ function parseTypes(text: string, before: readonly number[] = []): readonly numb
   throw usageError('--type is empty', `${TYPE_WORDS.join(', ')}, or mixed`);
 }
 
-const DAY_MS = 86_400_000;
 /** A hundred years. */
 const RETENTION_MS_MAX = 36_525 * DAY_MS;
 
@@ -74,8 +74,7 @@ export function parseKeptMs(option: string): (text: string) => number {
   };
 }
 
-/** The values of the options that {@link addSettingOptions} adds. */
-export type SettingOptions = { readonly [Name in TopicSettingOption]?: number };
+export type SettingOptions = { readonly [Name in TopicDuration['option']]?: number };
 
 export function addSettingOptions(command: Command): void {
   for (const { option, help } of TOPIC_SETTING_LIST)

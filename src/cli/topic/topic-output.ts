@@ -1,4 +1,6 @@
 /** Topics as text and as JSON. */
+
+import { HOUR_MS } from '../../base/durations.ts';
 import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
@@ -112,8 +114,7 @@ export function typesText({ isClassicExempt, messageTypes }: TopicDescription): 
   return isEvery ? 'every type' : messageTypes.map(messageTypeName).join(', ') + exemption;
 }
 
-const MS_PER_HOUR = 3_600_000;
-const TIME_UNITS_MS = { day: 24 * MS_PER_HOUR, hour: MS_PER_HOUR, minute: 60_000, second: 1_000 };
+const TIME_UNITS_MS = { day: 24 * HOUR_MS, hour: HOUR_MS, minute: 60_000, second: 1_000 };
 
 /** null if the topic has no retention of its own. */
 export function retentionText({
@@ -155,7 +156,7 @@ export function keepingText({ keepsUnconsumed }: TopicDescription): string {
 
 export function liteExpiryText({ liteExpiryMs }: TopicDescription): string {
   if (liteExpiryMs === undefined) return 'expires no lite topic that has a subscriber';
-  const minutes = Math.round(liteExpiryMs / (MS_PER_HOUR / 60));
+  const minutes = Math.round(liteExpiryMs / (HOUR_MS / 60));
   return `expires a lite topic after ${plural(minutes, 'minute')} without a message`;
 }
 

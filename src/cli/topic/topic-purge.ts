@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { topicIds } from '../../client/by-id.ts';
 import { undoCommandsOf } from '../archive/replay-losses.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { parsePastTime } from '../invocation/past-time.ts';

@@ -1,6 +1,6 @@
 /** The settings that `topic create` and `topic set` were given. */
 import type { TopicDescription } from '../../protocol/broker-api.ts';
-import { mapTopicSettings, TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
+import { mapTopicDurations, TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
 import { plural } from '../output/text.ts';
 import type { SettingOptions } from './topic-options.ts';
 import {
@@ -16,10 +16,7 @@ export interface SetOptions extends SettingOptions {
   readonly permission?: number;
   readonly queues?: number;
   readonly retention?: number;
-  readonly minRetention?: number;
-  readonly maxRetention?: number;
   readonly dryRun?: boolean;
-  readonly liteExpiry?: number;
   readonly keepUnconsumed?: boolean;
   readonly type?: readonly number[];
 }
@@ -28,17 +25,14 @@ export type Settings = ReturnType<typeof settingsOf>;
 
 /** Only the settings that were given. */
 export function settingsOf(options: SetOptions) {
-  const { permission, queues, liteExpiry, type, retention, keepUnconsumed } = options;
-  const { minRetention = retention, maxRetention = retention } = options;
+  const { permission, queues, type, retention, keepUnconsumed } = options;
   return {
     ...(permission !== undefined && { permission }),
     ...(queues !== undefined && { queueCount: queues }),
-    ...(minRetention !== undefined && { minRetentionMs: minRetention }),
-    ...(maxRetention !== undefined && { maxRetentionMs: maxRetention }),
-    ...(liteExpiry !== undefined && { liteExpiryMs: liteExpiry }),
+    ...(retention !== undefined && { minRetentionMs: retention, maxRetentionMs: retention }),
     ...(type !== undefined && { messageTypes: type }),
     ...(keepUnconsumed !== undefined && { keepsUnconsumed: keepUnconsumed }),
-    ...mapTopicSettings('name', ({ option }) => options[option]),
+    ...mapTopicDurations('name', ({ option }) => options[option]),
   };
 }
 

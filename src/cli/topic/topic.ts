@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander';
 import { prepareDeletion } from '../../client/by-id.ts';
 import { topicPages } from '../../client/topic-pages.ts';
-import { brokerGroupOption } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';

@@ -1,5 +1,6 @@
 /** The settings of a broker, in the form that its parts take. */
 
+import { HOUR_MS } from '../../base/durations.ts';
 import { NodeId } from '../../base/units.ts';
 import {
   type Addresses,
@@ -87,8 +88,6 @@ export interface AskedOptions {
   readonly logLevel: string;
 }
 
-const MS_PER_HOUR = 60 * 60 * 1_000;
-
 /** The values must have passed `brokerProblems`. */
 export function brokerOptionsOf(
   values: BrokerValues,
@@ -137,5 +136,5 @@ export function brokerOptionsOf(
 export function scrubLimitsOf(options: BrokerOptions): ScrubLimits | null {
   const { scrubRateBytes, scrubPeriodHours } = options;
   if (scrubRateBytes === 0 || scrubPeriodHours === 0) return null;
-  return { bytesPerSecondMax: scrubRateBytes, periodMs: scrubPeriodHours * MS_PER_HOUR };
+  return { bytesPerSecondMax: scrubRateBytes, periodMs: scrubPeriodHours * HOUR_MS };
 }

@@ -7,6 +7,7 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { SECOND_MS } from '../../base/durations.ts';
 import { FatalError } from '../../base/errors.ts';
 import { StateCopy } from '../../broker/front/state-copy.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
@@ -61,8 +62,6 @@ import { type DiskCare, startDiskCare } from './storage/disk-health.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
 import { markIfSuperseded, requireNotSuperseded } from './storage/superseded-note.ts';
-
-const MS_PER_SECOND = 1_000;
 
 interface Tools {
   readonly clock: NodeClock;
@@ -255,7 +254,7 @@ async function startReplicaOf(
       home,
       port: createSnapshotClient(),
       isRoomScarce: () => care.isRoomScarce,
-      limits: { memberGraceMs: options.memberGraceSeconds * MS_PER_SECOND },
+      limits: { memberGraceMs: options.memberGraceSeconds * SECOND_MS },
     },
     clock,
     random: systemRandom,

@@ -1,13 +1,12 @@
 /** What the process measures about itself for its health report. */
 import { readFileSync } from 'node:fs';
+import { SECOND_MS } from '../../base/durations.ts';
 import { KIB } from '../../base/sizes.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
 
-const MS_PER_SECOND = 1_000;
-
 export function processFacts(replica: Pick<RunningReplica, 'metrics'>) {
   return {
-    uptimeMs: process.uptime() * MS_PER_SECOND,
+    uptimeMs: process.uptime() * SECOND_MS,
     loopDelayMsP99: replica.metrics().tickDelays.quantileMs(0.99),
     swapUsedBytes: swapUsedBytes(),
   };

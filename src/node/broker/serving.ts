@@ -1,6 +1,7 @@
 /** Gives the node (assemble-node.ts) its sockets and files, opens the listeners, and stops them from the top down. */
 
 import { randomBytes } from 'node:crypto';
+import { SECOND_MS } from '../../base/durations.ts';
 import { FatalError } from '../../base/errors.ts';
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
@@ -35,8 +36,6 @@ import type { StartStage } from './start-stage.ts';
 import type { DiskCare } from './storage/disk-health.ts';
 import { startIntegrity } from './storage/integrity.ts';
 import { exitSuperseded } from './storage/superseded-note.ts';
-
-const MS_PER_SECOND = 1_000;
 
 interface Serving {
   /** null: the classic protocol is off. */
@@ -112,7 +111,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     stop: async () => {
       isStopping = true;
       await registration.close();
-      const graceMs = options.stopGraceSeconds * MS_PER_SECOND;
+      const graceMs = options.stopGraceSeconds * SECOND_MS;
       await handOver({ admin, gateway: linked, messaging, clock, graceMs });
       await Promise.all([messaging.close(), remoting?.close()]);
       await node.close();

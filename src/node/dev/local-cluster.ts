@@ -18,7 +18,7 @@ import { brokerArgs, type DevPlan } from './plan.ts';
 const binFolder = fileURLToPath(new URL('../../bin/', import.meta.url));
 
 /** Ample time for a clean stop, which flushes and unregisters. */
-export const STOP_GRACE_MS = 10_000;
+const STOP_GRACE_MS = 10_000;
 const TAIL_LINES = 8;
 
 export interface LocalClusterOptions {

@@ -12,7 +12,7 @@ const GROUP_IDS = ['broker-a', 'broker-b', 'broker-c'] as const;
 export const NODE_COUNT_DEFAULT = 3;
 const NAME_SERVER_COUNT = 2;
 
-export const WELL_KNOWN = {
+const WELL_KNOWN = {
   nameServer: 9876,
   grpc: 8081,
   remoting: 10911,

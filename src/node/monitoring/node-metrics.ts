@@ -3,6 +3,7 @@
  * (traffic-metrics.ts), whose number is capped. Only the count of leader changes is kept here.
  */
 
+import { SECOND_MS } from '../../base/durations.ts';
 import { ROOM_LEVELS, type RoomReport } from '../../broker/common/broker-api.ts';
 import type { BrokerCounters } from '../../broker/common/counters.ts';
 import type { Meters } from '../../broker/common/quota-meters.ts';
@@ -72,7 +73,6 @@ export interface MetricsSources {
 }
 
 const ROLES: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
-const MS_PER_SECOND = 1_000;
 
 export class NodeMetrics {
   readonly #replica: NodeView;
@@ -361,7 +361,7 @@ export class NodeMetrics {
     this.#tickCountAtScrape = ticks.count;
     const delays = [0.5, 0.99].map((quantile) => ({
       labels: { quantile: String(quantile) },
-      value: ticks.quantileMs(quantile, tickCount) / MS_PER_SECOND,
+      value: ticks.quantileMs(quantile, tickCount) / SECOND_MS,
     }));
     text.summary(
       'mqraft_event_loop_delay_seconds',

@@ -6,7 +6,7 @@ import { type Logger, standardError } from './logger.ts';
 
 const ORDERLY_END_MS_MAX = 5_000;
 
-export function exitCodeOf(error: unknown): number {
+function exitCodeOf(error: unknown): number {
   if (error instanceof FatalError) return EXIT_CODE[error.reason];
   return EXIT_CODE.invariantBroken;
 }

@@ -1,6 +1,7 @@
 /** Adding and changing a user. A new secret is kept only by the open dialog. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { HOUR_MS } from '../../base/durations.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import { holdSession } from '../ask.ts';
 import { CheckField, ChoiceField, TextField } from '../fields.tsx';
@@ -10,7 +11,6 @@ import { linkTo } from '../place.ts';
 import { useSession } from '../session.ts';
 import type { Words } from '../words.ts';
 
-const HOUR_MS = 3_600_000;
 const KEPT_HOURS = [1, 24, 7 * 24] as const;
 
 interface Form {

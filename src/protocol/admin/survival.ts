@@ -21,7 +21,7 @@ export interface Layout {
 }
 
 /** `needsLift`: a majority remains, in one site. `stops`: no majority remains, but every message does. */
-export const LOSS_COSTS = ['needsLift', 'stops', 'losesMessages'] as const;
+const LOSS_COSTS = ['needsLift', 'stops', 'losesMessages'] as const;
 export type LossCost = (typeof LOSS_COSTS)[number];
 
 export interface Risk {

@@ -1,7 +1,8 @@
 /** Durations and timestamps of protobuf, from and to milliseconds. */
+
+import { SECOND_MS } from '../../base/durations.ts';
 import type { WireTime } from './types.ts';
 
-const MS_PER_SECOND = 1_000;
 export const NANOS_PER_MS = 1_000_000;
 const NANOS_MAX = 999_999_999;
 
@@ -14,12 +15,12 @@ export function wireTimeToMs(time: WireTime): number | null {
   const { seconds, nanos } = time;
   if (!Number.isSafeInteger(seconds) || seconds < 0) return null;
   if (nanos < 0 || nanos > NANOS_MAX) return null;
-  const ms = seconds * MS_PER_SECOND + Math.floor(nanos / NANOS_PER_MS);
+  const ms = seconds * SECOND_MS + Math.floor(nanos / NANOS_PER_MS);
   return Number.isSafeInteger(ms) ? ms : null;
 }
 
 export function msToWireTime(ms: number): WireTime {
   const wholeMs = Math.floor(ms);
-  const seconds = Math.floor(wholeMs / MS_PER_SECOND);
-  return { seconds, nanos: (wholeMs - seconds * MS_PER_SECOND) * NANOS_PER_MS };
+  const seconds = Math.floor(wholeMs / SECOND_MS);
+  return { seconds, nanos: (wholeMs - seconds * SECOND_MS) * NANOS_PER_MS };
 }

@@ -28,7 +28,7 @@ import {
 
 /** `MQR1` */
 export const ENTRY_MAGIC = 0x4d515231;
-export const ENTRY_FORMAT_VERSION = 1;
+const ENTRY_FORMAT_VERSION = 1;
 
 const MAGIC_AT = 0;
 const TYPE_AT = MAGIC_AT + 4;

@@ -5,10 +5,10 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Registration, Unregistration } from './name-server.ts';
 
-export const REGISTRATION_HEADER = 'x-mq-raft-registration';
+const REGISTRATION_HEADER = 'x-mq-raft-registration';
 const ROSTER_HEADER = 'x-mq-raft-roster';
 
-export function signRegistration(key: Uint8Array, request: Registration | Unregistration): string {
+function signRegistration(key: Uint8Array, request: Registration | Unregistration): string {
   const { cluster, group, nodeId, storeUuid, term, sequence } = request;
   const covered: unknown[] = [cluster, group, nodeId, storeUuid, term, sequence];
   if ('addresses' in request) {

@@ -1,4 +1,6 @@
 /** The account of a topic in one broker group, and what left it unconsumed. Each answer is of one position of the log. */
+
+import { DAY_MS } from '../../base/durations.ts';
 import { LEVEL_OF } from '../level-of.ts';
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
@@ -32,8 +34,6 @@ export const ACCOUNT_LIMITS = {
 export function actorOfRequest(number: number) {
   return field(number, optional(text));
 }
-
-export const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Days since 1970, in UTC. A business day has the number of its date. */
 export function dayOf(atMs: number): number {

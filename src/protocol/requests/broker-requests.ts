@@ -133,7 +133,7 @@ const reply = defineRequest('reply', 70, {
     isLast: field(10, flag),
   },
   answer: answer('replied', 70, { isTaken: field(1, flag) }),
-  routeBy: 'askedGroup',
+  routeBy: 'requester',
 });
 
 export type ReplyRequest = RequestOf<typeof reply>;

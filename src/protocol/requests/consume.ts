@@ -258,6 +258,7 @@ const leftOut = { queues: field(1, list({ queueId: field(1, u32), owner: field(2
 
 export const resetOffset = defineRequest('resetOffset', 24, {
   needs: ({ group }) => [onGroup(group, 'update')],
+  fixedView: 'reset',
   fields: {
     group: field(1, text),
     topic: field(2, text),

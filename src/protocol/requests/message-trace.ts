@@ -17,7 +17,7 @@ import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { inGroup } from './message-views.ts';
 
 /** docs/operations/tracing.md explains each event. */
-export const TRACE_EVENTS = [
+const TRACE_EVENTS = [
   'sent',
   'held',
   'checked',

@@ -17,7 +17,7 @@ import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { followerOption, unconfirmedMark } from './follower-reads.ts';
 
 /** `passed`: acknowledged, or left out by the filter of the group, or a dead letter. */
-export const MESSAGE_STATES = ['waiting', 'inFlight', 'passed'] as const;
+const MESSAGE_STATES = ['waiting', 'inFlight', 'passed'] as const;
 
 export const inGroup = {
   group: field(1, text),
@@ -69,6 +69,7 @@ export const messageBrowse = defineRequest('messageBrowse', 91, {
   needs: ({ topic }) => [onTopic(topic, 'sub')],
   since: 2,
   answeredBy: 'replica',
+  fixedView: 'browse',
   fields: {
     topic: field(1, text),
     queueId: field(2, u32),

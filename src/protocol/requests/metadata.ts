@@ -157,13 +157,6 @@ const choiceSince = (level: number): FieldType<boolean | undefined> => ({
   levelOf: (isOn) => (isOn === true ? level : FIRST_LEVEL),
 });
 
-/** Only true needs level 3: an older broker that ignores false does what was asked. */
-const keepChoice: FieldType<boolean | undefined> = {
-  ...optional(flag),
-  levelMax: 3,
-  levelOf: (keeps) => (keeps === true ? 3 : FIRST_LEVEL),
-};
-
 const described = answerWith('topic', 17, 'topic', topic);
 
 export const topicPut = defineRequest('topicPut', 15, {
@@ -219,6 +212,7 @@ export const topicDescribe = defineRequest('topicDescribe', 17, {
   answeredBy: 'replica',
   fields: { topic: field(1, text), ...followerOption },
   answer: described,
+  fixedView: 'describe',
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, topic: mergeTopics(a.topic, b.topic) }),
   locate: locateTopic,
@@ -294,7 +288,7 @@ export const topicChange = defineRequest('topicChange', 42, {
     isClassicExempt: field(15, optional(flag), { since: 3 }),
     /** A new topic has `queueCount` queues in the whole cluster. An existing one must be fixed already. */
     isFixed: field(17, optional(flag), { since: 3 }),
-    keepsUnconsumed: field(25, keepChoice),
+    keepsUnconsumed: field(25, choiceSince(LEVEL_OF.keepUnconsumed)),
     ...declaredSettings,
     isForThisGroup,
   },

@@ -10,6 +10,8 @@ export interface RequestTraits<R> {
    * broker/cluster/queue-router.ts, before `routeBy` applies.
    */
   byQueue?(request: R, isFixed: (topic: string) => boolean): boolean;
+  /** For a fixed topic, the node combines the answers of its broker groups in this way (broker/cluster/fixed-views.ts). */
+  readonly fixedView?: 'describe' | 'reset' | 'browse';
   /** The catalogue items that the request changes; null if the change is local (broker/group/catalogue/changes.ts). */
   catalogueItems?(request: R): readonly ItemName[] | null;
   /** A resource whose permissions only the broker can determine (broker/front/access/indirect-needs.ts). */

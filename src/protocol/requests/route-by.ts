@@ -12,11 +12,9 @@ export type TopicRouting =
   /** For `receive`: each broker group that has the topic, until one has messages. */
   | { readonly to: 'holdersInTurn'; readonly topic: string };
 
-export type Route =
-  | TopicRouting
-  | {
-      readonly to: 'askedGroup' | 'namedGroup' | 'everyGroup' | 'catalogue' | 'issuer' | 'issuers';
-    };
+type PlainRoute = 'askedGroup' | 'namedGroup' | 'catalogue' | 'issuers' | 'requester';
+
+export type Route = TopicRouting | { readonly to: PlainRoute | 'everyGroup' | 'issuer' };
 
 type TextField<R> = { [Name in keyof R]-?: R[Name] extends string ? Name : never }[keyof R];
 
@@ -33,13 +31,9 @@ export type RouteDeclaration<R, A> = {
        * `namedGroup`: the same, but a client must say which group it means.
        * `catalogue`: the leader of the asked group passes it to the catalogue's group, if there is a catalogue.
        * `issuers`: for `ack` and `renew`; each handle goes to the group that issued it.
+       * `requester`: for `reply`; the group to which the waiting producer is connected.
        */
-      readonly routeBy:
-        | 'askedGroup'
-        | 'namedGroup'
-        | 'catalogue'
-        | 'issuers'
-        | ((request: R) => TopicRouting | { readonly to: 'askedGroup' });
+      readonly routeBy: PlainRoute | ((request: R) => TopicRouting | { readonly to: 'askedGroup' });
     }
   | {
       /** The broker group that issued the handle. */

@@ -11,7 +11,7 @@ import { existedInAny, mergeByName } from './route-by.ts';
 export const UNUSED_MS_MIN = 10 * 60 * 1_000;
 
 /** Every verdict but the last keeps the group. Where broker groups differ, the earliest in this list counts. */
-export const USE_VERDICTS = ['configured', 'used', 'inFlight', 'deadLetters', 'unused'] as const;
+const USE_VERDICTS = ['configured', 'used', 'inFlight', 'deadLetters', 'unused'] as const;
 export type UseVerdict = (typeof USE_VERDICTS)[number];
 
 const backlog = { topic: field(1, text), lag: field(2, u64) };

@@ -10,7 +10,7 @@ import { TestCluster, waitFor } from './test-cluster.ts';
 export const SEGMENT_SIZE_BYTES = 256 * 1024;
 export const LANES = 8;
 /** A pass every second or two. */
-export const FAST_SCRUB = ['--scrub-period-hours', '0.001', '--scrub-rate-bytes', '50000000'];
+const FAST_SCRUB = ['--scrub-period-hours', '0.001', '--scrub-rate-bytes', '50000000'];
 export const NO_SCRUB = ['--scrub-rate-bytes', '0'];
 
 export interface Loaded {
@@ -62,7 +62,7 @@ export function flipIn(cluster: TestCluster, nodeId: string): number {
   return at;
 }
 
-export function sameFirstSegment(cluster: TestCluster): void {
+function sameFirstSegment(cluster: TestCluster): void {
   const [first, ...others] = cluster.nodes.map(({ nodeId }) => {
     const [path] = segmentsOf(cluster, nodeId);
     return readFileSync(path!);

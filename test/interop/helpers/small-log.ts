@@ -16,7 +16,7 @@ import { skipAllOf } from './skipping-group.ts';
 import { TestCluster, type TestClusterOptions, waitFor } from './test-cluster.ts';
 
 const SEGMENT_SIZE_BYTES = 256 * 1024;
-export const KEPT_SIZE_BYTES = 1024 * 1024;
+const KEPT_SIZE_BYTES = 1024 * 1024;
 const GRACE_SECONDS = 3;
 const LANES = 8;
 const PADDING = 'x'.repeat(2_000);

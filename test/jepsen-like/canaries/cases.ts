@@ -6,7 +6,7 @@ import type { AnomalyKind } from '../checkers/verdict.ts';
 import type { ScheduledStep, Step } from '../nemesis/step.ts';
 import type { RunOptions, WorkloadName } from '../plan.ts';
 
-export const CANARY_IDS = [
+const CANARY_IDS = [
   'ack-before-fsync',
   'vote-not-synced',
   'checksum-ignored',

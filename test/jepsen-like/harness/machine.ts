@@ -12,7 +12,7 @@ export interface Machine {
   readonly fakeClock: string | null;
 }
 
-export const FAKETIME_LIBRARIES = [
+const FAKETIME_LIBRARIES = [
   '/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1',
   '/usr/lib/aarch64-linux-gnu/faketime/libfaketimeMT.so.1',
   '/usr/lib/faketime/libfaketimeMT.so.1',

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { COMMAND_TIMEOUT_MS } from '../limits.ts';
 
-export class CommandFailed extends Error {
+class CommandFailed extends Error {
   override readonly name = 'CommandFailed';
 }
 

@@ -34,7 +34,7 @@ export function durableIndexOf({ disk }: NodeView): number {
   return disk.image.base.last.index + disk.image.entries.length;
 }
 
-export function durableTermAt({ disk }: NodeView, index: LogIndex): TermLookup {
+function durableTermAt({ disk }: NodeView, index: LogIndex): TermLookup {
   const { base, entries } = disk.image;
   if (index < base.last.index) return 'compacted';
   if (index === base.last.index) return base.last.term;

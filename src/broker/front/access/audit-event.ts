@@ -2,7 +2,7 @@
 
 import { AdminError } from '../../../protocol/admin/admin.ts';
 import { verbatim, type Worded, withReason } from '../../../protocol/failures/reasons.ts';
-import { TOPIC_SETTINGS } from '../../../protocol/topic-settings.ts';
+import { TOPIC_DURATIONS } from '../../../protocol/topic-settings.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
@@ -35,10 +35,8 @@ const TOLD = [
   'isSuper',
   'isEnabled',
   'permission',
-  'minRetentionMs',
-  'maxRetentionMs',
+  ...TOPIC_DURATIONS.map(({ name }) => name),
   'keepsUnconsumed',
-  ...Object.keys(TOPIC_SETTINGS),
   'beforeOffset',
   'quotas',
   'isDryRun',

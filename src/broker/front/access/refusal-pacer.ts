@@ -3,11 +3,11 @@
  * CPU. Connections that keep failing share one slow queue; the first failures of a connection bypass it. Valid requests
  * never come here, so nobody can be locked out.
  */
+
+import { SECOND_MS } from '../../../base/durations.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
-
-const SECOND_MS = 1_000;
 
 export interface FailedRequest {
   /** `ip:port`, which identifies the connection. */

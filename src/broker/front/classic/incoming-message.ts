@@ -1,6 +1,7 @@
 /** Decodes a message from a classic client, which sends nearly all but the body as one text of properties. */
 
 import { randomUUID } from 'node:crypto';
+import { SECOND_MS } from '../../../base/durations.ts';
 import {
   LMQ_PROPERTY,
   MESSAGE_PROPERTY,
@@ -20,7 +21,6 @@ import { groupOfRetryTopic, LMQ_PREFIX, quoted } from '../../common/names.ts';
 import { Refusal } from './answer.ts';
 
 const INT_MAX = 2 ** 31 - 1;
-const SECOND_MS = 1_000;
 const FIRST_CHECK_PROPERTY = 'CHECK_IMMUNITY_TIME_IN_SECONDS';
 
 export interface SentMessage {

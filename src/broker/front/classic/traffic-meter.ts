@@ -2,13 +2,14 @@
  * Messages in and out of this node, as RocketMQ's tools show them: rates over the last 10 s, minute and ten minutes, and the
  * totals at the start of a day.
  */
+
+import { SECOND_MS } from '../../../base/durations.ts';
 import type { Clock, Timer } from '../../../io/clock.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 
 const PERIOD_MS = 10_000;
 const AVERAGED_PERIOD_COUNTS = [1, 6, 60] as const;
 const SAMPLES_MAX = 61;
-const SECOND_MS = 1_000;
 
 interface Totals {
   readonly sent: number;

@@ -1,9 +1,10 @@
 /** The leader keeps the recorded beginnings of the coming days equal to those of the setting `time-zone`. */
 
+import { DAY_MS } from '../../../base/durations.ts';
 import { dayLeadsIn, isTimeZone } from '../../../base/time-zone.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
-import { ACCOUNT_LIMITS, DAY_MS } from '../../../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS } from '../../../protocol/requests/account.ts';
 import { type DayRule, UTC_DAYS } from '../../../store/state/tables/account/forms.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

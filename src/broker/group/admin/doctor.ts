@@ -1,5 +1,6 @@
 /** The health checks of the whole group. A failed check needs action; a warning needs attention. */
 
+import { HOUR_MS } from '../../../base/durations.ts';
 import { sizeText } from '../../../base/size-text.ts';
 import type { NodeId } from '../../../base/units.ts';
 import type { Check } from '../../../protocol/admin/admin-plan.ts';
@@ -50,8 +51,6 @@ import { standbyNameServerChecks } from './plan/standby-name-servers.ts';
 import { zoneChecks } from './plan/zone-checks.ts';
 import { type GroupView, isWellIn } from './view/group-view.ts';
 import type { Answers } from './view/survey.ts';
-
-const MS_PER_HOUR = 3_600_000;
 
 export interface ClientProblem {
   readonly mixed: readonly MixedSubscription[];
@@ -334,7 +333,7 @@ function skewCheck({ nodeId, clockSkewMs }: MemberHealth, leader: LeaderClock): 
 }
 
 function hoursText(ms: number): string {
-  return `${Math.round(ms / MS_PER_HOUR)} h`;
+  return `${Math.round(ms / HOUR_MS)} h`;
 }
 
 function msPhrase(ms: number | null, what: Worded): Worded {

@@ -91,7 +91,7 @@ function firstPullMs(state: DerivedState, { clientId, group, topic }: ReaderKey)
 }
 
 /** The queues, as clients of this broker group see them now, in which a broadcasting member has an offset. */
-export function begunQueueBits(state: DerivedState, here: string, key: ReaderKey): bigint {
+function begunQueueBits(state: DerivedState, here: string, key: ReaderKey): bigint {
   const row = state.rows(readers).get(key);
   if (row?.topicNumber !== state.topicNumber(key.topic)) return 0n;
   const layout = state.layout(key.topic);

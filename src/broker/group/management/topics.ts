@@ -6,12 +6,14 @@ import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
 import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/metadata.ts';
-import { TOPIC_SETTING_LIST } from '../../../protocol/topic-settings.ts';
+import {
+  TOPIC_DURATIONS,
+  TOPIC_SETTING_LIST,
+  type TopicDurations,
+} from '../../../protocol/topic-settings.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
 import { readingOf } from '../../../store/state/features/placement/lost-groups.ts';
-import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, TopicChangeRequest, TopicDescription } from '../../common/broker-api.ts';
 import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits/metadata.ts';
@@ -109,27 +111,21 @@ export class Topics {
     // This runs before the check that the topic exists, so that the settings of a new topic are validated too.
     const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
     const {
-      liteExpiryMs: expiryNowMs,
-      maxRetentionMs: maxNowMs,
       isClassicExempt: isExemptNow = false,
       keepsUnconsumed: keepsNow = false,
       ...now
     } = this.describe(change.topic);
-    for (const { name } of TOPIC_SETTING_LIST) delete now[name];
-    const { permission = now.permission, minRetentionMs = now.minRetentionMs } = change;
-    const { liteExpiryMs = expiryNowMs ?? 0, maxRetentionMs = maxNowMs ?? 0 } = change;
+    for (const { name } of TOPIC_DURATIONS) Reflect.deleteProperty(now, name);
     const chosen =
       change.messageTypes.length === 0 ? now.messageTypes : chosenTypes(change.messageTypes);
     return {
       ...now,
-      permission,
-      minRetentionMs,
+      permission: change.permission ?? now.permission,
+      minRetentionMs: 0,
       queueCount: commands.find((each) => each.kind === 'topicPut')?.queueCount ?? now.queueCount,
       messageTypes: acceptedTypes({ messageTypes: chosen }),
       ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
       ...(commands.some(({ kind }) => kind === 'placementPut') && { isFixed: true }),
-      ...(liteExpiryMs > 0 && { liteExpiryMs }),
-      ...(maxRetentionMs > 0 && { maxRetentionMs }),
       ...((change.keepsUnconsumed ?? keepsNow) && { keepsUnconsumed: true }),
       ...topicSettingsOf(this.#context.state, change.topic, change),
     };
@@ -157,7 +153,7 @@ export class Topics {
 
   /** Each command changes one setting, so that concurrent changes do not overwrite each other. */
   #commandsFor(change: TopicChangeRequest, before: TopicConfig | null): readonly Command[] {
-    const { topic, minRetentionMs, messageTypes } = change;
+    const { topic, messageTypes } = change;
     // A period makes an existing topic fixed, and has its own checks.
     if (change.isFixed === true && !change.onceMs) checkFixedCreation(this.#context, topic);
     if (change.queueCount !== undefined) this.#checkQueueCount(topic, change.queueCount);
@@ -176,20 +172,8 @@ export class Topics {
       ...declared,
       ...periodCommands(this.#context, change),
     ];
-    if (minRetentionMs !== undefined && minRetentionMs !== (before?.minRetentionMs ?? 0)) {
-      commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
-    }
-    const maxBeforeMs = maxRetentionOf(this.#context.state, topic) ?? 0;
-    const { maxRetentionMs = maxBeforeMs } = change;
-    checkRetention(minRetentionMs ?? before?.minRetentionMs ?? 0, maxRetentionMs);
-    if (maxRetentionMs !== maxBeforeMs) {
-      commands.push({ kind: 'topicMaxRetentionPut', topic, maxRetentionMs });
-    }
-    const { liteExpiryMs: expiryMs } = change;
-    if (expiryMs !== undefined && expiryMs !== (liteExpiryOf(this.#context.state, topic) ?? 0)) {
-      checkLiteExpiry(expiryMs);
-      commands.push({ kind: 'topicExpiryPut', topic, expiryMs });
-    }
+    checkRetention(topicSettingsOf(this.#context.state, topic, change));
+    for (const each of declared) if (each.kind === 'topicExpiryPut') checkLiteExpiry(each.expiryMs);
     if (messageTypes.length === 0) return commands;
     const chosen = chosenTypes(messageTypes);
     const isSame = chosen.join() === (before?.messageTypes ?? []).join();
@@ -226,7 +210,7 @@ export class Topics {
       const known = state.topic(topic);
       if (known === null) throw topicNotFound(topic);
       if (known.minRetentionMs === minRetentionMs) return;
-      checkRetention(minRetentionMs, maxRetentionOf(state, topic) ?? 0);
+      checkRetention(topicSettingsOf(state, topic, { minRetentionMs }));
       const command = { kind: 'topicRetentionPut', topic, minRetentionMs } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
     });
@@ -336,17 +320,10 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
   const nextDeliveryAtMs =
     delayedCount === 0 ? null : state.holds.nextDueMs(config.topic, HOLD_KIND.delivery);
   const waiting = nextDeliveryAtMs === null ? {} : { delayedCount, nextDeliveryAtMs };
-  const liteExpiryMs = liteExpiryOf(state, config.topic);
-  const maxRetentionMs = maxRetentionOf(state, config.topic);
-  const expiry = {
-    ...(liteExpiryMs !== undefined && { liteExpiryMs }),
-    ...(maxRetentionMs !== undefined && { maxRetentionMs }),
-    ...(keepsUnconsumed(state, config.topic) && { keepsUnconsumed: true }),
-  };
   const hasOrder = hasOrderHere(state, config.topic);
   const more = {
     ...waiting,
-    ...expiry,
+    ...(keepsUnconsumed(state, config.topic) && { keepsUnconsumed: true }),
     ...topicSettingsOf(state, config.topic),
     ...(hasOrder && { hasOrder }),
   };
@@ -360,11 +337,7 @@ export function describeIfKnown(source: Source, topic: string): TopicDescription
   return config === null ? null : describeTopic(source, config);
 }
 
-function maxRetentionOf(state: DerivedState, topic: string): number | undefined {
-  return state.rows(maxRetentions).get({ topicNumber: state.topicNumber(topic) })?.maxRetentionMs;
-}
-
-function checkRetention(minRetentionMs: number, maxRetentionMs: number): void {
+function checkRetention({ minRetentionMs = 0, maxRetentionMs = 0 }: TopicDurations): void {
   if (maxRetentionMs === 0 || minRetentionMs <= maxRetentionMs) return;
   throw brokerError('retentionOrder', { minRetentionMs, maxRetentionMs });
 }
@@ -372,10 +345,6 @@ function checkRetention(minRetentionMs: number, maxRetentionMs: number): void {
 function checkPermission(permission: number): void {
   if ((permission & (PERMISSION.read | PERMISSION.write)) === permission) return;
   throw brokerError('topicPermission', { permission });
-}
-
-function liteExpiryOf(state: DerivedState, topic: string): number | undefined {
-  return state.rows(liteExpiries).get({ topicNumber: state.topicNumber(topic) })?.expiryMs;
 }
 
 /** 0 means no expiry. */

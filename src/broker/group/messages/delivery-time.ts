@@ -1,12 +1,9 @@
 /** When a message is due: by its delay level, which takes precedence, or by its own delivery time. */
 
+import { DAY_MS } from '../../../base/durations.ts';
 import { delayMsOfLevel } from '../../../protocol/delay-levels.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-
-const SECOND_MS = 1_000;
-const MINUTE_MS = 60 * SECOND_MS;
-const DAY_MS = 24 * 60 * MINUTE_MS;
 
 export interface DelayLimits {
   /** The setting `delay-levels`. */

@@ -104,7 +104,7 @@ function carriedHoldAt({ holds }: Replica['state'], holdId: PhysicalOffset): Phy
   return null;
 }
 
-export async function readRecordUnlessGone(
+async function readRecordUnlessGone(
   log: Pick<CommitLog, 'readRecord'>,
   { physicalOffset, sizeBytes }: Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>,
 ): Promise<Uint8Array | null> {

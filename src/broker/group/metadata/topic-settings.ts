@@ -1,20 +1,55 @@
 /** Reads, checks and writes the settings that protocol/topic-settings.ts declares. */
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import {
-  mapTopicSettings,
+  isTopicSettingName,
+  mapTopicDurations,
+  TOPIC_DURATIONS,
   TOPIC_SETTING_LIST,
+  type TopicDuration,
+  type TopicDurations,
+  type TopicSettingName,
   type TopicSettings,
 } from '../../../protocol/topic-settings.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
+import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
 import { topicSetting } from '../../../store/state/features/settings/settings.ts';
+import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
+
+interface Storage {
+  read(state: DerivedState, topicNumber: number): number | undefined;
+  put(topic: string, valueMs: number): Command;
+}
+
+const FROZEN: Record<Exclude<TopicDuration['name'], TopicSettingName>, Storage> = {
+  minRetentionMs: {
+    read: (state, number) => state.tables.topics.byNumber(number)?.config.minRetentionMs,
+    put: (topic, minRetentionMs) => ({ kind: 'topicRetentionPut', topic, minRetentionMs }),
+  },
+  maxRetentionMs: {
+    read: (state, topicNumber) => state.rows(maxRetentions).get({ topicNumber })?.maxRetentionMs,
+    put: (topic, maxRetentionMs) => ({ kind: 'topicMaxRetentionPut', topic, maxRetentionMs }),
+  },
+  liteExpiryMs: {
+    read: (state, topicNumber) => state.rows(liteExpiries).get({ topicNumber })?.expiryMs,
+    put: (topic, expiryMs) => ({ kind: 'topicExpiryPut', topic, expiryMs }),
+  },
+};
+
+function storageOf(key: TopicDuration['name']): Storage {
+  if (!isTopicSettingName(key)) return FROZEN[key];
+  return {
+    read: (state, topicNumber) => topicSetting(state.tables, topicNumber, key),
+    put: (topic, ms) => ({ kind: 'settingPut', topic, key, value: ms === 0 ? '' : String(ms) }),
+  };
+}
 
 /** The settings that are on, or that would be after `change`. */
-export function topicSettingsOf(state: DerivedState, topic: string, change: TopicSettings = {}) {
+export function topicSettingsOf(state: DerivedState, topic: string, change: TopicDurations = {}) {
   const topicNumber = state.topicNumber(topic);
-  return mapTopicSettings(
+  return mapTopicDurations(
     'name',
-    ({ name }) => (change[name] ?? topicSetting(state.tables, topicNumber, name)) || undefined,
+    ({ name }) => (change[name] ?? storageOf(name).read(state, topicNumber)) || undefined,
   );
 }
 
@@ -38,12 +73,11 @@ export function checkTopicSettings(
 export function topicSettingCommands(
   state: DerivedState,
   topic: string,
-  wanted: TopicSettings,
+  wanted: TopicDurations,
 ): readonly Command[] {
   const had = topicSettingsOf(state, topic);
-  return TOPIC_SETTING_LIST.flatMap(({ name: key }): Command[] => {
-    const value = wanted[key];
-    if (value === undefined || value === (had[key] ?? 0)) return [];
-    return [{ kind: 'settingPut', topic, key, value: value === 0 ? '' : String(value) }];
+  return TOPIC_DURATIONS.flatMap(({ name }) => {
+    const ms = wanted[name];
+    return ms === undefined || ms === (had[name] ?? 0) ? [] : [storageOf(name).put(topic, ms)];
   });
 }

@@ -1,10 +1,10 @@
 /** What a broker group still has of a topic, in words for the operator. Pure. */
+
+import { MINUTE_MS } from '../../../base/durations.ts';
 import type { Holding, Wait } from '../../../protocol/requests/moves.ts';
 import { groupOfReservedTopic, groupOfRetryTopic, topicOfLiteHome } from '../../common/names.ts';
 import { remedyFor } from './plan-warnings.ts';
 import type { TopicFacts } from './survey.ts';
-
-const MS_PER_MINUTE = 60_000;
 
 export function unconsumedIn(facts: TopicFacts, brokerGroup: string): readonly Wait[] {
   const { topic, held, placement } = facts;
@@ -142,7 +142,7 @@ function purgeOf(topic: string, brokerGroup: string): string {
 }
 
 export function minutesText(ms: number): string {
-  return counted(Math.ceil(ms / MS_PER_MINUTE), 'minute');
+  return counted(Math.ceil(ms / MINUTE_MS), 'minute');
 }
 
 export function counted(count: number, noun: string): string {

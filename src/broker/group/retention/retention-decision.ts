@@ -14,6 +14,7 @@
  * applied meanwhile, so the leader confirms a decision against their changes before each step that removes messages.
  */
 
+import { HOUR_MS } from '../../../base/durations.ts';
 import { firstWhere } from '../../../base/first-where.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { LogExtent, SegmentExtent } from '../../../replica/replica.ts';
@@ -32,8 +33,6 @@ export interface RetentionLimits {
   /** The least bytes of log to keep; null: no retention by size. */
   readonly sizeBytesMax: number | null;
 }
-
-const HOUR_MS = 3_600_000;
 
 export function retentionLimitsOf(
   setting: (key: 'retention-hours' | 'retention-bytes') => number,

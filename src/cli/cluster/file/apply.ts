@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { NoNodesKnown } from '../../../client/node-directory.ts';
 import type { LineProblem } from '../../../config/yaml-file.ts';
 import { NO_ARCHIVE } from '../../../protocol/archive-url.ts';
-import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change.ts';
+import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change-options.ts';
 import { CliError, usageError } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 import {

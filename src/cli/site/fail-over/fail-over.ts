@@ -4,7 +4,7 @@ import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
 import { SITE_NAME, SITE_NAME_RULE } from '../../../raft/sites.ts';
-import { brokerGroupOption } from '../../change/change.ts';
+import { brokerGroupOption } from '../../change/change-options.ts';
 import { CliError, usageError } from '../../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag } from '../../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../../invocation/exit-codes.ts';

@@ -94,7 +94,7 @@ export async function presenceOf(
 }
 
 /** Whether the owner's pid would be visible to `self`. */
-export function couldSee(owner: Owner, self: Owner): boolean {
+function couldSee(owner: Owner, self: Owner): boolean {
   if (owner.bootId !== self.bootId) return false;
   return owner.pidNamespace === null || owner.pidNamespace === self.pidNamespace;
 }

@@ -6,13 +6,13 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { DAY_MS } from '../../../base/durations.ts';
 import { chainOfPem, type Expiry, expiryOf } from '../../certificate-chain.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import { type CertificatePair, createSelfSigned } from '../../x509.ts';
 import { CertificateProblem, type PemFile, readCertificatePair } from './certificate-pair.ts';
 import type { AuthoritySource, CertificateSource } from './tls-acceptor.ts';
 
-const DAY_MS = 86_400_000;
 export const REREAD_PERIOD_MS = 10_000;
 export const EXPIRY_WARNING_MS = 30 * DAY_MS;
 const SELF_MADE_VALIDITY_MS = 730 * DAY_MS;

@@ -109,7 +109,7 @@ export function logSnapshotFileEvent(logger: Logger, { path, problem }: Snapshot
 }
 
 /** Events of snapshots and log compaction. */
-export function logSnapshotEvent(logger: Logger, event: SnapshotEvent): void {
+function logSnapshotEvent(logger: Logger, event: SnapshotEvent): void {
   const { kind, ...fields } = event;
   const [level, name, message] = SNAPSHOT_LINES[kind];
   logger[level]({ event: name, ...fields }, message);

@@ -1,6 +1,7 @@
 /** The closed days of the account. Each has lines of JSON, in blocks that may end within a line. */
+
+import { DAY_MS } from '../../../base/durations.ts';
 import { dayText } from '../../../base/parse-day.ts';
-import { DAY_MS } from '../../../protocol/requests/account.ts';
 import { type Archive, orDamage } from '../archive.ts';
 import { type DayRecord, dayRecord, FOLDER } from '../format/records.ts';
 

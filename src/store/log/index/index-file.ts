@@ -14,8 +14,8 @@ import type { Tip } from '../commit-log.ts';
 import { type Mark, Marks } from './marks.ts';
 
 /** `MQLX` */
-export const INDEX_MAGIC = 0x4d514c58;
-export const INDEX_FORMAT_VERSION = 1;
+const INDEX_MAGIC = 0x4d514c58;
+const INDEX_FORMAT_VERSION = 1;
 
 const CRC_AT = 4;
 const VERSION_AT = 8;

@@ -19,8 +19,8 @@ import type { SnapshotDesc } from '../../../raft/entry.ts';
 import type { LogBase, Tip } from '../commit-log.ts';
 
 /** `MQLB` */
-export const BASE_MAGIC = 0x4d514c42;
-export const BASE_FORMAT_VERSION = 1;
+const BASE_MAGIC = 0x4d514c42;
+const BASE_FORMAT_VERSION = 1;
 
 const MAGIC_AT = 0;
 const CRC_AT = MAGIC_AT + 4;

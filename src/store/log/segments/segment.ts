@@ -15,10 +15,10 @@ import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Tip } from '../commit-log.ts';
 
 /** `MQSG` */
-export const SEGMENT_MAGIC = 0x4d515347;
-export const SEGMENT_FORMAT_VERSION = 1;
+const SEGMENT_MAGIC = 0x4d515347;
+const SEGMENT_FORMAT_VERSION = 1;
 /** The oldest version whose reader understands this one. */
-export const SEGMENT_MIN_READER = 1;
+const SEGMENT_MIN_READER = 1;
 const NAME_SIZE_BYTES_MAX = 256;
 
 const MAGIC_AT = 0;
@@ -134,7 +134,7 @@ export function decodeSegmentHeader(bytes: Uint8Array): SegmentHeaderResult {
   return bytes.every((byte) => byte === 0) ? { kind: 'zero' } : { kind: 'damaged' };
 }
 
-export function sameHeader(a: SegmentHeader, b: SegmentHeader): boolean {
+function sameHeader(a: SegmentHeader, b: SegmentHeader): boolean {
   return (
     a.clusterId === b.clusterId &&
     a.groupId === b.groupId &&

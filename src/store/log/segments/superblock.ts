@@ -25,8 +25,8 @@ import type { RememberedPeer } from '../remembered-peer.ts';
 import { decodeSuperblockBody, encodeSuperblockBody } from './superblock-body.ts';
 
 /** `MQSB` */
-export const SUPERBLOCK_MAGIC = 0x4d515342;
-export const SUPERBLOCK_FORMAT_VERSION = 2;
+const SUPERBLOCK_MAGIC = 0x4d515342;
+const SUPERBLOCK_FORMAT_VERSION = 2;
 export const SLOT_SIZE_BYTES = 4 * KIB;
 export const SLOT_COUNT = 2;
 export const SUPERBLOCK_SIZE_BYTES = SLOT_COUNT * SLOT_SIZE_BYTES;

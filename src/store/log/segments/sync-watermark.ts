@@ -19,7 +19,7 @@ import type { Tip } from '../commit-log.ts';
 import type { EntryTable } from './entry-table.ts';
 
 /** `MQDR` */
-export const DURABLE_NOTE_MAGIC = 0x4d514452;
+const DURABLE_NOTE_MAGIC = 0x4d514452;
 export const DURABLE_RING_SIZE_BYTES = 4 * KIB;
 
 const MAGIC_AT = 0;

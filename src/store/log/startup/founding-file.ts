@@ -48,7 +48,7 @@ const MAGIC_AT = 0;
 const VERSION_AT = MAGIC_AT + 4;
 const BODY_SIZE_AT = VERSION_AT + 4;
 const BODY_CRC_AT = BODY_SIZE_AT + 4;
-export const BOOTSTRAP_HEADER_SIZE_BYTES = BODY_CRC_AT + 4;
+const BOOTSTRAP_HEADER_SIZE_BYTES = BODY_CRC_AT + 4;
 const VERSION = 1;
 const FILE_NAME = 'founding';
 

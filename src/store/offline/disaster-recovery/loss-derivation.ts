@@ -170,7 +170,7 @@ function firstKept({ keptFrom, base, tip, winner }: LossPlan): {
 }
 
 /** @returns the same entries for the same plan and payloads */
-export function appendedEntries(
+function appendedEntries(
   { tip, newTerm: term, winner }: Pick<LossPlan, 'tip' | 'newTerm' | 'winner'>,
   payloads: readonly AppendedPayload[],
 ): readonly StoredEntry[] {

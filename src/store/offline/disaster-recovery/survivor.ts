@@ -14,7 +14,7 @@ import type { ReadDisk } from '../inspect/read-disk.ts';
 import type { WalkedEntry } from '../inspect/walk-options.ts';
 
 /** The number of final entries from which the message rate is estimated. */
-export const RATE_ENTRY_COUNT = 1_000;
+const RATE_ENTRY_COUNT = 1_000;
 
 export interface Traffic {
   /** Store time of the newest message in those entries; null if there is none. */

@@ -35,7 +35,7 @@ import { entriesBehind, tipAfter } from '../disaster-recovery/membership-entries
 import type { RestoredMember, RestorePlan } from './restore-plan.ts';
 import { RestoredLog } from './restored-log.ts';
 
-export const RESTORE_MARK = 'restore-unfinished';
+const RESTORE_MARK = 'restore-unfinished';
 
 export interface RestoreOptions {
   readonly disk: Disk;

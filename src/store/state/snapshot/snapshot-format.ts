@@ -20,7 +20,7 @@ import {
 } from '../limits.ts';
 import type { LogStart } from '../meta-row.ts';
 
-export const SNAPSHOT_FORMAT_VERSION = 1;
+const SNAPSHOT_FORMAT_VERSION = 1;
 /** `MQS1`. */
 const MAGIC = 0x4d515331;
 const KIND_STREAM = 1;
@@ -33,7 +33,7 @@ const BODY_SIZE_AT = NUMBER_AT + 4; // u32
 const BODY_CRC_AT = BODY_SIZE_AT + 4; // u32
 const HEADER_CRC_AT = BODY_CRC_AT + 4; // u32
 export const CHUNK_HEADER_SIZE_BYTES = HEADER_CRC_AT + 4;
-export const CHUNK_BODY_SIZE_BYTES_MAX = SNAPSHOT_CHUNK_SIZE_BYTES - CHUNK_HEADER_SIZE_BYTES;
+const CHUNK_BODY_SIZE_BYTES_MAX = SNAPSHOT_CHUNK_SIZE_BYTES - CHUNK_HEADER_SIZE_BYTES;
 
 const SHA256_SIZE_BYTES = 32;
 const END_BODY_SIZE_BYTES = 8 + SHA256_SIZE_BYTES;
@@ -46,7 +46,7 @@ const LOG_START_INDEX_AT = APPLIED_TERM_AT + 8; // u64
 const LOG_START_OFFSET_AT = LOG_START_INDEX_AT + 8; // u64
 const DIGEST_AT = LOG_START_OFFSET_AT + 8; // two u32
 const ATTACHMENT_SIZE_AT = DIGEST_AT + 8; // u32
-export const STREAM_HEADER_SIZE_BYTES = ATTACHMENT_SIZE_AT + 4;
+const STREAM_HEADER_SIZE_BYTES = ATTACHMENT_SIZE_AT + 4;
 
 /** The header that precedes the rows of a snapshot. */
 export interface SnapshotHeader {

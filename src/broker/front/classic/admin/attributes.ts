@@ -1,4 +1,6 @@
 /** RocketMQ's attributes of topics and consumer groups. Each is applied, accepted because it always holds here, or refused. */
+
+import { MINUTE_MS } from '../../../../base/durations.ts';
 import {
   ANY_TYPE,
   EVERY_TYPE,
@@ -10,8 +12,6 @@ import { LITE_LIMITS } from '../../../common/limits/metadata.ts';
 import { quoted } from '../../../common/names.ts';
 import { Refusal } from '../answer.ts';
 import { type Json, objectIn, text } from '../json-body.ts';
-
-const MINUTE_MS = 60_000;
 
 /** Returns what to change, or why that cannot be done. @param value null: back to the default */
 type Attribute<Change> = (value: string | null) => Partial<Change> | string;

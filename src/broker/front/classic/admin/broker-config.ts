@@ -1,4 +1,6 @@
 /** RocketMQ's broker configuration, as tools read and change it. The keys that can be changed are settings of the cluster. */
+
+import { SECOND_MS } from '../../../../base/durations.ts';
 import { decodeProperties, parseProperties } from '../../../../base/java-properties.ts';
 import type { SettingKey, SettingValue } from '../../../../protocol/cluster-settings.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
@@ -9,7 +11,6 @@ import { OK, Refusal } from '../answer.ts';
 import { type Handler, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
-const SECOND_MS = 1_000;
 const DAY_SECONDS = 86_400;
 /** Java's largest int. It stands for a retention without end, which is 0 here. */
 const FOR_EVER_HOURS = 2 ** 31 - 1;

@@ -1,4 +1,6 @@
 /** Request 28: a node's figures under RocketMQ's names, and in its formats. */
+
+import { MINUTE_MS } from '../../../../base/durations.ts';
 import { MIB } from '../../../../base/sizes.ts';
 import { PROTOCOL_VERSION } from '../../../../protocol/remoting/codes.ts';
 import type { NodeReport } from '../../../../protocol/requests/status.ts';
@@ -7,7 +9,6 @@ import { jsonAnswer } from '../answer.ts';
 import { type Environment, type Handler, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
-const MINUTE_MS = 60_000;
 const UNKNOWN = -1;
 
 /** `rocketmq-exporter` drops all figures if one of these is missing. The parts that they measure do not exist here. */

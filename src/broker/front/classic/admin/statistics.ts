@@ -1,4 +1,6 @@
 /** Rates and times as `rocketmq-exporter`, the dashboard and `mqadmin statsAll` ask for them. */
+
+import { SECOND_MS } from '../../../../base/durations.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { GROUP_TOPIC, STATISTIC } from '../../../../protocol/remoting/requests.ts';
@@ -9,7 +11,6 @@ import { jsonAnswer, Refusal } from '../answer.ts';
 import { type Environment, type Handler, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
-const SECOND_MS = 1_000;
 /** The store time that RocketMQ reports for a missing message. */
 const NO_TIME = -1;
 

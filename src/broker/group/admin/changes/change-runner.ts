@@ -27,7 +27,8 @@ import { PAUSE_FLAGS, pauseOperation } from '../../../../store/state/tables/admi
 import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
 import type { NodeTasks } from '../admin-ports.ts';
 import { ACTOR_LENGTH_MAX } from '../limits.ts';
-import { checksOf, hasFailed } from '../plan/checks.ts';
+import { hasFailed } from '../plan/check-builder.ts';
+import { checksOf } from '../plan/checks.ts';
 import {
   actionOf,
   courseOf,

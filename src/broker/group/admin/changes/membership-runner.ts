@@ -27,7 +27,8 @@ import type { MembershipStep } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
 import type { AdminOptions } from '../admin-ports.ts';
-import { checksOf, hasFailed } from '../plan/checks.ts';
+import { hasFailed } from '../plan/check-builder.ts';
+import { checksOf } from '../plan/checks.ts';
 import { checkOfProblem, isPassing } from '../plan/core-problems.ts';
 import {
   type Course,

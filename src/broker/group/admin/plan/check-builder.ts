@@ -182,3 +182,7 @@ export function repairCheck(view: GroupView, leavers: readonly NodeId[]): Check 
     remedy: worded('waitForRepair'),
   });
 }
+
+export function hasFailed(checks: readonly Check[]): boolean {
+  return checks.some(({ verdict }) => verdict === 'failed');
+}

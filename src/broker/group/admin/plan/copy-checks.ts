@@ -19,7 +19,7 @@ import { check, checkOf } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 
 /** The highest committed index that the member is known to have. */
-export function provenIndexOf(member: MemberView, { commitIndex }: GroupView): number {
+function provenIndexOf(member: MemberView, { commitIndex }: GroupView): number {
   const counts = member.isActive && !isUnderRepair(member);
   return counts ? Math.min(member.durableIndex, commitIndex) : 0;
 }

@@ -16,7 +16,8 @@ import type { Membership } from '../../../../raft/membership.ts';
 import { applySteps, leaveJoint } from '../../../../raft/membership-change.ts';
 import { WELL_LAG_SIZE_BYTES_MAX } from '../limits.ts';
 import type { GroupView, MemberView } from '../view/group-view.ts';
-import { checksOf, hasFailed } from './checks.ts';
+import { hasFailed } from './check-builder.ts';
+import { checksOf } from './checks.ts';
 import {
   actionOf,
   coreSteps,

@@ -1,5 +1,6 @@
 /** Tells `check` what retention will soon take from consumer groups, and what keeps the log from shrinking. */
 
+import { HOUR_MS } from '../../../../base/durations.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { joined, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { expiringPhrase, holderPhrase, wayOutPhrase } from '../../../../protocol/outlook-text.ts';
@@ -7,8 +8,6 @@ import { RETENTION } from '../../../common/limits/retention.ts';
 import type { WholeOutlook } from '../../retention/outlook-scan.ts';
 import { BACKLOGS_TOLD_MAX } from '../limits.ts';
 import { checkOf } from './check-builder.ts';
-
-const MS_PER_HOUR = 3_600_000;
 
 /** @param isRoomShort if true, every holder is named, not only those that are past the retention */
 export function retentionChecks(
@@ -23,7 +22,7 @@ export function retentionChecks(
       expiring.length === 0
         ? worded('nothingExpires')
         : told(expiring, (each) => expiringPhrase(each, nowMs)),
-    limit: worded('needsNoExpiry', { hours: RETENTION.warningMs / MS_PER_HOUR }),
+    limit: worded('needsNoExpiry', { hours: RETENTION.warningMs / HOUR_MS }),
     remedy: worded('consumeOrKeep'),
   });
   if (largest === undefined) return [expiry];

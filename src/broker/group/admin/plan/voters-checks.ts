@@ -21,7 +21,7 @@ const VOTERS_MIN = 3;
  * A new voter counts as down, since it may be the very machine that fails. By that rule a group of one voter could never
  * grow and no group could switch over, so in those cases the voter's observed state counts.
  */
-export function countsAsLive(course: Course, view: GroupView): (nodeId: NodeId) => boolean {
+function countsAsLive(course: Course, view: GroupView): (nodeId: NodeId) => boolean {
   const isLive = isWellIn(view);
   const isFirstGrowth = course.votersNow.length === 1 && course.leavers.length === 0;
   if (isFirstGrowth || course.demoted.length > 0) return isLive;

@@ -38,7 +38,7 @@ export function zoneChecks(
 }
 
 /** At most one zone can hold a majority. */
-export function zoneWithMajority(voters: readonly NodeId[], view: GroupView): string | null {
+function zoneWithMajority(voters: readonly NodeId[], view: GroupView): string | null {
   const byZone = votersByZone(voters, view);
   const found = [...byZone].find(
     ([zone, ids]) => zone !== '' && ids.length >= majorityOf(voters.length),

@@ -42,7 +42,7 @@ export function keepLocations(options: LocationReconcilerOptions): LeaderTimer {
 }
 
 /** @returns null if the report adds nothing, or contradicts the record */
-export function withReported(member: Member, reported: Location): Member | null {
+function withReported(member: Member, reported: Location): Member | null {
   if (contradicts(member, reported)) return null;
   const next = { ...member, ...locationOf(reported) };
   return next.region === member.region && next.zone === member.zone ? null : next;

@@ -1,4 +1,6 @@
 /** Measures how fast members catch up, from the leader's samples of their lag. */
+
+import { SECOND_MS } from '../../../../base/durations.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import type { CatchupReport } from '../../../../protocol/admin/admin-report.ts';
@@ -12,8 +14,6 @@ interface Sample {
   /** The size of the leader's log minus the lag. */
   readonly copiedBytes: number;
 }
-
-const MS_PER_SECOND = 1_000;
 
 export class CatchupMeter {
   readonly #clock: Clock;
@@ -53,12 +53,12 @@ export class CatchupMeter {
     if (oldest === undefined || atMs - oldest.atMs < CATCHUP_SAMPLE_MS_MIN) {
       return { bytesPerSecond: null, remainingMs: null };
     }
-    const seconds = (atMs - oldest.atMs) / MS_PER_SECOND;
+    const seconds = (atMs - oldest.atMs) / SECOND_MS;
     const bytesPerSecond = Math.max(0, (logBytes - lagBytes - oldest.copiedBytes) / seconds);
     // The log keeps growing, so the estimate uses the rate at which the lag shrinks.
     const closingPerSecond = (oldest.lagBytes - lagBytes) / seconds;
     const remainingMs =
-      closingPerSecond > 0 ? Math.round((lagBytes / closingPerSecond) * MS_PER_SECOND) : null;
+      closingPerSecond > 0 ? Math.round((lagBytes / closingPerSecond) * SECOND_MS) : null;
     return { bytesPerSecond, remainingMs };
   }
 }

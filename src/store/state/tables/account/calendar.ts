@@ -5,7 +5,8 @@
  * Invariant: there is a period once the feature level of the account is active, and none before.
  */
 import { assert } from '../../../../base/assert.ts';
-import { DAY_MS, dayOf } from '../../../../protocol/requests/account.ts';
+import { DAY_MS } from '../../../../base/durations.ts';
+import { dayOf } from '../../../../protocol/requests/account.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { RowTable } from '../row-table.ts';

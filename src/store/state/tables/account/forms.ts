@@ -2,8 +2,10 @@
  * Rows of the account (ADR-27). Time is divided into periods: one begins with the first counted record of a day. An account
  * has a row with its present counts, and one for the beginning of each kept period in which it changed.
  */
+
+import { DAY_MS } from '../../../../base/durations.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { ACCOUNT_LIMITS, DAY_MS } from '../../../../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
 import {
   defineTable,
   flagColumn,
