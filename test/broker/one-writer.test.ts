@@ -1,5 +1,5 @@
 /** At feature level 5, a broker group that has joined takes every item as the catalogue has it, and keeps no form of its own. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { itemOf } from '../../src/broker/group/catalogue/items.ts';
@@ -164,4 +164,18 @@ test("an automatic topic with more queues keeps them, and takes the catalogue's 
   await ask({ ...PUT_TOPIC, queueCount: 2, minRetentionMs: 5 }, a);
   await run(500);
   deepEqual([topicsIn(groups), [...merged]], [['2 6 5', '4 6 5', '2 6 5'], []]);
+});
+
+test('a consumer group is made again after a deletion that never reached the catalogue', async (t) => {
+  const { ask, b, groups } = await open(t);
+  await ask({ ...PUT, ...HERE, maxAttempts: 2 }, b);
+  await b.commit({ kind: 'groupDelete', group: GROUP, withOffsets: true });
+  await ask({ ...PUT, ...HERE, maxAttempts: 2 }, b);
+  deepEqual(attemptsIn(groups), [undefined, 2, undefined]);
+});
+
+test('an override makes no consumer group with an illegal name', async (t) => {
+  const { a, ask } = await open(t);
+  const put = { key: 'group a b', id: 0, brokerGroup: 'broker-b', form: {}, names: [] };
+  await rejects(ask({ kind: 'catalogueOverride', ...put }, a), { code: 'illegalGroup' });
 });

@@ -11,7 +11,7 @@ import { splitKey } from '../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { readingOf } from '../../../store/state/features/placement/lost-groups.ts';
 import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
-import { checkTopicName } from '../../common/names.ts';
+import { checkGroupName, checkTopicName } from '../../common/names.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
@@ -54,17 +54,18 @@ export class OverrideWriter {
     this.#context = context;
   }
 
-  /** @returns false: the item has left the catalogue since the broker group copied it */
+  /** @returns false: the item has left the catalogue since the broker group copied it, or a member is below the level */
   put(request: CatalogueOverrideRequest): Promise<boolean> {
     const { brokerGroup, form, id, isDeleted, key, names } = request;
     const wanted = picked(settingsIn(form), names);
     checkOverride(wanted);
+    const isGroup = splitKey(key).kind === 'group';
+    if (isGroup) checkGroupName(splitKey(key).name);
     const { locks, state } = this.#context;
     const topics = wanted.deadLetterTopic ? [wanted.deadLetterTopic] : [];
     const put = async () => {
       for (const topic of topics) checkTakesDeadLetters(state, topic);
       const item = itemOf(state, key);
-      const isGroup = splitKey(key).kind === 'group';
       if (id === 0 ? !isGroup : item.id !== id) return false;
       if (!isGroup && (item.topic === undefined || isDeleted)) return false;
       if (item.id === 0 && !canStoreOverrides(this.#context, activeMembers(this.#context)))

@@ -205,6 +205,8 @@ export class ScopedChanges {
       names: isNew ? OVERRIDABLE : Object.keys(named),
     };
     const { isStored } = await this.#askCatalogue({ kind: 'catalogueOverride', ...put }, call);
+    // After an interrupted deletion the catalogue has this form already, so the journal does not bring it.
+    if (isStored && isNew) await this.#catalogue.copy.revisit([key], 'compare');
     return isStored ? checked : null;
   }
 
