@@ -34,7 +34,12 @@ import {
   type NodeDirectory,
   NoNodesKnown,
 } from './node-directory.ts';
-import { type AttemptOutcome, attemptsPhrase, type FailedAttempt, inRounds } from './rounds.ts';
+import {
+  type AttemptOutcome,
+  attemptsPhrase,
+  type FailedAttempt,
+  inRounds,
+} from './retry-rounds.ts';
 import { shortFailure } from './short-reason.ts';
 
 export type AdminCallClient = CallClient<AdminCall, AdminReply>;

@@ -8,7 +8,7 @@ import { outcomeOf, troubled, unknownOutcome } from './call-outcome.ts';
 import type { Connections } from './connections.ts';
 import { ATTEMPT_TIMEOUT_MS, LONG_POLL_SLACK_MS } from './limits.ts';
 import type { KnownNode } from './node-directory.ts';
-import type { Attempt, AttemptOutcome } from './rounds.ts';
+import type { Attempt, AttemptOutcome } from './retry-rounds.ts';
 import { shortFailure } from './short-reason.ts';
 
 /** Requests whose work grows with the number of topics or consumer groups. A retry with the same timeout would fail again. */

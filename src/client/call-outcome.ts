@@ -13,7 +13,7 @@ import {
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import { brokerError } from '../protocol/failures/errors.ts';
 import { worded } from '../protocol/failures/reasons.ts';
-import { type AttemptOutcome, attemptsPhrase, type FailedAttempt } from './rounds.ts';
+import { type AttemptOutcome, attemptsPhrase, type FailedAttempt } from './retry-rounds.ts';
 
 /** The refusal of a node that is starting, with what it is doing. */
 export class NodeStarting extends BrokerError {

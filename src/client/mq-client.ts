@@ -1,6 +1,6 @@
 /**
  * The project's own client, for the command line, the bench and tests: each request goes to a node of
- * the right broker group, and after a failure to the next node, until the deadline (rounds.ts).
+ * the right broker group, and after a failure to the next node, until the deadline (retry-rounds.ts).
  *
  * A retry repeats the request as it is. That is safe: the log keeps one copy of a message that is sent
  * again, and the other requests may be repeated by nature, or are declared otherwise.
@@ -63,7 +63,7 @@ import {
   type NodeDirectory,
   NoNodesKnown,
 } from './node-directory.ts';
-import { inRounds } from './rounds.ts';
+import { inRounds } from './retry-rounds.ts';
 
 export interface MqClientOptions {
   readonly directory: NodeDirectory;

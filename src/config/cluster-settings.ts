@@ -10,8 +10,8 @@ import {
   unrecordedDefault,
   valueProblem,
 } from '../protocol/cluster-settings.ts';
+import { type Origin, valueOfText } from './resolve-settings.ts';
 import type { Setting } from './setting.ts';
-import { type Origin, valueOfText } from './settle.ts';
 
 /** In a file, `keep-unconsumed` defaults to null, which means the value that a leader last recorded. */
 type Values = Pick<SettingValues, Exclude<OwnSettingKey, 'keep-unconsumed'>> & {

@@ -1,6 +1,6 @@
 /** Flags of a server process, made from its table. */
 import { Command, CommanderError } from 'commander';
-import { nearestWord } from './nearest.ts';
+import { nearestWord } from './nearest-word.ts';
 import { type Problem, problem } from './problem.ts';
 import {
   CONFIG_FILE_KEY,

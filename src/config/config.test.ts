@@ -5,10 +5,10 @@ import { advertisedAddresses, BROKER_SETTINGS, brokerProblems } from './broker-s
 import { parseCommandLine } from './command-line.ts';
 import { parseConfigFile } from './config-file.ts';
 import { NAMESRV_SETTINGS } from './namesrv-settings.ts';
-import { distanceOf, nearestWord } from './nearest.ts';
+import { distanceOf, nearestWord } from './nearest-word.ts';
 import { problemText } from './problem.ts';
+import { type Sources, settle } from './resolve-settings.ts';
 import { type ServerSettings, settingText, variableOf } from './setting.ts';
-import { type Sources, settle } from './settle.ts';
 
 const FILE = `# a comment
 node-id: n1

@@ -16,7 +16,7 @@ import {
   topicList,
   topicRoute,
 } from './classic-routes.ts';
-import { Dismissal } from './dismissal.ts';
+import { ClientRedirect } from './client-redirect.ts';
 import {
   CLASSIC_OPEN_MAX,
   CLASSIC_SILENCE_MS_MAX,
@@ -82,7 +82,7 @@ export class ClassicPort {
 
   admit(connection: Duplex & { setTimeout?: (ms: number, end: () => void) => void }): void {
     connection.setTimeout?.(CLASSIC_SILENCE_MS_MAX, () => connection.destroy());
-    const dismissal = new Dismissal(this.#clock, () => frames.end());
+    const dismissal = new ClientRedirect(this.#clock, () => frames.end());
     const frames: FrameConnection = new FrameConnection(connection, {
       answer: (request) =>
         LOOKUPS.includes(request.code) ? this.#lookUp(request, dismissal) : this.#answer(request),
@@ -93,7 +93,7 @@ export class ClassicPort {
   }
 
   /** A name server that is not ready returns only the routes that it has. Clients keep their old route after any error. */
-  async #lookUp(request: Frame, dismissal: Dismissal): Promise<FrameAnswer> {
+  async #lookUp(request: Frame, dismissal: ClientRedirect): Promise<FrameAnswer> {
     dismissal.onLookup();
     const warmAtMs = this.#startedAtMs + WARM_UP_MS;
     const nowMs = this.#clock.monotonicMs();

@@ -25,7 +25,7 @@ export const PROBE_SILENCE_MS_MAX = 10_000;
 
 /** Registrations kept. A fleet has tens of groups of three, so more means a faulty client. */
 export const NODE_COUNT_MAX = 10_000;
-/** Topics in one registration or request: the most that a broker can be set to, and room for its dead-letter topics. */
+/** Maximum topics in one registration or request: the highest broker limit, plus room for dead-letter topics. */
 export const TOPIC_COUNT_MAX = CAPACITY_MAX + 20_000;
 /** Fits a registration with TOPIC_COUNT_MAX topics, each with the longest name, its queue count and its permission. */
 export const REQUEST_SIZE_BYTES_MAX = 16 * MIB;

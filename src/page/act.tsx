@@ -51,7 +51,7 @@ function ActError({ act }: { readonly act: Act }): VNode {
   return <div role="alert">{act.error !== null && <p class="notice bad">{act.error}</p>}</div>;
 }
 
-/** A button for sessions that may make changes. It opens a dialog, which is made anew each time. */
+/** A button for sessions that may make changes. It opens a new dialog each time. */
 export function Action({
   children,
   look = '',

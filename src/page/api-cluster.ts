@@ -5,8 +5,8 @@ import type { SilentGroup } from '../protocol/failure-reason.ts';
 import type { Quota } from '../protocol/quota.ts';
 import type { AccessRuleDescription } from '../protocol/requests/access.ts';
 import type { WithIds } from '../protocol/requests/item-ids.ts';
+import type { ListedClient } from '../protocol/requests/page-activity.ts';
 import type { SettingDescription, SettingPlan } from '../protocol/requests/settings.ts';
-import type { ListedClient } from '../protocol/requests/watching.ts';
 import type { TopicSettings } from '../protocol/topic-settings.ts';
 
 /** Numbers are strings, because they are URL parameters. */

@@ -23,7 +23,7 @@ export function nameServerListText({ cluster, places }: NameServerList): string 
   return `${cluster}=${entries.join(',')}`;
 }
 
-/** @returns null if the text is no such list */
+/** @returns null if the text is not a valid list */
 export function parseNameServerList(value: string): NameServerList | null {
   const [cluster = '', list = '', ...rest] = value.split('=');
   const entries = list.split(',');

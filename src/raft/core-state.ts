@@ -27,7 +27,7 @@ import { ProposalTags } from './proposal-tags.ts';
 import type { RoleState } from './role-state.ts';
 import type { SafetyRules } from './rules.ts';
 
-/** A snapshot on its way to the disk, in place of the log. */
+/** A snapshot that is being written to the disk, and replaces the log. */
 interface Install {
   readonly index: LogIndex;
   readonly token: number;

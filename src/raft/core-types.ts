@@ -86,7 +86,7 @@ export interface CoreStatus {
   readonly term: Term;
   readonly votedFor: NodeId | null;
   readonly leader: NodeId | null;
-  /** The leader has not been heard for an election timeout. A learner goes on naming it, since it never campaigns. */
+  /** The leader has not been heard for an election timeout. A learner continues naming it, since it never campaigns. */
   readonly isLeaderSilent: boolean;
   /** The log begins after this index: earlier entries are in a snapshot. */
   readonly baseIndex: LogIndex;

@@ -126,7 +126,7 @@ export class ApplyLoop {
     return state.appliedIndex > before;
   }
 
-  /** Stops for good, with everything applied so far in the database. */
+  /** Stops permanently, after committing everything applied so far to the database. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#yield?.cancel();
@@ -209,7 +209,7 @@ export class ApplyLoop {
       try {
         this.#flush();
       } catch (error) {
-        // An earlier database commit failed: this replica cannot go on.
+        // An earlier database commit failed: this replica cannot continue.
         this.#options.onFatal(error);
       }
     });
@@ -218,7 +218,7 @@ export class ApplyLoop {
   /** Commits in the background. Applying continues meanwhile, by one batch at most. */
   #flush(): void {
     const { state, onFatal } = this.#options;
-    // While the database is busy the batch stays in memory, so it must go on counting towards the bound.
+    // While the database is busy the batch stays in memory, so it must continue counting towards the bound.
     this.#isFlushDue = this.#flushing !== null;
     if (this.#isFlushDue) return;
     this.#flushTimer?.cancel();

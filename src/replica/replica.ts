@@ -87,7 +87,7 @@ export interface PeerStatus {
   readonly nodeId: NodeId;
   /** Some stream to or from the peer is up. */
   readonly connected: boolean;
-  /** Our stream to the peer is up. A peer that only calls us hears no leader, and cannot serve clients. */
+  /** Our stream to the peer is up. A peer with only an inbound stream to us gets no heartbeats, and cannot serve clients. */
   readonly isReachable: boolean;
   /** Which start of the peer is connected; null: none. */
   readonly bootId: string | null;
@@ -133,7 +133,7 @@ export interface ReplicaStatus {
   readonly role: Role;
   readonly term: Term;
   readonly leader: NodeId | null;
-  /** The leader has not been heard for an election timeout. A standby goes on naming it. */
+  /** The leader has not been heard for an election timeout. A standby continues naming it. */
   readonly isLeaderSilent?: true;
   readonly lastIndex: LogIndex;
   readonly durableIndex: LogIndex;
@@ -222,7 +222,7 @@ export interface Replica {
   onLeadership(listener: (leadership: Leadership | null) => void): void;
   /** Runs at every change of role, term or leader. */
   onRoleChange(listener: (status: ReplicaStatus) => void): void;
-  /** Runs after each applied entry, in log order, before proposers are told. */
+  /** Runs after each applied entry, in log order, before proposers are notified. */
   onApplied(listener: (entry: CommittedEntry, results: readonly RecordResult[]) => void): void;
 
   close(): Promise<void>;

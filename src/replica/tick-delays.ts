@@ -2,7 +2,7 @@
 import { TICK_DELAYS_KEPT_MAX } from './limits.ts';
 
 export class TickDelays {
-  /** A ring. Ticks before the start count as punctual, so that one stall of a start is no percentile. */
+  /** A ring buffer. It starts full of zeros, so that one stall at startup does not set a percentile. */
   readonly #delaysMs = new Float64Array(TICK_DELAYS_KEPT_MAX);
   /** All ticks so far. */
   count = 0;

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { QueueOffset, Term } from '../../src/base/units.ts';
 import { NEVER } from '../../src/broker/common/call-scope.ts';
-import { asCaller, refusingFormerCallers } from '../../src/node/broker/ports/former-callers.ts';
+import { asCaller, refusingFormerCallers } from '../../src/node/broker/ports/superseded-callers.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { recoveryNote } from '../../src/store/offline/disaster-recovery/membership-entries.ts';

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 const SOURCES = {
   'src/broker/group/': `admin/plan/ admin/changes/ admin/reconcilers/ admin/view/ admin/doctor.ts admin/admin.ts
     users/users.ts quotas/handlers.ts management/topics.ts metadata/capacity.ts metadata/metadata.ts
-    leader/room-gate.ts leader/proposer.ts pull/reset-offset.ts transactions/end-transaction.ts produce/message-type.ts
+    leader/disk-space-gate.ts leader/proposer.ts pull/reset-offset.ts transactions/end-transaction.ts produce/message-type.ts
     account/ dead-letters/dead-letters.ts produce/send-rights.ts moves/create-fixed.ts`,
   'src/broker/': `front/http/api/ front/access/access-gate.ts front/access/permissions.ts front/access/authenticator.ts front/access/current-rules.ts common/names.ts common/send-validation.ts
     front/access/grpc-principal.ts cluster/gateway-errors.ts cluster/whole-cluster.ts cluster/other-groups.ts`,

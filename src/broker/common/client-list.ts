@@ -1,5 +1,5 @@
 /** Filters and bounds the clients that a node lists, and joins the lists of several. */
-import type { ClientListRequest, ListedClient } from '../../protocol/requests/watching.ts';
+import type { ClientListRequest, ListedClient } from '../../protocol/requests/page-activity.ts';
 import type { AnswerTo } from './broker-api.ts';
 import { CLIENT_LIST } from './limits/queries.ts';
 

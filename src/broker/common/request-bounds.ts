@@ -24,7 +24,7 @@ export function checkRequestBounds(request: BrokerRequest): void {
   if (request.kind !== 'pull' || !hasSmallNumbers(request)) checkNumbers(request);
 }
 
-/** Spares the most frequent request a pass through the codec. */
+/** Saves encoding the most frequent request just to check its numbers. */
 function hasSmallNumbers({ queueId, queueOffset, countMax, waitMs }: PullRequest): boolean {
   return [queueId, queueOffset, countMax, waitMs].every((value) => value >>> 0 === value);
 }

@@ -21,15 +21,15 @@ import { Subscribers } from './consume/subscribers.ts';
 import { type SubscriptionEvent, Subscriptions } from './consume/subscriptions.ts';
 import type { GroupContext, LeaderTask, WaitingConsumers } from './context.ts';
 import type { SurvivorPort } from './fail-over/survivor.ts';
+import type { DueHoldsTask } from './holds/due-holds-task.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
-import type { Holding } from './holds/holding.ts';
+import { DiskSpaceGate } from './leader/disk-space-gate.ts';
 import { GroupNodes } from './leader/group-nodes.ts';
 import { LeaderTime } from './leader/leader-time.ts';
 import { MessageLocks } from './leader/message-locks.ts';
 import { Proposer } from './leader/proposer.ts';
 import { QueueAppender } from './leader/queue-appender.ts';
 import { QueueFence } from './leader/queue-fence.ts';
-import { RoomGate } from './leader/room-gate.ts';
 import { ENTRY_WORK_MAX } from './leader/stepwise.ts';
 import { limitsInForce } from './limits-in-force.ts';
 import type { LiteTopics } from './lite/lite-topics.ts';
@@ -43,7 +43,7 @@ import type { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { TermRecorder } from './reconcile/term-history.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
 import type { TopicPurger } from './retention/topic-purger.ts';
-import { Founding } from './settings/founding.ts';
+import { InitialSettings } from './settings/initial-settings.ts';
 import { StandbyLag } from './standby/standby-lag.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
 
@@ -105,7 +105,7 @@ export function openContext(
   const own = { groupId: identity.groupId, awaitsRejoin: () => awaitsRejoin(state, identity) };
   const time = new LeaderTime(clock);
   const proposer = new Proposer(replica);
-  const gate = new RoomGate(options.diskRoom ?? (() => null));
+  const gate = new DiskSpaceGate(options.diskRoom ?? (() => null));
   const settings = new Settings(state, options.ownSettings, options.isFounder);
   const limits = limitsInForce(settings);
   const { onCapacityRefusal = () => undefined } = options;
@@ -173,7 +173,7 @@ function retentionOf(
 interface Services {
   readonly renewer: InvisibilityRenewer;
   readonly purger: TopicPurger;
-  readonly holding: Holding;
+  readonly holding: DueHoldsTask;
   readonly lite: LiteTopics;
 }
 
@@ -184,7 +184,7 @@ export function ownTasks(
   { renewer, purger, holding, lite }: Services,
 ): readonly LeaderTask[] {
   return [
-    new Founding(context),
+    new InitialSettings(context),
     context.standbys,
     new TermRecorder(context),
     new DayReconciler(context),

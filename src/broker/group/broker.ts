@@ -35,7 +35,7 @@ import { exportHandlers } from './exports/handlers.ts';
 import { failOverHandlers } from './fail-over/handlers.ts';
 import { AccessFreshness } from './follower/access-freshness.ts';
 import { FollowerReads } from './follower/follower-reads.ts';
-import { Holding } from './holds/holding.ts';
+import { DueHoldsTask } from './holds/due-holds-task.ts';
 import { inboundHandlers } from './holds/inbound.ts';
 import { holdHandlers } from './holds/recall-message.ts';
 import { importHandlers } from './imports/handlers.ts';
@@ -125,7 +125,7 @@ export class Broker {
   readonly #pulling: Pulling;
   readonly #followerReads: FollowerReads;
   readonly archive: ArchiveReconciler;
-  readonly #holding: Holding;
+  readonly #holding: DueHoldsTask;
   readonly #tasks: readonly LeaderTask[];
   readonly #handlers: Handlers;
   readonly #changes: Changes;
@@ -149,7 +149,7 @@ export class Broker {
     this.capacity = context.capacity;
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;
-    this.#holding = new Holding(context);
+    this.#holding = new DueHoldsTask(context);
     const lite = new LiteTopics(context);
     const putBack = new PutBack(context, lite, new KeyRegister(context));
     const pulling = new Pulling(context, this.meters, storeAsOriginal.bind(null, context, putBack));

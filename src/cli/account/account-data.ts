@@ -1,4 +1,4 @@
-/** An account for programs. Its counts are JSON numbers. */
+/** The machine-readable form of an account. Its counts are JSON numbers. */
 
 import {
   dateOf,

@@ -11,7 +11,7 @@ import {
   SIGNING_KEY_OPTION,
 } from './access.ts';
 import { runArchiver } from './archiver.ts';
-import { listCold } from './cold.ts';
+import { listCold } from './cold-objects.ts';
 import { exportTopic } from './export.ts';
 import { find } from './find.ts';
 import { replay } from './replay.ts';

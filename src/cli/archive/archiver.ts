@@ -23,7 +23,7 @@ import { closeDays } from './close-days.ts';
 /** The timeout is long enough for an election. */
 const REPORT_TIMEOUT_MS = 10_000;
 const DAYS_PERIOD_MS = 60_000;
-/** With --once, the most consecutive rounds in which no node could supply the entries. */
+/** With --once, the maximum number of consecutive rounds in which no node can supply the entries. */
 const FAILED_ROUNDS_MAX = 4;
 
 export async function runArchiver(

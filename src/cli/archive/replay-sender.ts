@@ -136,7 +136,7 @@ export class ReplaySender {
       const { isFixed } = await this.#invocation.client().topicDescribe(this.#replay.into, options);
       return isFixed === true ? lanesOf(batch, () => '') : lanes;
     } catch (error) {
-      // A user who may not describe the topic is no operator, which the next request shows.
+      // A user who may not describe the topic is not an operator, so the next request reports the refusal.
       if (error instanceof BrokerError && ['topicNotFound', 'forbidden'].includes(error.code))
         return lanes;
       throw error;

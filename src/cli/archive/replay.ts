@@ -5,8 +5,8 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
-import { topicIds } from '../../client/by-id.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
+import { topicIds } from '../../client/removal-calls.ts';
 import { deletedSince, type TopicId } from '../../client/with-ids.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { addresseeOf } from '../../protocol/message/addressee.ts';

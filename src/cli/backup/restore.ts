@@ -23,7 +23,7 @@ import {
   openArchive,
   PUBLIC_KEY_OPTION,
 } from '../archive/access.ts';
-import { momentOf } from '../archive/moment.ts';
+import { momentOf } from '../archive/restore-point.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
@@ -34,7 +34,7 @@ import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
 import { addProductionOptions, type ProductionFlags } from '../production/production-flags.ts';
-import { restoredFolders } from '../production/restoring.ts';
+import { restoredFolders } from '../production/restored-folders.ts';
 import { neededFiles, type Protection, protectionOfBackup } from '../production/security-flags.ts';
 import { ADD_NAME_SERVERS } from '../production/serving-flags.ts';
 import { explainBackupError, manifestIn, plainDirectory } from './backup-directory.ts';

@@ -18,7 +18,7 @@ import { type Measurement, Meter } from './meter.ts';
 
 const RECEIVE_BATCH_SIZE = 32;
 const POLL_MS = 200;
-/** The time is short, so that a delivery whose answer was lost in a failover comes again within the run. */
+/** The time is short, so that a delivery whose answer was lost in a failover is repeated within the run. */
 const INVISIBLE_MS = 10_000;
 /** A message that has not arrived after this much silence is missing. */
 const SILENCE_MS_MAX = 15_000;
@@ -172,7 +172,7 @@ export class Load {
     await Promise.all(Array.from({ length: loopCount }, () => loop().catch(fail)));
   }
 
-  /** @returns whether the run goes on */
+  /** @returns whether the run continues */
   async #sleep(ms: number): Promise<boolean> {
     await delay(this.#clock, ms, this.#stop);
     return !this.#stop.aborted;

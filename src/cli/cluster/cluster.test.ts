@@ -11,7 +11,7 @@ import {
 import { LogIndex, NodeId } from '../../base/units.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
-import { settle } from '../../config/settle.ts';
+import { settle } from '../../config/resolve-settings.ts';
 import type { AdminRequest, AdminResponse } from '../../protocol/admin/admin.ts';
 
 const lastJson = (text: string) => JSON.parse(text.trimEnd().split('\n').at(-1) ?? '');

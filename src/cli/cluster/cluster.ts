@@ -17,7 +17,7 @@ import { checkReportJson, checkReportText } from './doctor-output.ts';
 import { applyVerb } from './file/apply.ts';
 import { exportVerb } from './file/export.ts';
 import { initVerb } from './init.ts';
-import { rebalanceVerb, retireVerb } from './moving.ts';
+import { rebalanceVerb, retireVerb } from './rebalance-and-retire.ts';
 import { requireVerb } from './require.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { settingsVerb } from './settings/settings.ts';
@@ -143,7 +143,7 @@ const resume: Verb = {
 retention settings first. A broker group that was restored or recovered into its
 cluster first compares its queues with the others, and reports its loss.
 
-New pull consumers start at the first message after the restore. Once all former
+Pull consumers that are not in the backup are rewound. Once all former
 consumers are back, end that with --consumers-back.
 
 Examples:

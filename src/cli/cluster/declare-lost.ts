@@ -1,4 +1,4 @@
-/** `mq-raft cluster declare-lost`: the cluster goes on without broker groups that will not return. */
+/** `mq-raft cluster declare-lost`: the cluster continues without broker groups that will not return. */
 import type { Command } from 'commander';
 import { delay } from '../../io/pause.ts';
 import type { BrokerRequest } from '../../protocol/broker-api.ts';
@@ -47,7 +47,7 @@ Examples:
   mq-raft cluster declare-lost broker-b --confirm 'lose broker-b'`,
   build: (command, run) =>
     void command
-      .argument('<group...>', 'the broker groups')
+      .argument('<name...>', 'the broker groups')
       .option(...DRY_RUN_OPTION)
       .option('--confirm <words>', "'lose' and the broker groups, instead of typing that")
       .option('--wait [duration]', 'wait this long for completion (default: 5m)', parseDurationMs)

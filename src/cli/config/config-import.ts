@@ -9,6 +9,7 @@ import { word as nameSchema, tlsProblems } from '../../config/common-settings.ts
 import { parseConfigFile } from '../../config/config-file.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { type Problem, problemText } from '../../config/problem.ts';
+import { settle } from '../../config/resolve-settings.ts';
 import {
   type Imported,
   type ImportedSetting,
@@ -18,7 +19,6 @@ import {
   NameNeeded,
 } from '../../config/rocketmq/import.ts';
 import { importPlainAcl, isPlainAcl } from '../../config/rocketmq/plain-acl.ts';
-import { settle } from '../../config/settle.ts';
 import { problemsError } from '../definitions/problems.ts';
 import { writeUsers } from '../import/users-file.ts';
 import { parseGroupId } from '../invocation/broker-group-name.ts';

@@ -1,7 +1,7 @@
 /** Reads a definitions file, YAML or JSON, and reports its problems together. */
 import * as z from 'zod';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
-import { nearestWord } from '../../config/nearest.ts';
+import { nearestWord } from '../../config/nearest-word.ts';
 import { lineProblemText, parseYaml } from '../../config/yaml-file.ts';
 import {
   EVERY_TYPE,

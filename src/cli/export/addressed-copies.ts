@@ -15,10 +15,10 @@ import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { addresseeOf } from '../../protocol/message/addressee.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { groupOfRetryTopic } from '../../protocol/reserved-topics.ts';
+import { QUEUES_AT_ONCE_MAX } from './export-context.ts';
 import { keyOf } from './origin.ts';
 import { progressOf } from './progress.ts';
 import { offsetOn } from './shared-queue.ts';
-import { QUEUES_AT_ONCE_MAX } from './world.ts';
 
 /** @returns null if the message can be exported. A retry topic has only one reader at RocketMQ too. */
 export function keptFor(message: StoredMessage): string | null {

@@ -22,9 +22,9 @@ import { RESPONSE_CODE } from '../../protocol/remoting/codes.ts';
 import { plural } from '../output/text.ts';
 import { keptFor } from './addressed-copies.ts';
 import { type Batch, batchesOf } from './batches.ts';
+import type { World } from './export-context.ts';
 import { keyOf, offsetIn, originNoteOf, originOf } from './origin.ts';
 import { destinationOf, type QueueProgress, queueRow, type Unconfirmed } from './progress.ts';
-import type { World } from './world.ts';
 
 /** A queue without new messages is checked this often for a loss at RocketMQ. */
 const IDLE_CHECK_MS = 60_000;

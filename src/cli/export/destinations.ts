@@ -24,8 +24,8 @@ import {
   type SourceBroker,
 } from '../import/plan.ts';
 import { survey } from '../import/source.ts';
+import { QUEUES_AT_ONCE_MAX, type World } from './export-context.ts';
 import { progressOf, queueRow } from './progress.ts';
-import { QUEUES_AT_ONCE_MAX, type World } from './world.ts';
 
 /** RocketMQ as it was a moment ago. */
 export interface ThereSurvey {

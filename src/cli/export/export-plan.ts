@@ -6,8 +6,8 @@ import { jsonLine } from '../output/json.ts';
 import { cell, leftColumns, rightColumns, tableLines } from '../output/text.ts';
 import { waitingText } from './advice.ts';
 import { groupsHere, surveyThere } from './destinations.ts';
+import { type ExportOptions, isChosen } from './export-context.ts';
 import { behindCountOf, sum, waitingOf } from './tally.ts';
-import { type ExportOptions, isChosen } from './world.ts';
 
 export async function showPlan(
   { output, paint, print }: Invocation,

@@ -22,12 +22,12 @@ import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
 import { AddressedCopies } from './addressed-copies.ts';
 import { type ExportState, phaseOf } from './advice.ts';
+import { type ExportOptions, isChosen } from './export-context.ts';
 import { outlineOf, showState } from './export-output.ts';
 import { showPlan } from './export-plan.ts';
 import { Exporter, isPassing } from './exporter.ts';
 import { Run } from './progress.ts';
 import { countsOf } from './tally.ts';
-import { type ExportOptions, isChosen } from './world.ts';
 
 /** The pause between rounds when everything is copied. A new message may have to wait this long. */
 const IDLE_MS = 250;

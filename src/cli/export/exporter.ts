@@ -8,6 +8,7 @@ import { groupOfRetryTopic } from '../../protocol/reserved-topics.ts';
 import { isPassing as isTransient } from '../import/copier.ts';
 import type { ExportState } from './advice.ts';
 import { Copier } from './copier.ts';
+import { copyable, stretchesOf } from './copy-order.ts';
 import {
   beginQueues,
   createGroups,
@@ -16,11 +17,10 @@ import {
   requireOwnRetryTopic,
   surveyThere,
 } from './destinations.ts';
+import { type ExportOptions, isChosen, QUEUES_AT_ONCE_MAX, type World } from './export-context.ts';
 import { GroupMover } from './group-mover.ts';
-import { copyable, stretchesOf } from './lanes.ts';
 import { progressOf, Run } from './progress.ts';
 import { countsOf, waitingOf } from './tally.ts';
-import { type ExportOptions, isChosen, QUEUES_AT_ONCE_MAX, type World } from './world.ts';
 
 /** After this long a round only finishes its pages, so that a backlog does not hold up offsets and new topics. */
 const ROUND_MS = 2_000;

@@ -8,10 +8,10 @@ import { isSystemGroup, type PlannedQueue } from '../import/plan.ts';
 import { AddressedCopies } from './addressed-copies.ts';
 import type { GroupState } from './advice.ts';
 import { createGroups, groupsHere, surveyThere, type ThereSurvey } from './destinations.ts';
+import { QUEUES_AT_ONCE_MAX, type World } from './export-context.ts';
 import { isRewound, Offsets, type Reader } from './offsets.ts';
 import { groupRow, progressOf } from './progress.ts';
 import { offsetOn, SharedQueue } from './shared-queue.ts';
-import { QUEUES_AT_ONCE_MAX, type World } from './world.ts';
 
 interface Standing extends Pick<GroupState, 'group' | 'hereCount' | 'thereCount'> {
   isSet: boolean;
@@ -181,7 +181,7 @@ function requireBrokers({ brokers }: ThereSurvey, parts: readonly QueuePart[]): 
   }
 }
 
-/** Finished messages that are not exported yet would come again. */
+/** Finished messages that are not exported yet would be redelivered. */
 function settle(part: QueuePart, standings: Standings): void {
   const { exported, groups } = part.queue;
   for (const { group, first, next, openCount } of groups) {
@@ -193,7 +193,7 @@ function settle(part: QueuePart, standings: Standings): void {
   }
 }
 
-/** An unfinished message that comes again is not a repeat. Any passed message may be unfinished, and does not come again. */
+/** Redelivering an unfinished message is not a duplicate. Any skipped message may be unfinished, and is not redelivered. */
 function stateOf(
   { givenCount, openCount, passedCount, ...state }: Standing,
   unfinishedTopics: readonly string[],

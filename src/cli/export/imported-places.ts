@@ -6,8 +6,8 @@ import { evenEndOf, importedFrom, type QueuePart } from '../../client/stored-que
 import type { ImportProgress } from '../../protocol/broker-api.ts';
 import { messageIdOf } from '../../protocol/message/message-record.ts';
 import { isExportedBy } from '../../protocol/message/migration-marks.ts';
+import type { World } from './export-context.ts';
 import { keyOf } from './origin.ts';
-import type { World } from './world.ts';
 
 /** The most answers to cache; at this bound the cache is cleared. */
 const KNOWN_MAX = 100_000;

@@ -12,10 +12,10 @@
 import { messagesThere, nameOf } from '../../client/rocketmq/queue-messages.ts';
 import { saveOffset } from '../../client/rocketmq/writes.ts';
 import type { QueuePart } from '../../client/stored-queues.ts';
+import type { World } from './export-context.ts';
 import { ImportedPlaces } from './imported-places.ts';
 import { keyOf } from './origin.ts';
 import { isBefore, offsetOn, positionOf, type Range, type SharedQueue } from './shared-queue.ts';
-import type { World } from './world.ts';
 
 /** A walk passes this many messages even if the time is over, and reads on over a gap of this many between two groups. */
 const PASSED_COUNT_MIN = 256;

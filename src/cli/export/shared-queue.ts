@@ -7,10 +7,10 @@ import type { GroupSurvey, QueuePart } from '../../client/stored-queues.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import type { GroupPosition } from '../../protocol/requests/exports.ts';
 import type { PlannedQueue } from '../import/plan.ts';
+import type { World } from './export-context.ts';
 import type { Imported, ImportedPlaces } from './imported-places.ts';
 import { isGivenUp, offsetIn, originOf } from './origin.ts';
 import { progressOf, type QueueProgress } from './progress.ts';
-import type { World } from './world.ts';
 
 /** A line through the queues here: one offset of a consumer group in each queue. */
 export type Line = 'first' | 'next' | 'exportedFirst';

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import { groupActivities, groupDetails } from '../../client/activity.ts';
-import { prepareDeletion } from '../../client/by-id.ts';
+import { prepareDeletion } from '../../client/removal-calls.ts';
 import { wholeGroupDeletion } from '../../client/with-ids.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { brokerGroupOption } from '../change/change-options.ts';

@@ -2,8 +2,8 @@
 
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { GroupUnclear } from '../../client/admin-client.ts';
-import { planReset } from '../../client/by-id.ts';
 import type { Located } from '../../client/every-group.ts';
+import { planReset } from '../../client/removal-calls.ts';
 import { BrokerError, type QueueReset, type ResetTarget } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';

@@ -26,7 +26,7 @@ export interface MigrationState {
   readonly isBehindKnown: boolean;
   /** Messages that arrived at RocketMQ since the last poll. */
   readonly arrivedCount: number;
-  /** Messages that are in no queue of RocketMQ yet (client/rocketmq/waiting.ts). They are imported once they reach one. */
+  /** Messages that are in no queue of RocketMQ yet (client/rocketmq/pending-counts.ts). They are imported once they reach one. */
   readonly delayedCount: number;
   readonly timerCount: number;
   readonly transactionCount: number;

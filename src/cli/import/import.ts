@@ -13,7 +13,7 @@ import { Progress } from '../invocation/progress.ts';
 import { printable } from '../output/text.ts';
 import { countsText, type MigrationState } from './advice.ts';
 import { carryOver, isStandard } from './carried-settings.ts';
-import type { Selection } from './followers.ts';
+import type { Selection } from './imported-queues.ts';
 import { Importer } from './importer.ts';
 import {
   BEGINNINGS,

@@ -14,10 +14,10 @@ import { plural } from '../output/text.ts';
 import { type Behind, type GroupState, type MigrationState, namesText } from './advice.ts';
 import { Copier, type CopierOptions, type Follower, isPassing } from './copier.ts';
 import { Destination, type DestinationOptions, REQUESTS_AT_ONCE_MAX } from './destination.ts';
-import { Followers, type Selection } from './followers.ts';
-import { Outlook, type Presence } from './outlook.ts';
+import { ImportedQueues, type Selection } from './imported-queues.ts';
 import type { PlannedGroup, PlannedQueue } from './plan.ts';
 import { RETRY } from './retry-owners.ts';
+import { type Presence, SourceActivity } from './source-activity.ts';
 
 /** The pause between looks. A large cluster gets longer pauses, so that looking takes at most a third of the time. */
 const PAUSE_MS = { min: 1_000, max: 5_000, perPollMs: 2 } as const;
@@ -31,8 +31,8 @@ export class Importer {
   readonly #ended = new AbortController();
   readonly #destination: Destination;
   readonly #copier: Copier;
-  readonly #followers: Followers;
-  readonly #outlook: Outlook;
+  readonly #followers: ImportedQueues;
+  readonly #outlook: SourceActivity;
   readonly #copying = new Map<Follower, Promise<void>>();
   /** Each queue's end at the last look. */
   readonly #ends = new WeakMap<Follower, number>();
@@ -50,8 +50,8 @@ export class Importer {
     this.#options = options;
     this.#destination = new Destination(options);
     this.#copier = new Copier(options, this.#destination);
-    this.#followers = new Followers(options, this.#destination, this.#copier);
-    this.#outlook = new Outlook(options.source, options.clock);
+    this.#followers = new ImportedQueues(options, this.#destination, this.#copier);
+    this.#outlook = new SourceActivity(options.source, options.clock);
   }
 
   get copiedCount(): number {

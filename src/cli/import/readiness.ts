@@ -7,6 +7,7 @@ import {
   type SourceClient,
 } from '../../client/rocketmq/consumers.ts';
 import { unknownFlags } from '../../client/rocketmq/known-forms.ts';
+import { hiddenBy } from '../../client/rocketmq/pending-counts.ts';
 import { PROXY_CLIENT_ID, producersAt } from '../../client/rocketmq/producers.ts';
 import { nameOf } from '../../client/rocketmq/queue-messages.ts';
 import { IMPORT_GROUP, REMEDY } from '../../client/rocketmq/refusals.ts';
@@ -16,8 +17,7 @@ import type {
   SourceQueue,
   SourceTopic,
 } from '../../client/rocketmq/source-cluster.ts';
-import { hiddenBy } from '../../client/rocketmq/waiting.ts';
-import { FIXED_WORDS } from '../../config/rocketmq/fixed-words.ts';
+import { FIXED_WORDS } from '../../config/rocketmq/fixed-keys.ts';
 import type { Clock } from '../../io/clock.ts';
 import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';

@@ -1,8 +1,8 @@
 /** Reads a RocketMQ cluster and this one, and compares every queue and the position of every group. It changes nothing. */
 import { mapBounded } from '../../base/map-bounded.ts';
+import { waitingAt } from '../../client/rocketmq/pending-counts.ts';
 import { nameOf } from '../../client/rocketmq/queue-messages.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
-import { waitingAt } from '../../client/rocketmq/waiting.ts';
 import {
   type GroupSurvey,
   importedFrom,

@@ -50,7 +50,7 @@ export class ClusterSender {
       if (choice.includes(key)) return key;
       return choice[crc32(Buffer.from(key)) % choice.length] ?? null;
     } catch (error) {
-      // The send itself goes on asking the name servers until its deadline.
+      // The send itself continues asking the name servers until its deadline.
       if (!(error instanceof NoNodesKnown)) throw error;
       return null;
     }

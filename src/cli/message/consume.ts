@@ -19,9 +19,9 @@ import {
   type Run,
 } from '../invocation/invocation.ts';
 import { plural } from '../output/text.ts';
+import { type Waiting, waitingFor } from './backlog-check.ts';
 import { expandedBody } from './body.ts';
 import { messageJson, messageText } from './message-output.ts';
-import { type Waiting, waitingFor } from './waiting.ts';
 
 const BATCH_SIZE_MAX = 16;
 const LONG_POLL_MS = 10_000;

@@ -3,8 +3,8 @@
  * once.
  */
 import { type Command, Option } from 'commander';
-import { onceEach } from '../../base/once-each.ts';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
+import { onceEach } from '../../base/warn-once.ts';
 import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { oncePropertiesOf } from '../../protocol/message/once-key.ts';
 import { brokerGroupOption } from '../change/change-options.ts';

@@ -10,7 +10,7 @@ import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts
 import { parseCommandLine } from '../../config/command-line.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
-import { settle } from '../../config/settle.ts';
+import { settle } from '../../config/resolve-settings.ts';
 import { archiveCommand } from './archiver-machine.ts';
 import { protectionOfBackup, securityFlags } from './security-flags.ts';
 import { archiverUnit, brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';

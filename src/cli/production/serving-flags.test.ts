@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { aTicket } from '../../../test/cli/memory-group.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { parseCommandLine } from '../../config/command-line.ts';
-import { settle } from '../../config/settle.ts';
+import { settle } from '../../config/resolve-settings.ts';
 import { ticketText } from '../change/plan-output.ts';
 import { plainPaint } from '../output/text.ts';
 import { servingFlags } from './serving-flags.ts';

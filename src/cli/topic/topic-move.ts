@@ -28,7 +28,11 @@ export function addTopicMove(topic: Command, run: Run): void {
     .command('move')
     .description('move a topic, or some of its queues, to other broker groups')
     .argument('<name>', 'name of the topic')
-    .option('--to <groups>', 'broker groups; several get the fixed queues in turn', parseGroups)
+    .option(
+      '--to <broker-groups>',
+      'broker groups; several get the fixed queues in turn',
+      parseGroups,
+    )
     .option('--queues <ids>', 'only these queues of a fixed topic: 0-7,12', parseQueueIds)
     .option('--fixed', 'make the topic fixed, even if it could stay spread');
   addMoveOptions(command)

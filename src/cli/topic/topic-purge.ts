@@ -1,7 +1,7 @@
 /** `mq-raft topic purge`. */
 
 import type { Command } from 'commander';
-import { topicIds } from '../../client/by-id.ts';
+import { topicIds } from '../../client/removal-calls.ts';
 import { undoCommandsOf } from '../archive/replay-losses.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';

@@ -1,7 +1,7 @@
 /** `mq-raft topic create|set|list|describe|delete|purge|move`. */
 
 import { type Command, Option } from 'commander';
-import { prepareDeletion } from '../../client/by-id.ts';
+import { prepareDeletion } from '../../client/removal-calls.ts';
 import { topicPages } from '../../client/topic-pages.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';

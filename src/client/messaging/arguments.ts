@@ -129,7 +129,7 @@ function numberOf(value: unknown): number {
 
 function isByteList(value: unknown): boolean {
   const isByte = (each: unknown): boolean => typeof each === 'number' && (each & 0xff) === each;
-  // Under a test runner with its own realm, a Buffer is no instance of this Uint8Array.
+  // Under a test runner with its own realm, a Buffer is not an instance of this Uint8Array.
   if (ArrayBuffer.isView(value)) return Reflect.get(value, 'BYTES_PER_ELEMENT') === 1;
   return Array.isArray(value) && value.every(isByte);
 }

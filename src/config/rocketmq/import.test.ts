@@ -6,10 +6,10 @@ import { parseProperties } from '../../base/java-properties.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../broker-settings.ts';
 import { parseConfigFile } from '../config-file.ts';
 import { NAMESRV_SETTINGS } from '../namesrv-settings.ts';
-import { settle } from '../settle.ts';
-import { FIXED_WORDS } from './fixed-words.ts';
+import { settle } from '../resolve-settings.ts';
+import { FIXED_WORDS } from './fixed-keys.ts';
 import { type Imported, importBroker, importNamesrv } from './import.ts';
-import { ROCKETMQ_WORDS } from './words.ts';
+import { ROCKETMQ_WORDS } from './known-keys.ts';
 
 const CHOICE = { nodeId: null, dataDirectory: '/data' };
 const broker = (text: string) => importBroker(parseProperties(text), CHOICE);

@@ -8,11 +8,11 @@ import { SEGMENT_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { ACCESS_KEY_FILE } from '../access-settings.ts';
 import { BROKER_SETTINGS, hostOf, portOf } from '../broker-settings.ts';
 import { NAMESRV_SETTINGS } from '../namesrv-settings.ts';
-import { nearestWord } from '../nearest.ts';
+import { nearestWord } from '../nearest-word.ts';
 import { REMOTING_PORT } from '../remoting-settings.ts';
 import { type ServerSettings, settingText } from '../setting.ts';
-import { FIXED_WORDS } from './fixed-words.ts';
-import { ROCKETMQ_WORDS, type WordVerdict } from './words.ts';
+import { FIXED_WORDS } from './fixed-keys.ts';
+import { ROCKETMQ_WORDS, type WordVerdict } from './known-keys.ts';
 
 export interface ImportedWord {
   readonly word: string;

@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { TRACE_TOPIC } from '../../protocol/reserved-topics.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
-import { nearestWord } from '../nearest.ts';
+import { nearestWord } from '../nearest-word.ts';
 import { lineProblemText, parseYaml } from '../yaml-file.ts';
 
 export interface ImportedRule {

@@ -26,8 +26,8 @@ import { logOverruledSettings } from './logging/overruled-settings.ts';
 import { type NodeNameServers, nameServersOf } from './name-servers.ts';
 import { startAdmin } from './node-admin.ts';
 import type { NodePorts } from './node-ports.ts';
-import { refusingFormerCallers } from './ports/former-callers.ts';
 import { openGateway } from './ports/open-gateway.ts';
+import { refusingFormerCallers } from './ports/superseded-callers.ts';
 import { exposureOf } from './security/node-access.ts';
 
 export type AssembledNode = ReturnType<typeof assembleNode>;

@@ -11,7 +11,7 @@ import {
   STOP_GRACE_SECONDS_DEFAULT,
 } from '../../config/broker-settings.ts';
 import { ownSettingsOf } from '../../config/cluster-settings.ts';
-import type { Origin } from '../../config/settle.ts';
+import type { Origin } from '../../config/resolve-settings.ts';
 import type { OwnSettings } from '../../protocol/cluster-settings.ts';
 import { type Location, locationOf } from '../../protocol/requests/sites.ts';
 import type { ScrubLimits } from '../../store/log/scrub/scrubber.ts';

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { oddCharacterIn } from '../../base/odd-characters.ts';
-import { onceEach } from '../../base/once-each.ts';
 import type { Members } from '../../base/unknown-members.ts';
+import { onceEach } from '../../base/warn-once.ts';
 import { checkAtLeast, checkMembers } from '../../client/messaging/arguments.ts';
 import { MessagingClient } from '../../client/messaging/messaging-client.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';

@@ -122,7 +122,7 @@ export class NodeMetrics {
     return text.toBytes();
   }
 
-  /** Losing a leader and finding the same again is no change. */
+  /** Losing a leader and finding the same one again does not count as a change. */
   #noteLeader({ leader }: ReplicaStatus): void {
     if (leader === null || leader === this.#lastLeader) return;
     if (this.#lastLeader !== null) this.#leaderChanges++;

@@ -3,7 +3,7 @@ import type { WholeOutlook } from '../../broker/group/retention/outlook-scan.ts'
 import type { Backlog } from '../../protocol/requests/outlook.ts';
 import type { MetricsText } from './metrics-text.ts';
 
-/** @param seriesMax most series in a family; the most urgent come first */
+/** @param seriesMax maximum series in a family; the most urgent come first */
 export function writeOutlook(
   text: MetricsText,
   { expiring, holders }: WholeOutlook,

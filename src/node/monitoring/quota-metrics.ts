@@ -2,7 +2,7 @@
 import type { Meter } from '../../broker/common/quota-meters.ts';
 import type { MetricsText, Sample } from './metrics-text.ts';
 
-/** @param seriesMax most series in a family; the most throttled come first */
+/** @param seriesMax maximum series in a family; the most throttled come first */
 export function writeQuotas(text: MetricsText, meters: readonly Meter[], seriesMax: number): void {
   if (meters.length === 0) return;
   const shown = meters.toSorted((a, b) => b.throttledCount - a.throttledCount).slice(0, seriesMax);

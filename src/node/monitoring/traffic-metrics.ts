@@ -33,7 +33,7 @@ interface VolumeFamily {
   readonly size: string;
 }
 
-/** @param seriesMax most series in a family; those with the most messages, or the largest lag, come first */
+/** @param seriesMax maximum series in a family; those with the most messages, or the largest lag, come first */
 export function writeTraffic(
   text: MetricsText,
   sources: TrafficSources,

@@ -3,8 +3,8 @@ import { EXIT_CODE, FatalError } from '../../base/errors.ts';
 import { parseCommandLine } from '../../config/command-line.ts';
 import { type ConfigFile, parseConfigFile } from '../../config/config-file.ts';
 import { type Problem, problem, problemText } from '../../config/problem.ts';
+import { type Settled, settle } from '../../config/resolve-settings.ts';
 import { type ServerSettings, type SettingTable, variableOf } from '../../config/setting.ts';
-import { type Settled, settle } from '../../config/settle.ts';
 import { readText } from '../../io/node/read-text.ts';
 import {
   CLUSTER_KEY_LENGTH_MIN,

@@ -12,7 +12,7 @@ import { TopicNames } from './group-table.tsx';
 
 /** Every node lists its sessions for each request. */
 const PERIOD_MS = 5_000;
-/** Most clients shown in the view of a topic or a consumer group. */
+/** Maximum clients shown in the view of a topic or a consumer group. */
 const ROWS_MAX = 10;
 /** Most nodes named for one client. */
 const NODES_MAX = 4;

@@ -66,7 +66,7 @@ export const ENTRY_HEADER_LAYOUT = [
   { name: 'headerCrc', at: HEADER_CRC_AT, sizeBytes: 4 },
 ] as const;
 
-/** 0 is no type, so that zeros are never an entry. */
+/** 0 is not a valid type, so that zeros are never read as an entry. */
 export const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as const;
 const TYPE_OF_CODE: (EntryType | undefined)[] = [];
 for (const type of Object.keys(ENTRY_TYPE_CODE) as EntryType[])

@@ -35,7 +35,7 @@ export class ObjectFields implements ExtFields {
   get(name: string): string | undefined {
     const value = this.#values[name];
     if (typeof value === 'string') return value;
-    // Everything that an object inherits is of another type.
+    // No inherited property has one of these types.
     return typeof value === 'number' || typeof value === 'boolean' ? String(value) : undefined;
   }
 

@@ -1,4 +1,4 @@
-/** The account of a topic in one broker group, and what left it unconsumed. Each answer is of one position of the log. */
+/** The account of a topic in one broker group, and what was removed unconsumed. Each answer reflects one position of the log. */
 
 import { DAY_MS } from '../../base/durations.ts';
 import { LEVEL_OF } from '../level-of.ts';

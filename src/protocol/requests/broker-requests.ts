@@ -76,6 +76,7 @@ import { firstReceipts, idsKnown, orderConcede, outboundPass } from './moved-sen
 import { MOVE_REQUESTS } from './moves.ts';
 import { keyHolders } from './once-keys.ts';
 import { retentionOutlook } from './outlook.ts';
+import { clientList, topicRates, trafficHistory } from './page-activity.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
@@ -110,7 +111,6 @@ import {
   transactionProducers,
 } from './transactions.ts';
 import { groupPrune, groupUsages } from './unused-groups.ts';
-import { clientList, topicRates, trafficHistory } from './watching.ts';
 
 /** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
 const reply = defineRequest('reply', 70, {
@@ -300,7 +300,7 @@ const envelope = {
   retried: field(4, flag),
   /** The caller has chosen this broker group, so the request is not routed. Absent: the asked node routes it. */
   group: field(5, optional(text)),
-  /** Set by a node of another broker group (node/broker/ports/former-callers.ts). */
+  /** Set by a node of another broker group (node/broker/ports/superseded-callers.ts). */
   caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
   /** The leader refuses the call if one of these users has since lost a right (broker/cluster/rule-versions.ts). */
   authorizedUsers: field(7, optional(list(authorizedUser))),

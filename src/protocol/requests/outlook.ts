@@ -1,4 +1,4 @@
-/** What retention will soon take from consumer groups, and who keeps it from taking more. */
+/** Which unconsumed messages retention will soon delete, and what holds retention back. */
 import { onCluster, onTopic } from '../security/access.ts';
 import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { optional, word } from './call-fields.ts';

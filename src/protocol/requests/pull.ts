@@ -65,7 +65,7 @@ export const pull = defineRequest('pull', 60, {
     isFirst: field(17, optional(flag)),
     /** Client id of a member that does not broadcast, if it is known. Older versions ignore it. */
     member: field(18, optional(text)),
-    /** The address of a classic client, which may pull before a heartbeat has told its id. */
+    /** The address of a classic client, which may pull before a heartbeat has reported its id. */
     connection: field(19, optional(text)),
     /** The node that routes the pull can check the member's epochs in all spans. Older versions ignore it. */
     checksChain: field(20, optional(flag)),

@@ -26,7 +26,7 @@ export const retryRedeliver = defineRequest('retryRedeliver', 2006, {
   answer: answer('retryRedelivered', 2006, {
     /** `pulled`: the message is here, but its queue belongs to pull consumers. */
     outcome: field(1, word(['redelivered', 'absent', 'pulled'] as const)),
-    /** With `redelivered`: an equal message is unfinished here, so nothing comes again. The original may be elsewhere. */
+    /** With `redelivered`: an equal message is unfinished here, so nothing is redelivered. The original may be elsewhere. */
     isMerged: field(2, optional(flag)),
   }),
   routeBy: 'namedGroup',

@@ -90,7 +90,7 @@ export function isLocated({ region, zone }: Location): boolean {
   return region !== undefined || zone !== undefined;
 }
 
-/** A part that only one of the two locations has is no contradiction. */
+/** Compares only the parts that both locations have. */
 export function contradicts(a: Location, b: Location): boolean {
   return SITE_KINDS.some(
     (kind) => a[kind] !== undefined && b[kind] !== undefined && a[kind] !== b[kind],

@@ -337,7 +337,7 @@ export class MessageShape {
   // Compiled on first use: a process needs few of the declarations.
   #readFields: ReturnType<typeof readerOf> | null = null;
   #writeFields: ReturnType<typeof writerOf> | null = null;
-  /** If false, every value is of the first level. */
+  /** If false, no value needs more than the first feature level. */
   readonly hasLevels: boolean;
   /** The highest level of all fields, including nested ones. */
   readonly levelMax: number;

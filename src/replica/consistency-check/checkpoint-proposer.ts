@@ -114,7 +114,7 @@ export class CheckpointProposer {
     const read = { to: index, bytesPerSecondMax: CLAIM_BYTES_PER_SECOND_MAX, signal };
     let range = await rangeDigest(replica.log.onDisk, clock, { ...read, from });
     if (range.kind === 'gone' && !signal.aborted) {
-      // Retention has overtaken the read. Without a claim nobody would compare chain and state.
+      // Retention deleted the entries during the read. The claim is still needed, for replicas to compare chain and state.
       from = index;
       range = await rangeDigest(replica.log.onDisk, clock, { ...read, from });
     }

@@ -35,7 +35,7 @@ export class MemberStoreIds {
   readonly #options: MemberStoreIdsOptions;
   #asking = false;
   #pauseTicks = 0;
-  /** The membership that was refused for good, as `term/index`. */
+  /** The membership that was permanently refused, as `term/index`. */
   #settled = '';
 
   constructor(options: MemberStoreIdsOptions) {

@@ -47,7 +47,7 @@ interface Waiting {
   readonly reject: (error: FatalError) => void;
 }
 
-/** @returns whether to go on */
+/** @returns whether to continue */
 type FrontStep = () => Promise<boolean>;
 
 export class LogCompaction {

@@ -70,7 +70,7 @@ export interface OpenLogOptions {
   readonly mayAskPeers?: boolean;
   /** Reports the progress of each scan, including the one after a repair. */
   readonly onScanProgress?: (doneBytes: number, totalBytes: number) => void;
-  /** Called when a read finds this index file damaged. Reads go on, more slowly, and the next start rebuilds the file. */
+  /** Called when a read finds this index file damaged. Reads continue, more slowly, and the next start rebuilds the file. */
   readonly onIndexDamage?: (path: string) => void;
   /** For the simulator: production leaves it out. */
   readonly indexSizes?: IndexSizes;

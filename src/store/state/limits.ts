@@ -23,7 +23,7 @@ export const TRIMMED_MESSAGES_PER_ENTRY = 64;
 export const TRIMMED_MESSAGES_PER_MESSAGE = 2;
 /** Rows of dead runs of the hash index that go with each applied entry. A block of 65,536 messages has about 128. */
 export const TRIMMED_RUN_ROWS_PER_ENTRY = 64;
-/** Messages of other keys with the same hash that one query passes. Crafted keys must not block the event loop. */
+/** Maximum hash collisions that one query skips. Crafted keys must not block the event loop. */
 export const HASH_COLLISIONS_MAX = 16_384;
 /** LOG. A message with more keys has a row for each. This bounds a block of the hash index to 3 MiB. */
 export const HASHED_KEYS_MAX = 4;
@@ -98,7 +98,7 @@ export const ROW_BLOCK_SIZE_BYTES = 64 * KIB;
 export const SNAPSHOT_CHUNK_SIZE_BYTES = MIB;
 /** Rows of a snapshot that are read in one turn of the event loop: about a millisecond. */
 export const SNAPSHOT_ROWS_PER_TURN = 512;
-/** A row of a snapshot that claims more is no row: list chunks are the largest, about 1.6 MiB. */
+/** A larger snapshot row is invalid: list chunks are the largest, about 1.6 MiB. */
 export const SNAPSHOT_ROW_SIZE_BYTES_MAX = 16 * MIB;
 /** What the log side may add to a snapshot: a membership is below 128 KiB. */
 export const SNAPSHOT_ATTACHMENT_SIZE_BYTES_MAX = 256 * KIB;

@@ -30,7 +30,7 @@ export const READERS = {
   perGroupMax: 4_096,
   /** A start time from another broker group counts as this much earlier. `check` warns at a quarter of this skew. */
   clockSkewMs: 2_000,
-  /** A classic client that has heard "no offset" asks where to start within this time. */
+  /** A classic client that got "no offset" asks where to start within this time. */
   startQuestionMs: 10_000,
   /** How often a broadcasting member's start in a queue is checked again: the feature level may have risen. */
   recheckMs: 60_000,

@@ -5,7 +5,7 @@ export const RETENTION = {
   checkPeriodMs: 10_000,
   /** Queues that lose messages in one entry. Each reads and rewrites a page of the database that may not be cached. */
   queuesPerEntryMax: 32,
-  /** The pause after such an entry, so that one commit of the database takes the rows of at most 25 of them. */
+  /** The pause after such an entry, so that one database commit covers at most 25 of them. */
   entryPauseMs: 20,
   /** Queues, topics and consumer groups that the leader looks at in one turn of the event loop. */
   stepsPerTurnMax: 64,

@@ -10,7 +10,7 @@ import type { Authenticator, AuthenticatorOptions, Client } from './authenticato
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 
 export interface PermissionsOptions extends Pick<AuthenticatorOptions, 'state' | 'clock'> {
-  /** Why this node serves nobody, not even other nodes; null or omitted: it serves. */
+  /** Why this node refuses all callers, even other nodes; null or omitted if it serves. */
   readonly refusal?: string | null;
 }
 

@@ -56,8 +56,6 @@ import {
 } from './admin/topic-admin.ts';
 import { jsonAnswer, NoAnswer, Refusal } from './answer.ts';
 import { decodeHeartbeat, type Heartbeat } from './clients/heartbeat-body.ts';
-import { queryAssignment, setRequestMode } from './consume/assigning.ts';
-import { lockQueues, unlockQueues } from './consume/locking.ts';
 import {
   checkClientConfig,
   consumerList,
@@ -80,12 +78,14 @@ import {
   popMessages,
 } from './consume/popping.ts';
 import { pullMessage } from './consume/pulling.ts';
+import { queryAssignment, setRequestMode } from './consume/queue-assignment.ts';
+import { lockQueues, unlockQueues } from './consume/queue-locks.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';
 import { queryMessage, viewMessageById } from './queries.ts';
 import { recallMessage } from './recalling.ts';
 import { sendReply } from './replying.ts';
-import { sendMessageBack } from './retrying.ts';
+import { sendMessageBack } from './send-back.ts';
 import { sendMessage } from './sending.ts';
 import { endTransaction } from './transactions.ts';
 

@@ -49,7 +49,7 @@ import { signatureOfFields } from './frame-signature.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
 import { type ProducerConnection, suffixOf } from './repeated-sends.ts';
-import { isRetryTopic } from './retrying.ts';
+import { isRetryTopic } from './send-back.ts';
 import { answerToSend, clientIdOf } from './sending.ts';
 
 /** Java and Go clients add this property to each message. It is not stored. */

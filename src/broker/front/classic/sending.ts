@@ -29,7 +29,7 @@ import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
 import { classicRecallHandle } from './recalling.ts';
 import { noteFailure, receiptsToTell, suffixOf } from './repeated-sends.ts';
-import { isRetryTopic, sendCopyBack } from './retrying.ts';
+import { isRetryTopic, sendCopyBack } from './send-back.ts';
 import { transactionIdOf } from './transactions.ts';
 
 export const sendMessage: Handler = (frame, peer, environment) =>

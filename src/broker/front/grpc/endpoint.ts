@@ -24,7 +24,7 @@ import { grpcConsumers } from './clients/consumer-sessions.ts';
 import { HeldDeliveries } from './clients/held-deliveries.ts';
 import { Closing, InFlightCalls } from './closing.ts';
 import { ackMessage } from './consume/ack-message.ts';
-import { changeInvisibleDuration, forwardToDeadLetterQueue } from './consume/acknowledging.ts';
+import { changeInvisibleDuration, forwardToDeadLetterQueue } from './consume/change-delivery.ts';
 import { syncLiteSubscription } from './consume/lite.ts';
 import { getOffset, pullMessage, queryOffset, updateOffset } from './consume/pulling.ts';
 import { receiveMessage } from './consume/receiving.ts';

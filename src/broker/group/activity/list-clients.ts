@@ -1,7 +1,7 @@
 /** The clients of all nodes of this broker group. */
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
-import type { ClientListRequest } from '../../../protocol/requests/watching.ts';
+import type { ClientListRequest } from '../../../protocol/requests/page-activity.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import {
   type ClientList,

@@ -3,7 +3,10 @@
  * and lag outlives a leader; only the leader counts deliveries. A figure that no node knows is null, never 0.
  */
 import type { Timer } from '../../../io/clock.ts';
-import type { TrafficHistoryRequest, TrafficSample } from '../../../protocol/requests/watching.ts';
+import type {
+  TrafficHistoryRequest,
+  TrafficSample,
+} from '../../../protocol/requests/page-activity.ts';
 import { LAG_WATCH as LIMITS } from '../../common/limits/queries.ts';
 import type { TopicVolume } from '../../common/traffic.ts';
 import type { GroupContext } from '../context.ts';

@@ -103,7 +103,7 @@ export class ArchiveReconciler implements LeaderTask {
       clusterId,
       brokerGroup: groupId,
       term,
-      // The entry that records the mark is no reason to write again, or an idle group would keep writing.
+      // The entry that records the mark must not trigger another write, or an idle group would keep writing.
       lastIndex: LogIndex(
         mark !== null && unarchivedCountOf(context) === 0 ? mark.index : state.appliedIndex,
       ),

@@ -74,7 +74,7 @@ export class ClientTable {
     return this.#signs.get(clientId)?.heardAtMs ?? null;
   }
 
-  /** Infinite for a client that this leader has never heard. */
+  /** Infinite for a client that has never contacted this leader. */
   silenceMsOf(clientId: string): number {
     return this.#clock.monotonicMs() - (this.heardAtMsOf(clientId) ?? Number.NEGATIVE_INFINITY);
   }

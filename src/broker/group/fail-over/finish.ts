@@ -61,7 +61,7 @@ export class FailOverFinish {
     };
     const since = this.#trail().filter(({ logIndex }) => logIndex > kept.lastIndex);
     if (!since.some((line) => line.action === action)) {
-      // A change of members that the old site had begun cannot go on.
+      // A change of members that the old site had begun cannot continue.
       const { lock } = state.admin;
       const isOld = lock !== null && !since.some((line) => line.action === lock.action);
       const deed: AdminOperation = isOld

@@ -232,7 +232,7 @@ export class AccessFreshness implements Freshness {
     return Math.max(this.contact.confirmedAtMs, this.contact.levelAtMs, this.#matchedAtMs);
   }
 
-  /** A node that replays the log can pass through the leader's present state, and go on to older ones. */
+  /** A node that replays the log can pass through the leader's present state, and continue to older ones. */
   #onChange(): void {
     const { confirmedAtMs, hasKnownLeader, levelAtMs } = this.contact;
     const behindMs = this.#context.clock.monotonicMs() - Math.max(confirmedAtMs, levelAtMs);
@@ -263,7 +263,7 @@ export class AccessFreshness implements Freshness {
     for (const held of this.#held) if (held.number <= number) this.#release(held, true);
   }
 
-  /** A new leader keeps the time that it heard as a follower. */
+  /** A new leader keeps the time that it received as a follower. */
   #noteOwnCatalogue(nowMs: number): void {
     const copiedAtMs = this.#options.catalogueCopiedAtMs() ?? nowMs;
     const atMs = copiedAtMs === NEVER_MS && this.#isRestoredApart() ? nowMs : copiedAtMs;

@@ -244,7 +244,7 @@ export class LiteTopics implements LeaderTask {
   #tellLoss(loss: Omit<LiteLostRequest, 'kind'>): void {
     const { askFront, nodes } = this.#context;
     const request = { kind: 'liteLost', ...loss } as const;
-    // A consumer that is not reached subscribes to the lite topic again, and is told again then.
+    // An unreachable consumer is notified when it next subscribes to the lite topic.
     runInBackground(async () => {
       if ((await askFront(request)).isTold) return;
       await Promise.all(nodes.others().map((node) => nodes.ask(node, request)));

@@ -1,6 +1,6 @@
 /**
  * The operator's requests to declare broker groups lost. They check, choose the heir and record the loss there;
- * settler.ts does the rest.
+ * loss-settler.ts does the rest.
  *
  * The heir is the catalogue's group. If that is lost, all others are fenced first, so that their copies stand still. The
  * one with the newest copy then takes the catalogue over, and every broker group makes the same choice.
@@ -32,8 +32,8 @@ import { askOther, standingsOfOthers } from '../rejoin/required-groups.ts';
 import { checkLost, fence } from './fence.ts';
 import { CountsKeeper, knownTopicsOf, readCounts } from './known-counts.ts';
 import { LOST_GROUPS } from './limits.ts';
+import { LossSettler } from './loss-settler.ts';
 import { unconsumedOf } from './lost-account.ts';
-import { Settler } from './settler.ts';
 
 const STANDING = { kind: 'catalogueStanding', withDifferences: false } as const;
 const NEEDED = 'Every broker group that is left must answer';
@@ -41,14 +41,14 @@ const NEEDED = 'Every broker group that is left must answer';
 export class Declarations {
   readonly tasks: readonly LeaderTask[];
   readonly #context: GroupContext;
-  readonly #settler: Settler;
+  readonly #settler: LossSettler;
   /** When a broker group was last found silent. The wait for that can outlast the caller's attempt. */
   readonly #silentAtMs = new Map<string, number>();
 
   /** @param wakeMoves runs when a loss is settled */
   constructor(context: GroupContext, wakeMoves: () => void) {
     this.#context = context;
-    this.#settler = new Settler(context, wakeMoves);
+    this.#settler = new LossSettler(context, wakeMoves);
     this.tasks = [this.#settler.rounds, new CountsKeeper(context).rounds];
   }
 

@@ -24,7 +24,7 @@ export async function identify(
   ];
   const { home, isHere } = context.catalogue;
   if (!withCatalogue || home === null || isHere) return own;
-  // The caller must still be there to hear that the catalogue does not answer.
+  // Ends before the caller's deadline, so that the caller learns that the catalogue is unreachable.
   const { ids = [] } = await idsFrom(
     (question) => context.brokerGroups().ask(home, question, remainingMs / 2, signal),
     { ...request, withCatalogue: false },

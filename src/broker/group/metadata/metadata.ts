@@ -19,9 +19,9 @@ import {
   METADATA_LIMITS,
 } from '../../common/limits/metadata.ts';
 import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
+import type { DiskSpaceGate } from '../leader/disk-space-gate.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
 import type { Capacity } from './capacity.ts';
 import type { GroupUses } from './group-uses.ts';
 import type { KeepDefault } from './keep-default.ts';
@@ -37,7 +37,7 @@ export interface MetadataOptions {
   readonly state: DerivedState;
   readonly proposer: Proposer;
   readonly time: LeaderTime;
-  readonly gate: RoomGate;
+  readonly gate: DiskSpaceGate;
   readonly capacity: Capacity;
   readonly uses: GroupUses;
   readonly settings: Settings;
@@ -51,7 +51,7 @@ export class Metadata {
   readonly #state: DerivedState;
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
-  readonly #gate: RoomGate;
+  readonly #gate: DiskSpaceGate;
   readonly #capacity: Capacity;
   readonly #uses: GroupUses;
   readonly #settings: Settings;

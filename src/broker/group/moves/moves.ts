@@ -29,13 +29,13 @@ import { recordAcceptance, tellAcceptance } from './accepted-skips.ts';
 import { cancelMoves, topicsOf } from './cancel.ts';
 import { checkPage, holdingHandlers } from './holdings.ts';
 import { MOVES } from './limits.ts';
-import { LooseSeals } from './loose-seals.ts';
 import { MoveLog, otherMove } from './move-log.ts';
 import { Mover } from './mover.ts';
 import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
 import { planRebalance, requireAll } from './plan-rebalance.ts';
 import { conversionWarnings, importWarnings, refuseHarm } from './plan-warnings.ts';
 import { cannotRetire, Retirer } from './retirer.ts';
+import { SealReporter } from './seal-reporter.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 
 type Kind = 'movePlan' | 'moveBegin' | 'moveProgress' | 'moveCancel' | 'moveFinish' | 'skipsAccept';
@@ -46,13 +46,13 @@ export class Moves {
   readonly #context: GroupContext;
   readonly #mover: Mover;
   readonly #retirer: Retirer;
-  readonly #seals: LooseSeals;
+  readonly #seals: SealReporter;
 
   constructor(context: GroupContext) {
     this.#context = context;
     this.#mover = new Mover(context);
     this.#retirer = new Retirer(context, this.#mover);
-    this.#seals = new LooseSeals(context);
+    this.#seals = new SealReporter(context);
     this.tasks = [this.#mover.rounds, this.#retirer.rounds, this.#seals];
   }
 

@@ -23,7 +23,7 @@ export function conversionWarnings(facts: TopicFacts, moves: readonly Move[]): r
     );
 }
 
-/** These need no confirmation: an import that cannot go on loses nothing, and says so. */
+/** These need no confirmation: an import that cannot continue loses nothing, and says so. */
 export function importWarnings(facts: TopicFacts, moves: readonly Move[]): readonly string[] {
   const { held, topic } = facts;
   const closes = (group: string, { becomesFixed, from, to }: Move) =>

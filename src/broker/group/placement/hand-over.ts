@@ -31,7 +31,7 @@ const FIRST_MAX = 2 ** 52;
 /** The name is stored with the span, and quoted in refusals. */
 const BROKER_GROUP_NAME = /^[!#-~]{1,128}$/;
 
-/** @param onSealed is called with the topic, even if the seal's answer reaches nobody */
+/** @param onSealed is called with the topic, even if the seal's answer is lost */
 export function handOverHandlers(
   context: Context,
   onSealed: (topic: string) => void,

@@ -61,7 +61,7 @@ export function putBackHandlers(
         ...known,
         ...(mayBeElsewhere ? await askOthers(context, request) : []),
       ]);
-      // A dry run goes on only to look keys up.
+      // A dry run continues only to look keys up.
       const left = [...all.entries()].filter(
         ([at, message]) =>
           !stored.has(at) && (!request.isDryRun || needsKey(context.state, message)),

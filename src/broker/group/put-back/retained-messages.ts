@@ -8,7 +8,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 
-/** A broker group that has retired, or is of another cluster, has no messages. @throws BrokerError */
+/** A broker group that has retired, or belongs to another cluster, has no messages. @throws BrokerError */
 export async function keptAmong(
   { brokerGroups, groupId, state }: GroupContext,
   request: MessagesKeptRequest,

@@ -51,7 +51,7 @@ export class PacedScan<Result> {
     this.#looking ??= this.#run().finally(() => {
       this.#looking = null;
     });
-    // A long scan goes on in the background, and the caller gets the result of the last one.
+    // A long scan continues in the background, and the caller gets the result of the last one.
     const isRecent = known !== null && clock.monotonicMs() - known.untilMs <= outdatedMsMax;
     return isRecent && known.workMs > LIMITS.awaitedWorkMsMax
       ? Promise.resolve(known.result)

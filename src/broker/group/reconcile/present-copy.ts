@@ -85,7 +85,7 @@ export async function resentCopyOf(
   return undefined;
 }
 
-/** @returns null if the next record of the entry is no command, or retention has removed the entry */
+/** @returns null if the next record of the entry is not a command, or retention has removed the entry */
 async function commandAfter(
   { replica }: GroupContext,
   { physicalOffset }: StoredMessage,

@@ -147,7 +147,7 @@ async function passIfMissing(
   return true;
 }
 
-/** Retention goes on in a sender that was not restored. */
+/** Retention continues in a sender that was not restored. */
 function unlessGone(error: unknown): null {
   if (!(error instanceof EntriesGone)) throw error;
   return null;

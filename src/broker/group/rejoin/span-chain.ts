@@ -25,7 +25,7 @@ export type SpanStep =
       readonly from: string;
     };
 
-/** Cluster offsets that were given out and that nobody stores. */
+/** Cluster offsets that were assigned, but that no broker group stores. */
 export interface LostOffsets {
   readonly first: number;
   readonly end: number;

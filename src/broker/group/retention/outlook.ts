@@ -67,7 +67,7 @@ export class RetentionOutlook {
     return scanOutlook({ state, extent: bounds(), limits, nowMs: time.nowMs(), hasConsumers });
   }
 
-  /** The message is empty if nobody holds the log. */
+  /** The message is empty if nothing holds back retention. */
   #holderMessage(): Worded {
     if (!new Needs(this.#context.state.tables).keepsAny) return verbatim('');
     runInBackground(async () => void (await this.latest()));

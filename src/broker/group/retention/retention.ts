@@ -19,8 +19,8 @@ import type { GroupContext, LeaderTask } from '../context.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
 import { runInBackground } from '../leader/background.ts';
 import { needsSteps } from '../leader/stepwise.ts';
-import { type Cut, CutBatches } from './cuts.ts';
 import { Pace } from './pace.ts';
+import { type Cut, RemovalBatches } from './removal-batches.ts';
 import {
   confirmLogStart,
   decideLogStart,
@@ -156,7 +156,7 @@ export class Retention implements LeaderTask {
       (await confirmLogStart(decision, changes, options)) &&
       !state.admin.paused.includes('deletion') &&
       decision.start.firstIndex <= firstUnarchivedOf(this.#context) &&
-      // An operator who has just raised a limit expects that nothing more goes under the old one.
+      // Once an operator has raised a limit, nothing more may be deleted under the old one.
       limitsNow().ageMsMax === limits.ageMsMax &&
       limitsNow().sizeBytesMax === limits.sizeBytesMax;
     for await (const cuts of this.#cutsBefore(decision.start.physicalOffset, pace)) {
@@ -173,7 +173,7 @@ export class Retention implements LeaderTask {
   async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
     const { state } = this.#context;
     if (state.featureLevel < LEVEL_OF.purge) return;
-    const batches = new CutBatches(state, pace.queuesPerEntryMax);
+    const batches = new RemovalBatches(state, pace.queuesPerEntryMax);
     for (const { topic } of state.topics()) {
       yield* batches.add({ topic, beforeOffset });
       await pace.step();

@@ -37,8 +37,8 @@ import { groupsConsuming } from '../metadata/group-topics.ts';
 import { fenced } from '../metadata/item-ids.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { periodMsOf } from '../once/period.ts';
-import { type Cut, CutBatches } from './cuts.ts';
 import type { Pace } from './pace.ts';
+import { type Cut, RemovalBatches } from './removal-batches.ts';
 
 /** The messages of a queue in [min, end). */
 interface QueuePrefix {
@@ -240,7 +240,7 @@ async function* expiredCuts(
   nowMs: number,
   pace: Pace,
 ): AsyncGenerator<readonly Cut[]> {
-  const batches = new CutBatches(state, pace.queuesPerEntryMax);
+  const batches = new RemovalBatches(state, pace.queuesPerEntryMax);
   const [needs, { topics }] = [new Needs(state.tables), state.tables];
   for (const { topic: parent } of state.topics()) {
     await pace.step();

@@ -15,7 +15,7 @@ import { typedConfirmation } from '../../invocation/typed-confirmation.ts';
 import type { Verb } from '../../invocation/verb.ts';
 import { ADMINISTRATOR } from '../../production/production-directory.ts';
 import type { RunCli } from '../../support/support-files.ts';
-import { Applying, type Undertaking } from './applying.ts';
+import { requireVacant } from './address-check.ts';
 import { ClusterAccess } from './cluster-access.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
@@ -24,8 +24,8 @@ import type { Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
 import { commandOf, printPlan, problemsError } from './output.ts';
 import { parseClusterFile } from './parse.ts';
+import { StepRunner, type Undertaking } from './step-runner.ts';
 import { type Survey, survey } from './survey.ts';
-import { requireVacant } from './vacancy.ts';
 
 interface ApplyOptions
   extends GlobalOptions,
@@ -123,7 +123,7 @@ async function apply(
   ]);
   const waitMs =
     options.wait === false ? null : typeof options.wait === 'number' ? options.wait : WAIT_COPY_MS;
-  return new Applying(job).run(seen, waitMs);
+  return new StepRunner(job).run(seen, waitMs);
 }
 
 /** @throws NoNodesKnown if a cluster that exists does not answer */

@@ -1,5 +1,5 @@
 /** Reads the plain values of a YAML file, and collects its mistakes with their lines. */
-import { nearestWord } from '../../../config/nearest.ts';
+import { nearestWord } from '../../../config/nearest-word.ts';
 import { type LineProblem, loadYaml, type YamlFile } from '../../../config/yaml-file.ts';
 import { printable } from '../../output/text.ts';
 

@@ -1,7 +1,7 @@
 /** `mq-raft cluster settings [get|set]`. */
 import type { Command } from 'commander';
 import { settingValueOf } from '../../../config/cluster-settings.ts';
-import { nearestWord } from '../../../config/nearest.ts';
+import { nearestWord } from '../../../config/nearest-word.ts';
 import {
   declarationOf,
   isSettingKey,

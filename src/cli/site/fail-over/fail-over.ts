@@ -1,4 +1,4 @@
-/** `mq-raft site fail-over`: after the loss of a site, its broker groups go on with the members of one region. */
+/** `mq-raft site fail-over`: after the loss of a site, its broker groups continue with the members of one region. */
 import type { Command } from 'commander';
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';

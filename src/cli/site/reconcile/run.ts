@@ -12,7 +12,7 @@ import type { LostItem, LostMessage } from '../../../store/offline/reconcile/los
 /** Items that wait for the answer about an earlier message, so that the list keeps its order. */
 const WAITING_ITEMS_MAX = 4_096;
 
-/** `imported`: the message is not resent, because `mq-raft import` copies it by itself. `consumed`: nor is one that nobody lacks. */
+/** Two states are not resent: `imported`, which `mq-raft import` copies itself, and `consumed`, which no consumer group lacks. */
 export type MessageState = ResendOutcome['outcome'] | 'imported' | 'consumed';
 
 export interface AssessedMessage extends LostMessage {

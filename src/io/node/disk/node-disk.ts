@@ -63,7 +63,7 @@ export interface NodeDiskOptions
    * file to the garbage collector.
    */
   readonly keepsFilesOpen?: boolean;
-  /** What root makes with `writeFile` and `makeDirectory` goes to the owner of its parent, who could not read it otherwise. */
+  /** Files and directories that root creates get the owner of their parent, who could not read them otherwise. */
   readonly inheritsOwner?: boolean;
 }
 

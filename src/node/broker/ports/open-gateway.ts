@@ -16,7 +16,7 @@ import type { Replica } from '../../../replica/replica.ts';
 import { listedGroups } from '../../../store/state/features/placement/listed-groups.ts';
 import type { NodeNameServers } from '../name-servers.ts';
 import type { NodePorts } from '../node-ports.ts';
-import { asCaller } from './former-callers.ts';
+import { asCaller } from './superseded-callers.ts';
 
 export interface OpenGateway {
   readonly gateway: Gateway;

@@ -5,7 +5,7 @@ import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { DISK_FAILED_MS } from '../../../replica/limits.ts';
 
 export const PROBE_PERIOD_MS = 5_000;
-/** A lack of file descriptors is no fault of the disk. */
+/** Running out of file descriptors is not a disk fault. */
 const HARMLESS_CODES: readonly string[] = ['EMFILE', 'ENFILE'];
 
 export function startDiskProbe(

@@ -19,7 +19,7 @@ import { TIME_SLACK_MS } from '../limits.ts';
 import { chainBack, entriesOf, piecesFrom } from './chain.ts';
 import { type Cut, cutAtIndex, type TimedCut } from './cut.ts';
 
-/** The most holds that one appended command ends. */
+/** Maximum holds that one appended command ends. */
 const ENDED_HOLDS_MAX = 256;
 
 interface Link {

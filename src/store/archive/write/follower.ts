@@ -93,7 +93,7 @@ export class Follower {
     return true;
   }
 
-  /** Finds the manifest after which the leader's log goes on. @returns null if another archiver has the turn */
+  /** Finds the manifest after which the leader's log continues. @returns null if another archiver has the turn */
   async #settle() {
     let standing = await this.#report();
     if (!this.#mayWrite(standing)) {

@@ -32,7 +32,7 @@ export interface StreamOptions {
   readonly writer: ArchiveWriter;
   readonly limits: ArchiveLimits;
   readonly signal: AbortSignal;
-  /** Called after each manifest. @returns whether to go on */
+  /** Called after each manifest. @returns whether to continue */
   readonly onWritten: (piece: Piece) => Promise<boolean>;
 }
 

@@ -183,7 +183,7 @@ export class SegmentSet {
     try {
       await disk.preallocate(paths.segment(start), segmentSizeBytes, this.#abort.signal, {
         keepFreeBytes: KEEP_FREE_SIZE_BYTES,
-        // Written zeros make later syncs a little faster, and they delay nobody while the log is idle.
+        // Writing zeros makes later syncs a little faster, and delays nothing while the log is idle.
         mayReserve: !this.#pace.isLogIdle || this.#isAwaited,
         beforeStep: (filledBytes) => {
           this.#noteStep();

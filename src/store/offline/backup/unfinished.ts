@@ -1,4 +1,4 @@
-/** `UNFINISHED.json`: which backup was begun in a directory, so that the next attempt goes on with it. */
+/** `UNFINISHED.json`: which backup was begun in a directory, so that the next attempt can resume it. */
 import { LogIndex } from '../../../base/units.ts';
 import type { BackupBase } from '../../../protocol/nodes/backup.ts';
 import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';

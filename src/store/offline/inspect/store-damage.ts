@@ -116,7 +116,7 @@ function segmentFileDamage(view: StoreView): readonly Damage[] {
   return damage;
 }
 
-/** A file under a name that is no multiple of the segment size also shows as a gap. */
+/** A file whose name is not a multiple of the segment size also shows as a gap. */
 function missingBefore(
   { path, start }: { readonly path: string; readonly start: PhysicalOffset },
   next: PhysicalOffset,

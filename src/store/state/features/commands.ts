@@ -65,8 +65,8 @@ import { resendAdvance } from './reconcile/resent-ranges.ts';
 import { termRunsPut } from './reconcile/term-runs.ts';
 import { settingPut } from './settings/settings.ts';
 import { standbyMarksPut } from './standbys/standby-marks.ts';
+import { groupLeave, topicLeave } from './stepwise/detach-steps.ts';
 import { floorRaise } from './stepwise/floor-raise.ts';
-import { groupLeave, topicLeave } from './stepwise/leaving-steps.ts';
 import {
   priorityBegin,
   topicDelete,

@@ -118,7 +118,7 @@ export class Overlay {
     }
   }
 
-  /** Hands out what is to be committed; reads go on seeing it until `thaw`. */
+  /** Returns the changes to commit. They stay visible to reads until `thaw`. */
   freeze(): KvChanges {
     assert(this.#frozen === null, 'one commit at a time');
     this.#frozen = this.#active;

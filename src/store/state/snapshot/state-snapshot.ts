@@ -21,7 +21,7 @@ import { encodeRow } from './snapshot-rows.ts';
 export interface ExportOptions {
   /** What the log side adds; must be the same on every replica at this index. */
   readonly attachment: Uint8Array;
-  /** Lets the event loop turn; awaited every so many rows, and between chunks. */
+  /** Yields to the event loop. Awaited after each batch of rows, and between chunks. */
   readonly breathe: () => Promise<void>;
 }
 

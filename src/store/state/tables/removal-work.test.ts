@@ -99,7 +99,7 @@ async function logStartReadCount(level: number, groupCount: number): Promise<num
     queueOffset: QueueOffset(5),
   } as const;
   for (let i = 0; i < groupCount; i++) stage.apply({ ...save, group: `g${i}` });
-  // From level 3 on, each group's loss is counted by the purge that the leader sends first (retention/cuts.ts).
+  // From level 3 on, each group's loss is counted by the purge that the leader sends first (retention/removal-batches.ts).
   const beforeOffset = stage.log.nextPayloadOffset;
   if (level >= 3) stage.apply({ kind: 'topicPurge', topic: TOPIC, beforeOffset, cause: 'age' });
   await stage.restart();

@@ -5,7 +5,10 @@
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { CONSUMER_LIST, PRODUCERS } from '../../../../protocol/remoting/requests.ts';
-import type { ClientListRequest, ListedClient } from '../../../../protocol/requests/watching.ts';
+import type {
+  ClientListRequest,
+  ListedClient,
+} from '../../../../protocol/requests/page-activity.ts';
 import { ask } from '../../../common/broker-api.ts';
 import { jsonAnswer, Refusal } from '../answer.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';

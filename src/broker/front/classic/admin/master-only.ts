@@ -6,7 +6,7 @@ import { type Answer, OK, Refusal } from '../answer.ts';
 import { type Environment, type Peer, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
-/** A follower answers OK only if nothing is there to delete, so a tool can go on from the master to the relay. */
+/** A follower answers OK only if nothing is there to delete, so a tool can continue from the master to the relay. */
 export async function deleteAtMaster(
   request: Deletion,
   peer: Peer,

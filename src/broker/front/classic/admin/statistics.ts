@@ -38,7 +38,7 @@ export const viewStatistic: Handler = async ({ fields }, _, environment) => {
   const statistic = STATISTICS.get(name);
   const flow = statistic === undefined ? null : flowOf(statistic, key, environment);
   if (statistic === undefined || flow === null) {
-    // Tools take this code for "no such figure", and go on.
+    // Tools read this code as "no such statistic", and continue.
     throw new Refusal(
       CODE.systemError,
       `There is no statistic "${quoted(name)}" of "${quoted(key)}". These are kept: ${[...STATISTICS.keys()].join(', ')}.`,

@@ -60,7 +60,7 @@ export class LastSends {
     return gapMs === 0 || before === bodyCrc ? 'repeat' : 'other';
   }
 
-  /** After a failure, any remembered send may come again at once as a retry. */
+  /** After a failure, any remembered send may be retried at once. */
   clear(): void {
     this.#salt = this.#slots.newSalt();
   }

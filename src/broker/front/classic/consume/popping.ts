@@ -121,7 +121,7 @@ async function answerOf(
     const properties = new Map(stored.properties).set(PROPERTY, name.join(' '));
     return { ...stored, properties, reconsumeTimes: attempt - 1 };
   });
-  // A leader of version 0.2.0 does not expand gzip. Messages that then do not fit come again after their invisible time.
+  // A leader of version 0.2.0 does not expand gzip. Messages that then do not fit are redelivered after their invisible time.
   const fitting = await bodies.fit(named, 'classic');
   const infos = queueInfosOf(messages.slice(0, fitting.length));
   return {

@@ -16,7 +16,7 @@ import { checkGroupName, checkTopicName, quoted } from '../../../common/names.ts
 import { API_LIMITS } from '../limits.ts';
 import type { PageSources, SilentGroup } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
-import type { QuestionHandlers } from './visitors.ts';
+import type { QuestionHandlers } from './sign-in.ts';
 
 const { callMs, listMs, lossesMax, restPerWork } = API_LIMITS;
 

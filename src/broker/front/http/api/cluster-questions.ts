@@ -13,12 +13,12 @@ import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { quotaId } from '../../../../protocol/quota.ts';
 import type { IdentifyRequest } from '../../../../protocol/requests/item-ids.ts';
 import { messageCountOf } from '../../../../protocol/requests/metadata.ts';
-import { mergeByName } from '../../../../protocol/requests/route-by.ts';
 import type {
   ClientListRequest,
   TrafficHistoryRequest,
   TrafficSample,
-} from '../../../../protocol/requests/watching.ts';
+} from '../../../../protocol/requests/page-activity.ts';
+import { mergeByName } from '../../../../protocol/requests/route-by.ts';
 import type { TopicDescription } from '../../../common/broker-api.ts';
 import { LAG_WATCH } from '../../../common/limits/queries.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
@@ -26,7 +26,7 @@ import { API_LIMITS } from '../limits.ts';
 import { askEach, fits, pageOf, sumOf } from './lists.ts';
 import type { PageSources } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
-import type { QuestionHandlers } from './visitors.ts';
+import type { QuestionHandlers } from './sign-in.ts';
 
 const { callMs, listMs, restPerWork } = API_LIMITS;
 const RATE_UNITS_PER_MESSAGE = 1_000;

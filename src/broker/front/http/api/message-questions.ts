@@ -18,7 +18,7 @@ import {
   withViews,
 } from './message-views.ts';
 import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
-import type { QuestionHandlers, Visitor } from './visitors.ts';
+import type { QuestionHandlers, Visitor } from './sign-in.ts';
 
 type Kind = 'find' | 'message' | 'trace' | 'browse' | 'row' | 'letters' | 'waiting';
 

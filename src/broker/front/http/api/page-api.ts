@@ -1,5 +1,5 @@
 /**
- * The page's API: `GET /api/NAME` and `POST /api/NAME`, declared in src/page/api.ts. Authorization is in visitors.ts and
+ * The page's API: `GET /api/NAME` and `POST /api/NAME`, declared in src/page/api.ts. Authorization is in sign-in.ts and
  * callers.ts; the handlers are in questions.ts and changes.ts.
  */
 
@@ -17,7 +17,7 @@ import { changeHandlers } from './changes.ts';
 import type { PageSources } from './page-sources.ts';
 import { type AnyQuestion, questionHandlers } from './questions.ts';
 import { SharedAnswers } from './shared-answers.ts';
-import { type Visitor, Visitors } from './visitors.ts';
+import { type Visitor, Visitors } from './sign-in.ts';
 
 export const API_PREFIX = '/api/';
 

@@ -15,8 +15,8 @@ import { messageQuestions } from './message-questions.ts';
 import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
 import type { ClusterSource, PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
+import type { QuestionHandlers, Visitor } from './sign-in.ts';
 import { TopicSearch } from './topic-search.ts';
-import type { QuestionHandlers, Visitor } from './visitors.ts';
 
 /** A handler that takes the query parameters of a URL. */
 export type AnyQuestion = (

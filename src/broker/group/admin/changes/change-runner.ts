@@ -46,8 +46,8 @@ import type { GroupObserver } from '../view/group-observer.ts';
 import { type GroupView, memberOf } from '../view/group-view.ts';
 import { type AdminLog, detailsFrom, type Words } from './admin-log.ts';
 import { doneMessage, type MembershipRunner, type Undertaking } from './membership-runner.ts';
-import type { NodeWork } from './node-work.ts';
 import type { SiteRunner } from './site-runner.ts';
+import type { NodeWork } from './snapshot-and-scrub.ts';
 
 export interface ChangeRunnerOptions {
   readonly replica: Replica;

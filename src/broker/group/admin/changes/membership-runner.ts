@@ -64,7 +64,7 @@ export type RunOutcome =
   | ChangedResponse
   | { readonly kind: 'refused'; readonly plan: Plan; readonly checks: readonly Check[] };
 
-/** More than the steps of any change, including attempts that lost a race. */
+/** An upper bound on the steps of any change, including attempts that lost a race. */
 const STEPS_MAX = 16;
 
 export class MembershipRunner {
@@ -257,7 +257,7 @@ export class MembershipRunner {
       return null;
     }
     const isOnlyBehind = problems.every((one) => isPassing(one) || one.kind === 'learnerBehind');
-    // The node had caught up at the last check. A busy group is briefly ahead again, which is no reason to refuse.
+    // The node had caught up at the last check. Brief lag in a busy broker group does not refuse the change.
     if (['replace', 'switchOver'].includes(undertaking.change.kind) && isOnlyBehind) {
       return this.#pending('catchUp', undertaking, view);
     }

@@ -335,7 +335,7 @@ function restartDrafts(view: GroupView): readonly Draft[] {
   return [...ofStandbys, ...ofVoters];
 }
 
-/** The best next leader: healthy, not drained, in the best leader zone, with the most of the log. Ties go to the first by name. */
+/** The best next leader: healthy, not drained, in the best leader zone, with the longest log. Ties go to the first by name. */
 export function bestSuccessor(view: GroupView, except: readonly NodeId[]): NodeId | null {
   const fit = view.membership.voters.flatMap((nodeId) => {
     const member = memberOf(view, nodeId);

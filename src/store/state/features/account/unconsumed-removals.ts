@@ -24,7 +24,7 @@ interface Removed {
   readonly deliveryCount: number;
 }
 
-/** The group of a loss in a topic that has no consumer group. No group has an empty name. */
+/** The consumer group recorded for a loss in a topic that has none. No real one has an empty name. */
 const NOBODY = '';
 
 const TERM_BY_CAUSE = {

@@ -15,7 +15,7 @@ import type { HeldResult } from './commands.ts';
 
 /** The outcome of an outbound hold. Stored in the log, so it must never change. */
 export const PASSED_ON = 'passed on';
-/** From level 5 the outcome goes on to name the cluster id of the stream. */
+/** From level 5 the outcome also names the cluster id of the stream. */
 const PASSED_BY = `${PASSED_ON} by `;
 /** This prefix distinguishes the name of a broker group from every outcome. */
 const TO = 'to ';

@@ -1,4 +1,4 @@
-/** Who subscribes to which lite topics, where a group goes on in one, and which ones are forgotten. */
+/** Subscriptions to lite topics, each consumer group's position in them, and their removal. */
 import { field, flag, list, queueOffset, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { LITE_QUEUE_ID } from '../../tables/lite/lite-topics.ts';

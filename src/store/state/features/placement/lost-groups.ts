@@ -85,7 +85,7 @@ export interface Reading {
 
 export const READING = { topic: '', group: '' };
 
-/** null: this broker group has never read the counts of that one. */
+/** null if this broker group has never read the counts of `brokerGroup`. */
 export function readingOf(tables: Tables, brokerGroup: string): Reading | null {
   const row = tables.of(knownCounts).get({ brokerGroup, ...READING });
   return row && JSON.parse(row.json);

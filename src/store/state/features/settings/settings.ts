@@ -58,7 +58,7 @@ export const settingPut = defineCommand(settingPutFormat, {
   apply: (tables, { key, value, topic }): { readonly kind: 'settingPut' } => {
     const topicNumber = topic === '' ? OF_CLUSTER.topicNumber : tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return { kind: 'settingPut' };
-    // Deleting the mark lets an operator begin anew with an archive that has lost its end.
+    // Deleting the mark lets an operator start over with an archive that has lost its end.
     if (key === 'archive' && value === NO_ARCHIVE) tables.of(archiveMark).delete({});
     if (value === '') tables.of(settingRows).delete({ topicNumber, key });
     else tables.of(settingRows).put({ topicNumber, key, value });

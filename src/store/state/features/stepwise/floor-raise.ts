@@ -42,7 +42,7 @@ const floorRaiseFormat = commandFormat(
 
 export interface FloorRaisedResult {
   readonly kind: 'floorRaised';
-  /** The queue with which the next command goes on; `toQueueId` if none is left. */
+  /** The queue with which the next command continues; `toQueueId` if none is left. */
   readonly nextQueueId: number;
   /** Whether the command stopped at a group that still needs a message which the topic keeps. */
   readonly isKept: boolean;

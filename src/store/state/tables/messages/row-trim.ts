@@ -90,7 +90,7 @@ export class RowTrim {
     this.#overlay.put(TABLE.trim, row);
   }
 
-  /** How many chunks of the message list nobody needs any more. */
+  /** The number of chunks of the message list that are no longer needed. */
   get #deadChunks(): number {
     return Math.floor(Math.min(this.#idCursor, this.#keyCursor) / MESSAGE_LIST_UNITS_PER_CHUNK);
   }

@@ -18,7 +18,7 @@ import { compareNames, SortedList } from '../sorted-list.ts';
 import type { Change, PriorityQueue, TopicConfig } from '../values.ts';
 import type { TopicPutCommand, TopicRetentionPutCommand, TopicTypesPutCommand } from './formats.ts';
 
-/** The types of messages that a topic accepts, where somebody has chosen them; without a row it accepts every type. */
+/** The message types that a topic accepts. Without a row it accepts every type. */
 export const topicTypes = defineTable({
   prefix: 'V',
   name: 'topic types',

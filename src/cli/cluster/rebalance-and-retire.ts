@@ -37,7 +37,7 @@ Examples:
   mq-raft cluster retire broker-b --cancel`,
   build: (command, run) =>
     void addMoveOptions(command)
-      .argument('<group>', 'the broker group')
+      .argument('<name>', 'the broker group')
       .option(
         '--allow-duplicates',
         'skip the 10-minute wait for retries; a late one is stored twice',

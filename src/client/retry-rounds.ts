@@ -30,7 +30,7 @@ export interface RoundsOptions<Answer, RoundError> {
   readonly findGroup: () => Promise<KnownGroup>;
   /** Rejects if a retry cannot help. */
   readonly attempt: (node: KnownNode, how: Attempt) => Promise<AttemptOutcome<Answer, RoundError>>;
-  /** Returns a wait after which the same node is asked again with a new deadline, or null to go on as usual. */
+  /** Returns a wait after which the same node is asked again with a new deadline, or null to continue as usual. */
   readonly waitOut?: (problem: RoundError) => Promise<void> | null;
 }
 

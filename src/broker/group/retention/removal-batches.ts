@@ -8,7 +8,7 @@ const GROUPS_PER_QUEUE_COST = 8;
 
 export type { Cut };
 
-export class CutBatches {
+export class RemovalBatches {
   readonly #state: DerivedState;
   readonly #queueCountMax: number;
   readonly #cuts: Cut[] = [];

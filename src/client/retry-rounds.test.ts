@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { RETRY_DELAY_MS_MIN } from './limits.ts';
 import { type KnownGroup, NoNodesKnown } from './node-directory.ts';
-import { attemptsPhrase, inRounds } from './rounds.ts';
+import { attemptsPhrase, inRounds } from './retry-rounds.ts';
 
 const aGroup = (names: readonly string[], master: string | null): KnownGroup => ({
   cluster: 'c',

@@ -11,7 +11,7 @@ import type { BrokerError, RoomReport } from '../../common/broker-api.ts';
 /** Space that copies of stored messages may use on a full disk: a share of the reserve, and room for the largest message. */
 const COPIES = { reserveShare: 0.5, sizeBytesMin: 8 * MIB } as const;
 
-export class RoomGate {
+export class DiskSpaceGate {
   readonly #room: () => RoomReport | null;
   #also = (): void => undefined;
   #explanation = (): Worded => verbatim('');

@@ -9,7 +9,7 @@ import { type Answer, jsonAnswer, OK, Refusal } from '../answer.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { parsed, text } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
-import { isRetryTopic } from '../retrying.ts';
+import { isRetryTopic } from '../send-back.ts';
 import { membersFor } from './membership.ts';
 
 const ALL_QUEUES = -1;

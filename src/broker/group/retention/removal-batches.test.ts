@@ -4,7 +4,7 @@ import { TestLog } from '../../../../test/store/command-log.ts';
 import { CountedKvStore } from '../../../../test/store/counted-kv-store.ts';
 import { LogIndex, QueueOffset } from '../../../base/units.ts';
 import { openDerivedState } from '../../../store/state/open-derived-state.ts';
-import { CutBatches } from './cuts.ts';
+import { RemovalBatches } from './removal-batches.ts';
 
 const topic = 't';
 const QUEUE_COUNT = 4;
@@ -23,7 +23,7 @@ async function fullBatchesWith(groupCount: number) {
   }
   const save = { kind: 'offsetSave', topic, queueId: 0, queueOffset: QueueOffset(0) } as const;
   for (let i = 0; i < groupCount; i++) state.apply(log.append({ ...save, group: `g${i}` }));
-  const full = new CutBatches(state, 32).add({ topic, beforeOffset: log.nextPayloadOffset });
+  const full = new RemovalBatches(state, 32).add({ topic, beforeOffset: log.nextPayloadOffset });
   await state.close();
   return full.map((cuts) => cuts.map((cut) => `${cut.fromQueueId}-${cut.toQueueId}`).join());
 }

@@ -27,7 +27,7 @@ import { takeOverTopic } from './lost-topics.ts';
 
 type Declared = DeclaredLoss & { readonly brokerGroup: string };
 
-export class Settler {
+export class LossSettler {
   readonly rounds: Rounds;
   /** What the last round waited for. */
   waits: readonly Wait[] = [];

@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '../io/clock.ts';
 import { DISMISS_MS_MAX, DISMISS_PAUSE_MS } from './limits.ts';
 
-export class Dismissal {
+export class ClientRedirect {
   readonly #clock: Clock;
   readonly #end: () => void;
   #openCount = 0;

@@ -7,7 +7,7 @@ import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
 
-export class Founding implements LeaderTask {
+export class InitialSettings implements LeaderTask {
   readonly #context: GroupContext;
   #isDue = false;
 

@@ -10,7 +10,7 @@ import { MOVES } from './limits.ts';
 import { Rounds } from './rounds.ts';
 import { pagesOf } from './survey.ts';
 
-export class LooseSeals implements LeaderTask {
+export class SealReporter implements LeaderTask {
   readonly #context: GroupContext;
   readonly #rounds: Rounds;
   /** The topics that may have a loose seal; null means all, as under a new leader. */

@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { ownQueues } from './assigning.ts';
+import { ownQueues } from './queue-assignment.ts';
 
 test('each queue has one owner, and no member has two more than another', () => {
   fc.assert(

@@ -33,7 +33,7 @@ export interface Undertaking {
   readonly wordsOf: (step: Step) => readonly string[];
 }
 
-export class Applying {
+export class StepRunner {
   readonly #job: Undertaking;
   /** Each command runs until it is accepted. If the difference stays, its effect is still on the way. */
   readonly #begun = new Set<string>();

@@ -1,9 +1,9 @@
 /** The state of RocketMQ outside its queues: which clients are connected, and which messages still wait. */
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { ConsumerCensus } from '../../client/rocketmq/consumers.ts';
+import { type Waiting, waitingAt } from '../../client/rocketmq/pending-counts.ts';
 import { PROXY_CLIENT_ID, producersAt } from '../../client/rocketmq/producers.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
-import { type Waiting, waitingAt } from '../../client/rocketmq/waiting.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { GroupState, MigrationState } from './advice.ts';
 import type { PlannedGroup, SourceBroker } from './plan.ts';
@@ -18,7 +18,7 @@ export type Outside = Pick<
   Extract<keyof Waiting, keyof MigrationState> | 'absentGroups' | 'producerGroups' | 'unknown'
 >;
 
-export class Outlook {
+export class SourceActivity {
   readonly #source: SourceCluster;
   readonly #clock: Clock;
   readonly #census: ConsumerCensus;

@@ -36,7 +36,7 @@ interface FollowedTopic {
   readonly followers: Map<string, Follower>;
 }
 
-export class Followers {
+export class ImportedQueues {
   /** The RocketMQ brokers, in order of their names. An unreachable broker stays as it was last seen. */
   brokers: readonly SourceBroker[] = [];
   plan: ImportPlan = { topics: [], groups: [], omitted: [], doubts: new Map() };

@@ -12,7 +12,7 @@ import { DueDeliverer } from './due-deliverer.ts';
 import { DueTimes } from './due-times.ts';
 import { passOutbound } from './outbox.ts';
 
-export class Holding implements LeaderTask {
+export class DueHoldsTask implements LeaderTask {
   /** One timer for each kind of hold. */
   readonly #times: readonly DueTimes[];
 

@@ -5,7 +5,7 @@
 import { oddCharacterIn, strayCharacterIn } from '../base/odd-characters.ts';
 import { ambiguityOf, parseInUnit, unitMsOf } from '../base/quantities.ts';
 import type { ConfigFile, FileEntry } from './config-file.ts';
-import { nearestWord } from './nearest.ts';
+import { nearestWord } from './nearest-word.ts';
 import { type Problem, problem } from './problem.ts';
 import {
   CONFIG_FILE_KEY,
