@@ -4,9 +4,11 @@
  * handle from a real one, it does not prove who made it.
  */
 import { assert } from '../../base/assert.ts';
+import { decodeBase64url } from '../../base/base64url.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { tryReadU64, viewOf } from '../../base/bytes.ts';
 import { crc32, crc32OfRange } from '../../base/crc32.ts';
+import { textIn } from '../../base/recent-texts.ts';
 import { RepeatedText } from '../../base/repeated-text.ts';
 import { QueueOffset } from '../../base/units.ts';
 
@@ -48,9 +50,8 @@ export function encodeReceiptHandle(handle: ReceiptHandle): string {
 /** @returns null for anything that `encodeReceiptHandle` did not make. */
 export function decodeReceiptHandle(text: string): ReceiptHandle | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
-  const sizeBytes = decoded.write(text, 'base64url');
-  // Base64 decoding skips invalid characters.
-  if (decoded.toString('base64url', 0, sizeBytes) !== text) return null;
+  const sizeBytes = decodeBase64url(text, decoded);
+  if (sizeBytes === null) return null;
   const view = decodedView;
   const crcAt = sizeBytes - CRC_SIZE_BYTES;
   if (crcAt < TEXTS_AT || view.getUint32(crcAt) !== crc32OfRange(decoded, 0, crcAt)) return null;
@@ -65,7 +66,7 @@ export function decodeReceiptHandle(text: string): ReceiptHandle | null {
     topic: topicText.read(view, topicAt + 1, deliveryIdAt),
     queueId: view.getUint32(QUEUE_ID_AT),
     queueOffset: QueueOffset(queueOffset),
-    deliveryId: decoded.toString('utf8', deliveryIdAt + 1, crcAt),
+    deliveryId: textIn(decoded, deliveryIdAt + 1, crcAt),
   };
 }
 

@@ -1,20 +1,18 @@
 /**
  * Acknowledge: the consumer group has finished with a message. Repeating it is harmless, since a message that is gone
- * was acknowledged before. An expired delivery can still be acknowledged until the message is redelivered. Concurrent
- * acknowledgements share one command.
+ * was acknowledged before. An expired delivery can still be acknowledged until the message is redelivered. Each request is
+ * proposed at once, so that it joins the next entry.
  *
  * An outcome that the state already shows is not proposed; a majority confirms instead that the state is current.
  */
 
 import { assert, unreachable } from '../../../base/assert.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
-import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers/formats.ts';
 import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { ReceiptHandle } from '../../common/receipt-handle.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
-import { GroupCommitQueue } from '../leader/group-commit-queue.ts';
 import { traceTime } from '../leader/leader-time.ts';
 import { messageKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { deliveryOf, handleFor, hasSuccessor } from '../messages/in-flight.ts';
@@ -33,15 +31,9 @@ interface Locked {
   readonly release: ReleaseLock;
 }
 
-type Lane = GroupCommitQueue<readonly AcknowledgedDelivery[], readonly HandleOutcome[]>;
-
-/** The approximate size of one delivery in a command; only used to bound batches. */
-const DELIVERY_SIZE_BYTES = 48;
-
 export class AckMessage {
   readonly #context: GroupContext;
   readonly #onAcknowledged: (group: string, topic: string) => void;
-  readonly #lanes = new Map<string, Lane>();
 
   constructor(context: GroupContext, onAcknowledged: (group: string, topic: string) => void) {
     this.#onAcknowledged = onAcknowledged;
@@ -83,7 +75,7 @@ export class AckMessage {
         byTopic.set(topic, [{ at, handle, release }]);
     }
     for (const locked of byTopic.values()) work.push(this.#settle(locked, answer));
-    await Promise.all(work);
+    await (work.length === 1 ? work[0] : Promise.all(work));
     return answer;
   }
 
@@ -101,14 +93,8 @@ export class AckMessage {
         answer.isRead = true;
         return false;
       });
-      const deliveries = open.map(({ handle: { queueId, queueOffset, deliveryId } }) => ({
-        queueId,
-        queueOffset,
-        deliveryId,
-      }));
-      const sizeBytes = deliveries.length * DELIVERY_SIZE_BYTES;
-      const outcomes =
-        open.length === 0 ? [] : await this.#laneOf(group, topic).run(deliveries, sizeBytes);
+      const deliveries = open.map(({ handle }) => handle);
+      const outcomes = open.length === 0 ? [] : await this.#propose(group, topic, deliveries);
       outcomes.forEach((outcome, number) => {
         if (outcome === 'ok') counters.acknowledged++;
         answer.outcomes[open[number]!.at] = ackOutcomeOf(outcome); // one for each
@@ -123,36 +109,18 @@ export class AckMessage {
     }
   }
 
-  #laneOf(group: string, topic: string): Lane {
-    const key = `${group} ${topic}`;
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      lane = new GroupCommitQueue(
-        (jobs) => this.#flush(group, topic, jobs),
-        () => this.#lanes.delete(key),
-      );
-      this.#lanes.set(key, lane);
-    }
-    return lane;
-  }
-
-  async #flush(
+  async #propose(
     group: string,
     topic: string,
-    jobs: readonly (readonly AcknowledgedDelivery[])[],
-  ): Promise<readonly (readonly HandleOutcome[])[]> {
+    deliveries: readonly ReceiptHandle[],
+  ): Promise<readonly HandleOutcome[]> {
     const { proposer, replica, time } = this.#context;
-    const deliveries = jobs.flat();
     const when = traceTime(replica.state, time);
     const command = { kind: 'acknowledge', group, topic, deliveries, ...when } as const;
     const result = await proposer.proposeCommand(proposer.requireTerm(), command);
     assert(result.kind === 'acknowledged', 'an acknowledgement has its own result');
     assert(result.outcomes.length === deliveries.length, 'each delivery has its outcome');
-    let end = 0;
-    return jobs.map(({ length }) => {
-      end += length;
-      return result.outcomes.slice(end - length, end);
-    });
+    return result.outcomes;
   }
 }
 
