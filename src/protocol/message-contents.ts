@@ -248,23 +248,23 @@ export function deliveredMessageOf(
 ): DeliveredMessage {
   const { properties } = message;
   const originTopic = properties.get(MESSAGE_PROPERTY.deadLetterOriginTopic);
-  // This runs for every consumed message, and spreading so large an object takes V8 ten times as long.
-  return Object.assign(contentsOf(message), {
-    storeTimestampMs: message.storeTimestampMs,
-    storeHost: message.storeHost,
-    queueId: message.queueId,
-    queueOffset: message.queueOffset,
-    attempt: delivery.attempt,
-    handle: delivery.handle,
-    invisibleMs: delivery.invisibleMs,
-    deadLetterOf:
-      originTopic === undefined
-        ? null
-        : {
-            topic: originTopic,
-            messageId: properties.get(MESSAGE_PROPERTY.deadLetterOriginMessageId) ?? '',
-          },
-  });
+  // This runs for every consumed message. A spread or `Object.assign` takes V8 several times as long.
+  const delivered = contentsOf(message) as Writable<DeliveredMessage>;
+  delivered.storeTimestampMs = message.storeTimestampMs;
+  delivered.storeHost = message.storeHost;
+  delivered.queueId = message.queueId;
+  delivered.queueOffset = message.queueOffset;
+  delivered.attempt = delivery.attempt;
+  delivered.handle = delivery.handle;
+  delivered.invisibleMs = delivery.invisibleMs;
+  delivered.deadLetterOf =
+    originTopic === undefined
+      ? null
+      : {
+          topic: originTopic,
+          messageId: properties.get(MESSAGE_PROPERTY.deadLetterOriginMessageId) ?? '',
+        };
+  return delivered;
 }
 
 /** What the leader adds when it appends. */

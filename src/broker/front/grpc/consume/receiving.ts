@@ -11,7 +11,6 @@ import { msToWireTime, wireTimeToMs } from '../../../../protocol/grpc-v2/time.ts
 import type {
   FilterExpression,
   ReceiveMessageRequest,
-  Resource,
   Status,
   WireMessage,
   WireTime,
@@ -59,7 +58,7 @@ async function answerPoll(
   const abort = new AbortController();
   call.onCancel = () => abort.abort();
   const forget = environment.closing.onClose(() => abort.abort());
-  const { status, messages, topic, namespace } = await poll(environment, call, {
+  const { status, messages } = await poll(environment, call, {
     failedPolls,
     signal: abort.signal,
   });
@@ -75,8 +74,11 @@ async function answerPoll(
   if (first !== undefined) {
     if (call.request.autoRenew) hold(environment, call, messages);
     else watchConnection(environment, callerOf(call), first.handle);
+    const { namespace, software } = callerOf(call);
+    const topic = call.request.messageQueue?.topic ?? null;
+    for (const message of messages)
+      call.write({ message: toWireMessage(message, topic, namespace, software) });
   }
-  for (const message of messages) call.write({ message: toWireMessage(message, topic, namespace) });
   call.write({ deliveryTimestamp: msToWireTime(environment.clock.wallMs()) });
   call.end();
 }
@@ -88,8 +90,6 @@ interface Polling {
 
 interface PollResult extends UnaryResponse {
   readonly messages: readonly DeliveredMessage[];
-  readonly topic: Resource | null;
-  readonly namespace: string;
 }
 
 async function poll(
@@ -97,19 +97,16 @@ async function poll(
   call: ReceiveCall,
   polling: Polling,
 ): Promise<PollResult> {
-  const topic = call.request.messageQueue?.topic ?? null;
   let messages: readonly DeliveredMessage[] = [];
-  let namespace = '';
   const { status } = await serve(environment, 'ReceiveMessage', call, async () => {
     const caller = callerOf(call);
-    namespace = caller.namespace;
     const own = await admitted(environment, 'ReceiveMessage', call);
     messages = await receiveAsGuest(own, call, caller, polling);
     return { status: messages.length === 0 ? nothingFound() : OK };
   });
   // The poll was cut short because this node stops: make the client poll elsewhere.
   const isCut = environment.closing.isClosing && messages.length === 0;
-  return { status: isCut ? nothingFound() : status, messages, topic, namespace };
+  return { status: isCut ? nothingFound() : status, messages };
 }
 
 async function receiveAsGuest(
