@@ -193,15 +193,17 @@ async function settle(
   const method = isConsumed ? 'ackMessage' : failure;
   const request = { ...named, entries: [named], invisibleDuration: { seconds: 1 } };
   const goOn = patience(member.program.world.timeline);
+  if (!isConsumed && isLast) member.program.givingUp.add(delivery);
   for (;;) {
     const askedMs = ledger.nowMs();
     const code = (await wire.call(method, request, next()))?.status.code;
     if (code !== OK) ledger.tell(delivery.send, `${member.reader.name} asks ${method}: ${code}`);
     if (code === OK && isConsumed) ledger.acknowledged(delivery, askedMs);
-    if (code === OK || code === CODE.invalidReceiptHandle || isLast === null) return;
+    if (code === OK || code === CODE.invalidReceiptHandle || isLast === null) break;
     goOn(`${method} of ${member.reader.name} still gets ${code ?? 'no answer'}`);
     await member.program.sleep(member.program.world.grpc.pauseMs);
   }
+  member.program.givingUp.delete(delivery);
 }
 
 /** It reads all queues, and saves its offset after each batch. */

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import type { Credentials } from '../../../src/protocol/security/signature.ts';
-import type { Fault } from '../model/facts.ts';
+import type { Delivery, Fault } from '../model/facts.ts';
 import type { Server } from '../world/cluster.ts';
 import type { Link } from '../world/link.ts';
 import type { World } from '../world/world.ts';
@@ -29,6 +29,8 @@ export class Program {
   beforeMessages: (() => void) | null = null;
   /** The attempt ids of polls that a push consumer does not repeat, as when its node has left the assignments. */
   readonly abandoned = new Set<string>();
+  /** The deliveries that it has asked to make dead letters, and has no final answer about. */
+  readonly givingUp = new Set<Delivery>();
   readonly #links = new Set<Link>();
   /** While it is suspended: the timers that are due. */
   #overdue: (() => void)[] | null = null;

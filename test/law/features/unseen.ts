@@ -39,21 +39,22 @@ const LETHAL_MESSAGES: Feature = {
   },
 };
 
-function spareNeighbours(stage: Stage, killer: Delivery, { clientId }: Program): void {
+function spareNeighbours(stage: Stage, killer: Delivery, { clientId, givingUp }: Program): void {
   const { cluster, ledger, timeline } = stage;
   for (const { log, name } of cluster.groups.map(({ options }) => options)) {
-    const isKiller = ({ inFlight, queueId, topic }: HeldMessage) =>
-      name === killer.place?.brokerGroup &&
-      topic.includes(killer.send.topic) &&
-      queueId === killer.place.queueId &&
-      log.state.shownQueue(topic, queueId).shown(inFlight.queueOffset) === killer.place.queueOffset;
+    const isOf = ({ place, send }: Delivery, { inFlight, queueId, topic }: HeldMessage) =>
+      name === place?.brokerGroup &&
+      topic.includes(send.topic) &&
+      queueId === place.queueId &&
+      log.state.shownQueue(topic, queueId).shown(inFlight.queueOffset) === place.queueOffset;
     const held = deliveriesTo(log.state, clientId);
-    const excuse = held.some(isKiller) ? null : 'killedFromElsewhere';
+    const excuse = held.some((each) => isOf(killer, each)) ? null : 'killedFromElsewhere';
     for (const each of held) {
       const { deliveryId, invisibleUntilMs } = each.inFlight;
       // Otherwise the application has given it back, or has let it time out by the leader's clock.
       const isOpen = !isGivenBack(deliveryId) && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
-      if (!isOpen || isKiller(each) || !ledger.judges('a neighbour is spared', excuse)) continue;
+      const hasFailed = [killer, ...givingUp].some((delivery) => isOf(delivery, each));
+      if (!isOpen || hasFailed || !ledger.judges('a neighbour is spared', excuse)) continue;
       stage.saw('neighbours of a lethal message');
       onDeath(log, deliveryKeyOf(each.inFlight), () => {
         const what = `${each.topic} ${each.queueId} at ${each.inFlight.queueOffset} in ${name} died with ${clientId}`;
