@@ -4,7 +4,7 @@ import { NoNodesKnown } from '../../../client/node-directory.ts';
 import type { LineProblem } from '../../../config/yaml-file.ts';
 import { NO_ARCHIVE } from '../../../protocol/archive-url.ts';
 import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change-options.ts';
-import { CliError, usageError } from '../../invocation/cli-error.ts';
+import { CliError, LOST_HINT, usageError } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 import {
   type GlobalOptions,
@@ -225,7 +225,7 @@ function requireFeasible(
     new NoNodesKnown('it has run before, but is not registered at any name server');
   if ('code' in cause && cause.code !== 'timeout') throw cause;
   const what = `cluster apply: broker group ${down.name} does not answer; nothing was changed`;
-  const todo = 'look at `mq-raft status`; remove a retired broker group from the file';
+  const todo = `look at \`mq-raft status\`; remove a retired broker group from the file${LOST_HINT}`;
   throw new CliError({ exit: CLI_EXIT.unavailable, what, why: cause.message, todo }, { cause });
 }
 
