@@ -183,24 +183,16 @@ function topicCommands(
   atMs: number,
 ): readonly Command[] {
   const had = topicOf(state, topic)?.topic;
-  const { permission, minRetentionMs, maxRetentionMs, liteExpiryMs, messageTypes } = wanted;
+  const { permission, messageTypes } = wanted;
   const commands: Command[] = [];
   if (had?.queueCount !== wanted.queueCount || had.permission !== permission) {
     const queueCount = wanted.queueCount + (state.topic(topic)?.priorityQueues.length ?? 0);
     const unused = { messageTypes: [MESSAGE_TYPES.normal] };
     commands.push({ kind: 'topicPut', topic, queueCount, permission, atMs, ...unused });
   }
-  if (minRetentionMs !== (had?.minRetentionMs ?? 0)) {
-    commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
-  }
-  if (maxRetentionMs !== (had?.maxRetentionMs ?? 0)) {
-    commands.push({ kind: 'topicMaxRetentionPut', topic, maxRetentionMs });
-  }
+  commands.push(...topicSettingCommands(state, topic, wanted));
   if (wanted.keepsUnconsumed !== (had?.keepsUnconsumed ?? false)) {
     commands.push({ kind: 'topicKeepPut', topic, keepsUnconsumed: wanted.keepsUnconsumed });
-  }
-  if (liteExpiryMs !== (had?.liteExpiryMs ?? 0)) {
-    commands.push({ kind: 'topicExpiryPut', topic, expiryMs: liteExpiryMs });
   }
   const { isClassicExempt } = wanted;
   const isSame = messageTypes.join() === (had?.messageTypes.join() ?? '');
