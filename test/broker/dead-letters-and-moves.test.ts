@@ -44,22 +44,29 @@ test('a consumer group can be paused although its dead-letter topic would now be
   equal(a.replica.state.group(GROUP)?.isPaused, true);
 });
 
-test('a retired broker group refuses the copy of a failed message', async (t) => {
-  const { ask, b, c, carryOut, create } = await aCluster(t);
-  await create(1, false);
-  equal(await carryOut(retire(c.groupId)), null);
-  const request = {
-    kind: 'sendBack',
-    group: GROUP,
-    physicalOffset: PhysicalOffset(0),
-    copy: outgoing({}),
-    reconsumeTimes: 1,
-    delayLevel: 0,
-    isGivenUp: false,
-  } as const;
-  await rejects(ask(request, c), /is leaving/);
-  equal((await ask(request, b)).isDead, false);
-});
+for (const stage of ['retiring', 'retired']) {
+  test(`a ${stage} broker group passes the copy of a failed message to its successor`, async (t) => {
+    const { ask, c, carryOut, create, groups, run, send } = await aCluster(t);
+    await create(1, false);
+    if (stage === 'retiring') await send(c, { messageId: 'backlog' });
+    equal((await carryOut(retire(c.groupId))) === null, stage === 'retired');
+    const request = {
+      kind: 'sendBack',
+      group: GROUP,
+      physicalOffset: PhysicalOffset(0),
+      copy: outgoing({}),
+      reconsumeTimes: 1,
+      delayLevel: 0,
+      isGivenUp: false,
+    } as const;
+    equal((await ask(request, c)).isDead, false);
+    await run(31_000);
+    const counts = groups.all.map(
+      ({ replica }) => replica.state.queueRange(`%RETRY%${GROUP}`, 0).next,
+    );
+    deepEqual(counts, [1, 0, 0]);
+  });
+}
 
 /** A pop consumer gives up the one message of the broker group. */
 async function bury(at: BrokerGroup): Promise<void> {

@@ -183,7 +183,7 @@ export class ClassicProducer {
       const isOwnCopy = isRetry({ topic });
       const failure = { host: program.host, brokerGroup, node: to, fromMs, why, isOwnCopy };
       for (const send of sends)
-        program.world.onlooker.failed(send, {
+        ledger.failed(send, {
           ...failure,
           ...(answer !== null && { code: answer.code }),
         });

@@ -169,10 +169,6 @@ export const EXCUSES = {
     when: 'a consumer sent its own copy while a broker group had no leader',
     row: 'a broker group that it needs does not answer',
   },
-  copyAtLeaving: {
-    when: 'a consumer sent its own copy to a retiring broker group',
-    row: 'retiring broker group',
-  },
 
   // Access
   revocationUnderWay: { when: 'the right was being revoked', row: 'a revoked right ends' },

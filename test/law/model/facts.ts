@@ -116,8 +116,6 @@ export interface Failure extends Interval {
   readonly code?: number;
   /** A consumer has sent it to its retry topic. */
   readonly isOwnCopy?: boolean;
-  /** The broker group that was asked was retiring, or had retired. */
-  readonly isAtLeaving?: boolean;
 }
 
 export interface Fault extends Interval {

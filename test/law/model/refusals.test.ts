@@ -40,10 +40,8 @@ test("only a consumer's own copy needs the other broker groups, whatever the ref
   deepEqual([inOutage(true), inOutage(false)], [['copySourceSilent'], ['refused']]);
 });
 
-test("a retiring broker group may refuse only a consumer's own copy", () => {
-  deepEqual(outcomeOf(new Story(), { isOwnCopy: true, isAtLeaving: true }), ['copyAtLeaving']);
+test("a consumer's own copy is not refused without a fault", () => {
   deepEqual(outcomeOf(new Story(), { isOwnCopy: true }), ['refused']);
-  deepEqual(outcomeOf(new Story(), { isAtLeaving: true }), ['refused']);
 });
 
 test('a conflict explains a refusal only if it names a key of that request', () => {

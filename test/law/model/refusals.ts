@@ -59,7 +59,6 @@ function isMissing({ decisions }: Ledger, { topic }: Send, { fromMs, untilMs }: 
 function excuseOf(ledger: Ledger, send: Send, failure: Failure): Excuse | null {
   const sinceMs = failure.fromMs - RECOVERY_MS;
   if (failure.isOwnCopy) {
-    if (failure.isAtLeaving && failure.code !== undefined) return 'copyAtLeaving';
     const isOutage = ({ fromMs, spares, untilMs }: Fault) =>
       spares !== undefined && fromMs <= failure.untilMs && failure.fromMs <= untilMs;
     if (ledger.faults.some(isOutage)) return 'copySourceSilent';

@@ -1,7 +1,7 @@
 /** Adds what only the brokers know to what clients tell the ledger. It returns nothing, so no client can act on it. */
 import type { NodeId } from '../../../src/base/units.ts';
 import { isFixed } from '../../../src/protocol/topic-layout.ts';
-import type { Failure, Interval, Poll, Send } from '../model/facts.ts';
+import type { Interval, Poll, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
 import type { Cluster } from './cluster.ts';
 import { GROUP_NAMES, groupOfNode } from './names.ts';
@@ -52,13 +52,6 @@ export class Onlooker {
     if (isLacking || isReopened) send.passedOnCount++;
     if ([node.view, log].some(({ state }) => isFixed(state.layout(send.topic))))
       send.hasMetFixedTopic = true;
-  }
-
-  failed(send: Send, failure: Omit<Failure, 'untilMs'> & { readonly node: NodeId | null }): void {
-    const node = failure.node === null ? undefined : this.#cluster.node(failure.node);
-    const { heir = '', isLeaving = false } =
-      node?.group.options.log.state.listedGroup(failure.brokerGroup) ?? {};
-    this.#ledger.failed(send, { ...failure, isAtLeaving: isLeaving || heir !== '' });
   }
 
   /** After the answer to a send with a priority or a lite topic, which a fixed topic refuses. */

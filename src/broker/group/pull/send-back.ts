@@ -77,19 +77,16 @@ export class SendBack {
     const context = this.#context;
     const sources = await sourcesOfCopy(context, request.group, await this.#messageOf(request));
     if (sources.length === 0) return this.#store(request, false);
-    const forwarded = { ...request, isAtSource: true };
-    const areDead = await mapBounded(sources, GROUPS_AT_ONCE_MAX, async (source) =>
-      source === context.groupId
-        ? this.#store(request, true)
-        : (await context.brokerGroups().ask(source, forwarded, UNREAD_RETRIES.callMs)).isDead,
+    const areDead = await mapBounded(sources, GROUPS_AT_ONCE_MAX, (source) =>
+      source === context.groupId ? this.#store(request, true) : this.#storeIn(source, request),
     );
     return areDead.includes(true);
   }
 
   async #store(request: SendBackRequest, isDeliveredHere: boolean): Promise<boolean> {
     const { gate, locks, metadata, replica } = this.#context;
+    if (!this.#mayStore(isDeliveredHere)) return this.#passOn(request);
     gate.requireRoomForCopy(0);
-    this.#requireStaying(isDeliveredHere);
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
     // The member was processing this retry when a reset skipped it.
@@ -110,15 +107,26 @@ export class SendBack {
     return isDead;
   }
 
-  /**
-   * What a retired broker group stores is lost. A retirement waits only for the group's own unfinished messages, so a
-   * leaving group refuses any other copy. The client then takes the next group.
-   */
-  #requireStaying(isDeliveredHere: boolean): void {
+  /** What a retired broker group stores is lost, and a retirement waits only for the group's own unfinished messages. */
+  #mayStore(isDeliveredHere: boolean): boolean {
     const { groupId, state } = this.#context;
     const row = state.rows(brokerGroups).get({ brokerGroup: groupId });
-    if (row === null || (row.heir === '' && (isDeliveredHere || !row.isLeaving))) return;
-    throw new BrokerError('busy', `Broker group ${groupId} is leaving. Send it to another one.`);
+    return row === null || (row.heir === '' && (isDeliveredHere || !row.isLeaving));
+  }
+
+  /** The catalogue's group never retires. A client that has named a record here sends its own copy after a refusal. */
+  #passOn(request: SendBackRequest): Promise<boolean> {
+    const { catalogue, groupId, state } = this.#context;
+    const canPass = request.copy !== null && state.featureLevel >= LEVEL_OF.copySources;
+    if (!canPass || catalogue.home === null || catalogue.isHere)
+      throw new BrokerError('busy', `Broker group ${groupId} is leaving. Send it to another one.`);
+    return this.#storeIn(catalogue.home, request);
+  }
+
+  async #storeIn(brokerGroup: string, request: SendBackRequest): Promise<boolean> {
+    const forwarded = { ...request, isAtSource: true };
+    return (await this.#context.brokerGroups().ask(brokerGroup, forwarded, UNREAD_RETRIES.callMs))
+      .isDead;
   }
 
   #count(group: string, message: StoredMessage): void {
