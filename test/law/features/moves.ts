@@ -65,7 +65,7 @@ async function follow(stage: Stage, { remedy, what }: Wait, stopped: ConsumerGro
     named.isClosed = true;
     for (const seat of named.seats) named.stop(seat);
   }
-  const [, topic, brokerGroup] = /topic purge (\S+) --group (\S+)/.exec(remedy) ?? [];
+  const [, topic, brokerGroup] = /topic purge (\S+) --broker-group (\S+)/.exec(remedy) ?? [];
   if (topic !== undefined && /dead letter|no consumer group reads/.test(what))
     await giveUp(stage, topic, brokerGroup!);
   const restored = stage.cluster.named(/before the restore of (\S+)/.exec(what)?.[1] ?? '');
