@@ -20,7 +20,7 @@ import type {
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
-import { messageKey } from '../leader/message-locks.ts';
+import { type MessageKey, messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { accountTime } from '../leader/reasons.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
@@ -146,6 +146,6 @@ export class DeadLetterMover {
   }
 }
 
-function keyOf({ group, topic, queueId, queueOffset }: DeliveryName): string {
+function keyOf({ group, topic, queueId, queueOffset }: DeliveryName): MessageKey {
   return messageKey(group, topic, queueId, queueOffset);
 }

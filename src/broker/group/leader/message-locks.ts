@@ -12,38 +12,62 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 
 export type ReleaseLock = () => void;
 
-/** The lock name of a delivery. */
+/** The messages of a queue share a name, so that locking many of them builds and hashes one string. */
+export interface MessageKey {
+  readonly name: string;
+  readonly queueOffset: number;
+}
+
+type LockKey = MessageKey | string;
+type Waiters = (() => void)[];
+
+/** The lock of a delivery. */
 export function messageKey(
   group: string,
   topic: string,
   queueId: number,
   queueOffset: number,
-): string {
+): MessageKey {
   // Names have no blanks.
-  return `${group} ${topic} ${queueId} ${queueOffset}`;
+  return { name: `${group} ${topic} ${queueId}`, queueOffset };
+}
+
+const NO_OFFSET = -1;
+
+function partsOf(key: LockKey): MessageKey {
+  return typeof key === 'string' ? { name: key, queueOffset: NO_OFFSET } : key;
 }
 
 export class MessageLocks {
-  readonly #waitingByKey = new Map<string, (() => void)[]>();
+  /** The locks that are held, by name and offset. */
+  readonly #held = new Map<string, Map<number, Waiters>>();
 
-  tryLock(key: string): ReleaseLock | null {
-    if (this.#waitingByKey.has(key)) return null;
-    this.#waitingByKey.set(key, []);
-    return this.#releaseOf(key);
+  tryLock(key: LockKey): ReleaseLock | null {
+    const { name, queueOffset } = partsOf(key);
+    let byOffset = this.#held.get(name);
+    if (byOffset === undefined) {
+      byOffset = new Map();
+      this.#held.set(name, byOffset);
+    } else if (byOffset.has(queueOffset)) return null;
+    byOffset.set(queueOffset, []);
+    return this.#releaseOf(name, byOffset, queueOffset);
   }
 
-  isLocked(key: string): boolean {
-    return this.#waitingByKey.has(key);
+  isLocked(key: LockKey): boolean {
+    const { name, queueOffset } = partsOf(key);
+    return this.#held.get(name)?.has(queueOffset) === true;
   }
 
-  async lock(key: string): Promise<ReleaseLock> {
-    const waiting = this.#waitingByKey.get(key);
-    if (waiting === undefined) this.#waitingByKey.set(key, []);
-    else await new Promise<void>((resolve) => waiting.push(resolve));
-    return this.#releaseOf(key);
+  async lock(key: LockKey): Promise<ReleaseLock> {
+    const release = this.tryLock(key);
+    if (release !== null) return release;
+    const { name, queueOffset } = partsOf(key);
+    const byOffset = this.#held.get(name)!; // the lock is held
+    await new Promise<void>((resolve) => byOffset.get(queueOffset)!.push(resolve));
+    return this.#releaseOf(name, byOffset, queueOffset);
   }
 
-  async withLock<T>(key: string, act: () => Promise<T>): Promise<T> {
+  async withLock<T>(key: LockKey, act: () => Promise<T>): Promise<T> {
     const release = await this.lock(key);
     try {
       return await act();
@@ -58,14 +82,15 @@ export class MessageLocks {
     return first === undefined ? act() : this.withLock(first, () => this.withLocks(others, act));
   }
 
-  #releaseOf(key: string): ReleaseLock {
+  #releaseOf(name: string, byOffset: Map<number, Waiters>, queueOffset: number): ReleaseLock {
     let held = true;
     return () => {
       assert(held, 'a lock is released once');
       held = false;
-      const next = this.#waitingByKey.get(key)?.shift();
-      if (next === undefined) this.#waitingByKey.delete(key);
-      else next();
+      const next = byOffset.get(queueOffset)?.shift();
+      if (next !== undefined) next();
+      else if (byOffset.size > 1) byOffset.delete(queueOffset);
+      else this.#held.delete(name);
     };
   }
 }
@@ -83,7 +108,6 @@ export function holdKey({
   readonly topic: string;
   readonly holdId: PhysicalOffset;
 }): string {
-  // Cannot clash with `messageKey`, which has two more blanks.
   return `${topic} ${holdId}`;
 }
 

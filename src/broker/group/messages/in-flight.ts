@@ -31,8 +31,8 @@ export interface DeliveryName {
 export function deliveryOf(
   state: DerivedState,
   { group, topic, queueId, queueOffset, deliveryId }: DeliveryName,
+  { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId),
 ): InFlight | 'gone' | 'stale' {
-  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
   const inFlight = deliveries.at(queueOffset);
   if (inFlight !== null) return inFlight.deliveryId === deliveryId ? inFlight : 'stale';
   const unit = state.queueUnit(topic, queueId, queueOffset);
@@ -45,8 +45,8 @@ export function deliveryOf(
 export function hasSuccessor(
   state: DerivedState,
   { group, topic, queueId, queueOffset }: DeliveryName,
+  { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId),
 ): boolean {
-  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
   if (deliveries.length === 0 && nextOffset < state.queueRange(topic, queueId).next) return true;
   if (order.isEmpty) return false;
   const orderKey = state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? NO_ORDER;

@@ -7,7 +7,8 @@
  */
 
 import { assert, unreachable } from '../../../base/assert.ts';
-import type { HandleOutcome } from '../../../store/state/derived-state.ts';
+import type { DerivedState, HandleOutcome } from '../../../store/state/derived-state.ts';
+import type { InFlightMessages } from '../../../store/state/tables/consumers/queue-order.ts';
 import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { ReceiptHandle } from '../../common/receipt-handle.ts';
@@ -29,6 +30,12 @@ interface Locked {
   readonly at: number;
   readonly handle: ReceiptHandle;
   readonly release: ReleaseLock;
+}
+
+interface TopicPart {
+  readonly locked: Locked[];
+  /** By queue id. */
+  readonly lockNames: string[];
 }
 
 export class AckMessage {
@@ -56,25 +63,31 @@ export class AckMessage {
     const answer: Answer = { outcomes: request.handles.map(() => 'invalidHandle'), isRead: false };
     const handles = request.handles.map((text) => handleFor(replica.state, request, text));
     // A request may name messages of its topic and of that topic's lite home.
-    const byTopic = new Map<string, Locked[]>();
+    const byTopic = new Map<string, TopicPart>();
     const work: Promise<void>[] = [];
-    for (const [at, handle] of handles.entries()) {
-      if (handle === null) continue;
+    handles.forEach((handle, at) => {
+      if (handle === null) return;
       const { group, topic, queueId, queueOffset } = handle;
-      if (replica.state.topic(topic) === null) {
-        answer.isRead = true;
-        continue;
+      let part = byTopic.get(topic);
+      if (part === undefined) {
+        if (replica.state.topic(topic) === null) {
+          answer.isRead = true;
+          return;
+        }
+        part = { locked: [], lockNames: [] };
+        byTopic.set(topic, part);
       }
-      const key = messageKey(group, topic, queueId, queueOffset);
+      part.lockNames[queueId] ??= messageKey(group, topic, queueId, queueOffset).name;
+      const key = { name: part.lockNames[queueId], queueOffset };
       const release = locks.tryLock(key);
-      if (release === null)
+      if (release !== null) part.locked.push({ at, handle, release });
+      else
         work.push(
           locks.lock(key).then((late) => this.#settle([{ at, handle, release: late }], answer)),
         );
-      else if (byTopic.get(topic)?.push({ at, handle, release }) === undefined)
-        byTopic.set(topic, [{ at, handle, release }]);
-    }
-    for (const locked of byTopic.values()) work.push(this.#settle(locked, answer));
+    });
+    for (const { locked } of byTopic.values())
+      if (locked.length > 0) work.push(this.#settle(locked, answer));
     await (work.length === 1 ? work[0] : Promise.all(work));
     return answer;
   }
@@ -86,8 +99,9 @@ export class AckMessage {
     // A poll may skip a message while it is locked.
     let wakes = true;
     try {
+      const before = progressOnce(replica.state);
       const open = locked.filter(({ at, handle }) => {
-        const inFlight = deliveryOf(replica.state, handle);
+        const inFlight = deliveryOf(replica.state, handle, before(handle));
         if (typeof inFlight !== 'string') return true;
         answer.outcomes[at] = ackOutcomeOf(inFlight);
         answer.isRead = true;
@@ -99,9 +113,10 @@ export class AckMessage {
         if (outcome === 'ok') counters.acknowledged++;
         answer.outcomes[open[number]!.at] = ackOutcomeOf(outcome); // one for each
       });
+      const after = progressOnce(replica.state);
       wakes =
         (open.length > 0 && open.length < locked.length) ||
-        open.some(({ handle }) => hasSuccessor(replica.state, handle));
+        open.some(({ handle }) => hasSuccessor(replica.state, handle, after(handle)));
     } finally {
       for (const { release } of locked) release();
       if (wakes) wake(group, topic);
@@ -122,6 +137,15 @@ export class AckMessage {
     assert(result.outcomes.length === deliveries.length, 'each delivery has its outcome');
     return result.outcomes;
   }
+}
+
+/** Looks each queue up once, for handles of one consumer group and topic. Valid until the next entry is applied. */
+function progressOnce(state: DerivedState): (handle: ReceiptHandle) => InFlightMessages {
+  const byQueue: InFlightMessages[] = [];
+  return ({ group, queueId, topic }) => {
+    byQueue[queueId] ??= state.inFlightOf(group, topic, queueId);
+    return byQueue[queueId];
+  };
 }
 
 function ackOutcomeOf(outcome: HandleOutcome): AckOutcome {

@@ -24,7 +24,12 @@ import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import { runInBackground } from '../leader/background.ts';
-import { messageKey, type ReleaseLock, resetKey } from '../leader/message-locks.ts';
+import {
+  type MessageKey,
+  messageKey,
+  type ReleaseLock,
+  resetKey,
+} from '../leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { DeliveryName } from '../messages/in-flight.ts';
@@ -427,7 +432,7 @@ export class PopDispatcher {
       inMs === Infinity ? null : clock.setTimer(Math.max(1, inMs), () => this.wake());
   }
 
-  #keyOf(queueId: number, queueOffset: QueueOffset): string {
+  #keyOf(queueId: number, queueOffset: QueueOffset): MessageKey {
     return messageKey(this.#options.group, this.#options.topic, queueId, queueOffset);
   }
 }

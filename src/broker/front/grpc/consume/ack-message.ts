@@ -58,7 +58,7 @@ function statusOfOutcome(outcome: AckOutcome): Status {
     case 'invalidHandle':
       return {
         code: CODE.invalidReceiptHandle,
-        message: 'The receipt handle names no delivery of this topic and group',
+        message: 'The receipt handle names no delivery of this topic and consumer group',
       };
     default:
       return unreachable(outcome);
