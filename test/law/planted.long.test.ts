@@ -26,7 +26,7 @@ import {
   trustsItsCatalogue,
 } from './planted-moves.ts';
 import { expectFound, RARE, SHORT } from './sample.ts';
-import { allFeatures } from './script.ts';
+import { allFeatures, type ScriptOptions } from './script.ts';
 import type { Plant } from './world/broker-node.ts';
 
 interface Canary {
@@ -36,12 +36,19 @@ interface Canary {
   /** The features that meet in it. They act more often than the others. */
   readonly stressed: readonly string[];
   readonly foundBy?: Violation['kind'];
-  readonly isRare?: true;
+  /** Left out: SHORT, or RARE with several broker groups, where other features would mostly prevent or excuse the harm. */
+  readonly mix?: ScriptOptions;
 }
 
+/** For a bug that needs the stressed features within seconds of each other. */
+const DENSE = { ...SHORT, pace: 2, damping: 20 };
+
 const FAILING = ['classic sends', 'push', 'failing listeners'];
-const MOVING = ['several groups', 'fixed topics', 'moves', 'grpc push'];
+const GROWING = ['several groups', 'group added'];
+const MOVING = [...GROWING, 'fixed topics', 'moves', 'grpc push'];
 const DESERTED = ['several groups', 'all consumers away', 'grpc sends'];
+/** These show in what is stored. A planted move may never end, and waiting for it would be most of the cost. */
+const WITHOUT_DRAIN: readonly Violation['kind'][] = ['offsetTwice', 'twice', 'removed'];
 
 const CANARIES: readonly Canary[] = [
   {
@@ -53,6 +60,7 @@ const CANARIES: readonly Canary[] = [
     bug: 'a message that a listener sends on with a delay is taken for a repetition',
     plant: () => guessesRepetitions(({ messages }) => messages[0]?.delayLevel !== undefined),
     stressed: ['classic sends', 'push', 'forwarding'],
+    mix: RARE,
   },
   {
     bug: 'one object that is sent to each queue is stored once',
@@ -62,7 +70,8 @@ const CANARIES: readonly Canary[] = [
   {
     bug: 'an object that is sent again after a restart is dropped without proof',
     plant: dropsInDoubt,
-    stressed: ['one object again', 'leader killed', 'pop'],
+    stressed: ['one object again', 'pop'],
+    mix: RARE,
   },
   {
     bug: 'a half message that is sent again gets the receipt of the one that was rolled back',
@@ -88,11 +97,13 @@ const CANARIES: readonly Canary[] = [
     bug: 'retention by size deletes a topic that no group has polled',
     plant: keepsOnlyPolledTopics,
     stressed: ['classic sends', 'pop', 'late consumers', 'retention by size'],
+    mix: RARE,
   },
   {
     bug: 'retention by size deletes dead letters',
     plant: keepsOnlyPolledTopics,
     stressed: [...FAILING, 'retention by size'],
+    mix: RARE,
     foundBy: 'letterLost',
   },
   {
@@ -104,83 +115,93 @@ const CANARIES: readonly Canary[] = [
     bug: 'a follower moves a consumer past the messages that it lacks',
     plant: skipsWhatItLacks,
     stressed: ['push', 'follower reads'],
+    mix: RARE,
   },
   {
     bug: 'a follower serves a deleted topic at the offsets of the next one',
     plant: ignoresTopicNumbers,
-    stressed: ['push', 'follower reads', 'topic made anew'],
+    stressed: ['classic sends', 'grpc batches', 'push', 'follower reads', 'topic made anew'],
+    mix: DENSE,
   },
   {
     bug: 'a queue has two owners',
     plant: forgetsToSeal,
-    stressed: MOVING,
+    stressed: [...MOVING, 'stale catalogue', 'classic sends'],
     foundBy: 'offsetTwice',
   },
   {
     bug: 'a former owner writes by its stale catalogue',
     plant: trustsItsCatalogue,
-    stressed: [...MOVING, 'stale catalogue'],
+    stressed: [...MOVING, 'stale catalogue', 'classic sends'],
     foundBy: 'offsetTwice',
   },
   {
     bug: 'a deletion ends while a broker group still takes sends for the topic',
     plant: claimsToBeCurrent,
-    stressed: ['several groups', 'grpc sends', 'grpc push', 'topic made anew', 'stale catalogue'],
+    stressed: [...GROWING, 'grpc sends', 'grpc push', 'topic made anew', 'stale catalogue'],
     foundBy: 'removed',
   },
   {
     bug: 'a message overtakes one from before a move',
     plant: ignoresEarlierSpans,
-    stressed: [...MOVING, 'failing listeners'],
+    stressed: [...MOVING, 'failing listeners', 'runs of a message group'],
     foundBy: 'outOfOrder',
   },
   {
     bug: 'a retry across a move is a second copy',
     plant: ignoresEarlierSends,
-    stressed: [...MOVING, 'lost answers'],
+    stressed: [...MOVING, 'lost answers', 'grpc sends'],
     foundBy: 'twice',
   },
   {
     bug: 'a broker group counts no lag for a consumer group that has polled only others',
     plant: tellsNoSubscriptions,
     stressed: [...DESERTED, 'grpc push'],
-    // While any fault is in force, the law does not ask that a broker group has been told.
-    isRare: true,
     foundBy: 'lagTooLow',
   },
   {
     bug: 'a broker group retires with messages that are not consumed',
     plant: retiresWithBacklog,
     stressed: [...DESERTED, 'grpc push'],
-    isRare: true,
   },
   {
     bug: 'a consumer starts a new queue at its end',
     plant: forgetsStarts,
-    stressed: ['classic sends', 'push', 'broadcasting', 'start settings', 'more queues'],
+    stressed: [
+      'classic sends',
+      'push',
+      'broadcasting',
+      'start settings',
+      'more queues',
+      'topic made anew',
+    ],
+    mix: RARE,
   },
   {
     bug: 'a stopped broadcasting member misses what a retired broker group had',
     plant: forgetsStoppedBroadcasters,
     stressed: [...DESERTED, 'broadcasting'],
-    isRare: true,
   },
   {
     bug: "a selector's key overtakes its backlog in a conversion",
     plant: ignoresClosedGroups,
-    stressed: ['several groups', 'orderly', 'conversion behind a backlog'],
-    // A priority or a lite topic prevents the conversion, and any other move of the topic excuses the key.
-    isRare: true,
+    stressed: [...GROWING, 'orderly', 'conversion behind a backlog'],
     foundBy: 'outOfOrder',
   },
 ];
 
-for (const { bug, foundBy = 'unaccounted', isRare, plant, stressed } of CANARIES) {
+for (const { bug, foundBy = 'unaccounted', mix, plant, stressed } of CANARIES) {
   test(`found: ${bug}`, async (t) => {
     // The broker's own assertion would stop it before the law sees the harm.
     if (plant === trustsItsCatalogue) t.mock.method(QueueFence.prototype, 'assertInSpan', () => {});
-    const only = allFeatures(stressed.includes('several groups'));
-    const optionsOf = () => ({ ...(isRare ? RARE : SHORT), only, stressed, plant: plant() });
+    const hasSeveral = stressed.includes('several groups');
+    const optionsOf = () => ({
+      ...(mix ?? (hasSeveral ? RARE : SHORT)),
+      only: allFeatures(hasSeveral),
+      skipsDrain: WITHOUT_DRAIN.includes(foundBy),
+      stressed,
+      plant: plant(),
+    });
     const { finding } = await expectFound(optionsOf, ({ kind }) => kind === foundBy);
     t.diagnostic(finding);
   });

@@ -42,6 +42,8 @@ const REPLICA_EVENTS_FACTOR = 5;
 export interface PlayOptions extends Pick<ScriptOptions, 'extra'> {
   readonly plant?: Plant;
   readonly replicaBugs?: StackBugs;
+  /** The run is judged as soon as its actions have ended. Only what it says about stored copies is true then. */
+  readonly skipsDrain?: boolean;
 }
 
 export type RunOptions = ScriptOptions & PlayOptions;
@@ -65,7 +67,7 @@ export async function runScript(script: Script, options: PlayOptions = {}): Prom
   const marks = new Map<string, number>();
   const saw = (mark: string): void => void marks.set(mark, (marks.get(mark) ?? 0) + 1);
   const { calmMs, seed, stressed } = script;
-  const { extra = [], plant = NO_BUG, replicaBugs } = options;
+  const { plant = NO_BUG, replicaBugs } = options;
   const features = new Set(script.features);
   const stage = await openStage({ seed, features, stressed, saw, plant, replicaBugs, calmMs });
   const { cluster, ledger } = stage;
@@ -77,7 +79,7 @@ export async function runScript(script: Script, options: PlayOptions = {}): Prom
   const removeTrap = setRealTimeTrap(onBug);
   try {
     await stage.timeline.runUntil(
-      play(stage, script, [...extra, ...FEATURES]),
+      play(stage, script, options),
       EVENTS_MAX[hasSeveral ? 'several' : 'one'] *
         (features.has(REPLICAS) ? REPLICA_EVENTS_FACTOR : 1),
     );
@@ -102,7 +104,9 @@ export async function runScript(script: Script, options: PlayOptions = {}): Prom
   };
 }
 
-async function play(stage: Stage, script: Script, features: readonly Feature[]): Promise<void> {
+async function play(stage: Stage, script: Script, options: PlayOptions): Promise<void> {
+  const { extra = [], skipsDrain = false } = options;
+  const features = [...extra, ...FEATURES];
   const { groups, ledger, operator, timeline } = stage;
   const random = new Prng(script.seed, 'starts');
   // The nodes register, and the broker groups find each other.
@@ -146,7 +150,7 @@ async function play(stage: Stage, script: Script, features: readonly Feature[]):
       DRAIN_MS_MAX,
       Math.max(0, ledger.lastDeliveryMs - fromMs) + QUIET_MS_MAX,
     );
-    if (ledger.nowMs() - fromMs < (isDone ? DRAIN_MS_MIN : patienceMs)) continue;
+    if (!skipsDrain && ledger.nowMs() - fromMs < (isDone ? DRAIN_MS_MIN : patienceMs)) continue;
     for (const [name, waits] of stage.mover.running)
       ledger.violate('stuck', `${name} waits for ${waits}`, null, null);
     judgeMessages(ledger, listedMs);

@@ -154,12 +154,19 @@ async function move(
  * nothing else has moved it.
  */
 async function convertBehindBacklog(stage: Stage): Promise<Outcome> {
-  const { cluster, ledger, random, timeline } = stage;
+  const { cluster, ledger, operator, random, timeline } = stage;
   const topic = TOPICS[1];
   const placement = () => cluster.placementOf(topic);
-  const group = random.pick(stage.groups);
+  const reading = stage.groups.filter(
+    ({ reader, seats }) => reader.topics.includes(topic) && seats.some(({ program }) => program),
+  );
+  if (placement()?.home || reading.length === 0 || cluster.groups.length < 2) return 'refused';
+  const [group, producer] = [random.pick(reading), random.pick(stage.classicProducers)];
+  // A topic is converted only once, so it is first opened in the broker groups that were added.
+  if (!operator.remade.has(topic)) await operator.extendTopic(topic);
+  await timeline.sleep(WAIT_MS);
+  producer.wire.routes.refresh();
   if (placement()?.home || group.isClosed) return 'refused';
-  const producer = random.pick(stage.classicProducers);
   const sendSome = async (hash: number, count = LANE_COUNT): Promise<readonly Send[]> => {
     const some: Send[] = [];
     for (let at = 0; at < count; at++) {
