@@ -5,6 +5,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import { HOLDS } from '../../src/broker/common/limits/produce.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { OUTBOUND_REPEAT_HOLDS_MAX } from '../../src/protocol/requests/rejoin.ts';
+import { recoveryNote } from '../../src/store/offline/disaster-recovery/membership-entries.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { moveTo } from './move-scene.ts';
@@ -16,10 +17,10 @@ const CASES = [
   { kind: 'spread', isResumed: false },
   { kind: 'spread', isResumed: true },
   { kind: 'fixed', isResumed: true },
-];
+].flatMap((each) => [true, false].map((hasPoints) => ({ ...each, hasPoints })));
 
-for (const { kind, isResumed } of CASES) {
-  test(`a running member gets the new messages at the lost offsets of a ${kind} topic, ${isResumed ? 'after' : 'before'} resume`, async (t) => {
+for (const { hasPoints, kind, isResumed } of CASES) {
+  test(`a running member gets the new messages at the lost offsets of a ${kind} topic, ${isResumed ? 'after' : 'before'} resume, ${hasPoints ? 'with' : 'without'} restore points`, async (t) => {
     const { ask, b, carryOut, create, rejoin, restore, run, send } = await aRestorableCluster(t);
     await create(1, kind === 'fixed');
     if (kind === 'fixed') await carryOut(moveTo('broker-b'));
@@ -44,12 +45,17 @@ for (const { kind, isResumed } of CASES) {
     equal(await pull(b, 1), 'found lost 2');
 
     const restored = await restore(b, backup);
+    if (hasPoints)
+      await restored.replica.propose({ records: recoveryNote(0).payload, messageRecordAt: [] });
     await run(6_000);
     if (isResumed) await rejoin(restored);
     for (const messageId of ['one', 'two']) await send(restored, { messageId });
     await save(restored, 2);
     equal(await pull(restored, 2), 'moved 1');
     equal(await pull(restored, 1), 'found one two 3');
+    equal(await pull(restored, 3), 'nothingNew 3');
+    if (isResumed || !hasPoints) return;
+    await rejoin(restored);
     equal(await pull(restored, 3), 'nothingNew 3');
   });
 }

@@ -149,6 +149,12 @@ for (const [which, hide] of Object.entries(UNSEEN_MEMBERS)) {
     deepEqual(await comeBack(), ['a', 'b']);
   });
 
+  test(`a reset forward moves a pull consumer ${which}`, async (t) => {
+    const { site } = await openScene(t);
+    await site.serve({ ...reset, to: { kind: 'latest' } }, 'offsetReset');
+    equal((await pull(site, 1, { member: 'm' })).outcome, 'moved');
+  });
+
   test(`what pop consumers finish after a reset does not come to a pull consumer ${which}`, async (t) => {
     const { comeBack, site } = await openScene(t);
     await site.serve(reset, 'offsetReset');

@@ -12,8 +12,12 @@ const EARLIEST = { kind: 'earliest' } as const;
 
 type Caller = { readonly member?: string; readonly connection?: string };
 
-async function openQueue(t: TestContext, form: 'spread' | 'fixed' = 'spread') {
-  const scene = await openGroups(t);
+async function openQueue(
+  t: TestContext,
+  form: 'spread' | 'fixed' = 'spread',
+  settings: Parameters<typeof openGroups>[1] = {},
+) {
+  const scene = await openGroups(t, settings);
   const { a, groups } = scene;
   await (form === 'fixed' ? groups.createFixed([a]) : groups.createSpread(2));
   await a.call({ kind: 'subscribe', group: GROUP, topics: [TOPIC] });
@@ -260,3 +264,21 @@ test('below feature level 5 the leader holds a stale member back from memory', a
   await a.call({ kind: 'offsetPut', ...QUEUE, member: 'old', queueOffset: QueueOffset(2) });
   deepEqual([await pull('old', 2), await pull('fresh', 2)], ['moved', 'nothingNew']);
 });
+
+for (const [name, pass] of Object.entries(INTERVALS)) {
+  test(`a reset that was pending when the level rose to 5 still holds after ${name}`, async (t) => {
+    const scene = await openQueue(t, 'spread', { featureLevel: 4 });
+    const { a, fresh, get, old, reset } = scene;
+    await old.pull(0);
+    await old.save(2);
+    await reset(EARLIEST);
+    await a.replica.raiseLevel(5, scene.clock.wallMs());
+    equal(await fresh.pull(0), 'found 3');
+    await pass(scene);
+    await old.save(2);
+    deepEqual(
+      [await get(), await old.pull(2), await fresh.pull(3)],
+      [0, 'moved 0', 'nothingNew 3'],
+    );
+  });
+}

@@ -1,13 +1,11 @@
 /** Collects the facts for the fence (common/pull-fence.ts) from the state, and records the entries of members. */
 import { assert } from '../../../base/assert.ts';
-import { LruCache } from '../../../base/lru-cache.ts';
 import type { LocalOffset } from '../../../base/units.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { TRAIT } from '../../../store/state/features/consumers/readers.ts';
 import type { OffsetPutRequest, PullRequest } from '../../common/broker-api.ts';
-import { PULL_LIMITS as LIMITS } from '../../common/limits/pull.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../common/names.ts';
 import {
   type FenceFacts,
@@ -20,24 +18,17 @@ import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { firstReadableFrom, hasOffset, type LocalPull, resetOf } from './pull-scan.ts';
+import { RememberedArrivals } from './remembered-arrivals.ts';
 
 export type MemberQueue = GroupQueue & Pick<PullRequest, 'member' | 'connection' | 'broadcaster'>;
 
-/** The members that have pulled at the group's offset since a reset that raised no epoch (below feature level 5). */
-interface Arrival {
-  readonly atMs: number;
-  readonly members: Set<string | undefined>;
-}
-
-/** Members of one queue that the leader remembers. Further members are checked each time. */
-const ARRIVED_MEMBERS_MAX = 16;
-
 export class MemberFence {
   readonly #context: GroupContext;
-  readonly #arrivals = new LruCache<string, Arrival>(LIMITS.rememberedMax);
+  readonly #arrivals: RememberedArrivals;
 
   constructor(context: GroupContext) {
     this.#context = context;
+    this.#arrivals = new RememberedArrivals(context.clock);
   }
 
   judgePull(request: LocalPull, at: LocalOffset): Verdict {
@@ -72,7 +63,7 @@ export class MemberFence {
    * @param judged the epoch and the pending reset at the time of the verdict
    */
   async enter(queue: MemberQueue, { epoch, reset }: Judged): Promise<void> {
-    const { clock, proposer } = this.#context;
+    const { proposer, state } = this.#context;
     const { group, topic, queueId } = queue;
     const member = nameOf(queue);
     const commands: Command[] = [];
@@ -84,12 +75,7 @@ export class MemberFence {
       const queues = [{ queueId, queueOffset: reset }];
       commands.push({ kind: 'queueReset', group, topic, queues, isDone: true });
     }
-    if (epoch === 0) {
-      if (reset !== null)
-        this.#arrivals.set(keyOf(queue), { atMs: clock.monotonicMs(), members: new Set() });
-      const members = this.#arrivals.get(keyOf(queue))?.members;
-      if (members !== undefined && members.size < ARRIVED_MEMBERS_MAX) members.add(member);
-    }
+    if (state.featureLevel < LEVEL_OF.pullFence) this.#arrivals.note(queue, member, reset !== null);
     if (commands.length > 0)
       await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   }
@@ -97,20 +83,10 @@ export class MemberFence {
   #factsOf(queue: MemberQueue, chain: FenceFacts['chain']): FenceFacts {
     const { state } = this.#context;
     const resetTo = resetOf(state, queue);
-    const isLogged = state.pulling.epoch(queue).epoch > 0;
-    const standing = isLogged ? standingOf(state, queue) : this.#rememberedStandingOf(queue);
+    const isLogged = state.featureLevel >= LEVEL_OF.pullFence;
+    const standing = isLogged ? standingOf(state, queue) : this.#arrivals.standingOf(queue);
     const groupOffset = standing === 'inside' ? null : groupOffsetOf(state, queue);
     return { standing, resetTo, groupOffset, chain: isLogged ? chain : 'none' };
-  }
-
-  /** Without an epoch in the log, only this leader holds members back, and only for the time of a rebalance. */
-  #rememberedStandingOf(queue: MemberQueue): Standing {
-    const { connection, member } = queue;
-    const arrival = member === undefined ? undefined : this.#arrivals.get(keyOf(queue));
-    if (arrival === undefined || arrival.members.has(member)) return 'inside';
-    if (connection !== undefined && arrival.members.has(connection)) return 'inside';
-    const isOver = this.#context.clock.monotonicMs() - arrival.atMs > LIMITS.silenceMsMax;
-    return isOver ? 'inside' : 'outside';
   }
 }
 
@@ -174,9 +150,4 @@ function chainOf(state: DerivedState, request: LocalPull): FenceFacts['chain'] {
   const { min } = state.queueRange(request.topic, request.queueId);
   const isBegun = (groupOffsetOf(state, request) ?? 0) > Math.max(span.localFirst, min);
   return isBegun ? 'passed' : 'unchecked';
-}
-
-/** Names have no blanks. */
-function keyOf({ group, topic, queueId }: GroupQueue): string {
-  return `${group} ${topic} ${queueId}`;
 }

@@ -175,7 +175,12 @@ export class PullMessages {
     const start = QueueOffset(verdict.kind === 'move' ? verdict.to : Math.max(from, min));
     const back = request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start);
     const to = back ?? start;
-    if (verdict.kind === 'enter') await fence.enter(request, judged);
+    if (verdict.kind === 'enter') {
+      await fence.enter(request, judged);
+      // The end of a reset from below feature level 5 begins the first epoch, which the member has yet to enter.
+      if (judged.epoch === 0 && state.pulling.epoch(request).epoch > 0)
+        return this.#redirect(request, from);
+    }
     // After `moved`, a client drops messages that it has pulled and not yet consumed, which may be from an earlier span.
     const isPastGap = (request.epoch ?? 0) > 0 && to > from;
     const isPassed =

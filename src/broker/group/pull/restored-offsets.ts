@@ -2,11 +2,16 @@
  * A restored broker group gives the offsets that it has lost to new messages. A running pull consumer is already past them,
  * and would skip those messages. So it is first sent back to its group's offset in the restored log.
  *
- * This is the only protection of a log that was backed up at feature level 3. Later backups also have reused-offsets.ts.
+ * A log that was backed up at feature level 5 needs none of this: its restore has raised the epochs.
  */
 import type { Term } from '../../../base/units.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { pulledQueues } from '../../../store/state/features/consumers/pulled-queues.ts';
+import {
+  KEY_OF_LOG,
+  restorePoints,
+} from '../../../store/state/features/consumers/restore-points.ts';
 import { isSuccessor } from '../../../store/state/features/placement/histories.ts';
 import { PULL_LIMITS } from '../../common/limits/pull.ts';
 import type { GroupContext } from '../context.ts';
@@ -45,6 +50,8 @@ export async function rewindPulledQueues(
   { proposer, state }: GroupContext,
   topics: 'spread' | 'all',
 ): Promise<void> {
+  const hasEpochs = state.featureLevel >= LEVEL_OF.pullFence;
+  if (hasEpochs && state.rows(restorePoints).get(KEY_OF_LOG) !== null) return;
   const term = proposer.requireTerm();
   const rows = [...state.rows(pulledQueues).rows()];
   while (rows.length > 0) {

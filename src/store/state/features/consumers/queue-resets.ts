@@ -10,7 +10,7 @@ import { defineTable, textColumn, u32Column, u64Column } from '../../tables/defi
 import { endLetterRun } from '../dead-letters/letter-runs.ts';
 import { defineCommand } from '../define-command.ts';
 import { formerQueues } from './former-queues.ts';
-import { raisePullEpoch } from './pull-epochs.ts';
+import { pullEpochOf, raisePullEpoch } from './pull-epochs.ts';
 import { endRewind } from './pull-rewinds.ts';
 
 export const queueResets = defineTable({
@@ -56,6 +56,8 @@ export const queueReset = defineCommand(queueResetFormat, {
       if (endsFormer) formerRows.delete(former);
       // The row of a former queue was a part of the epoch, which must not fall.
       if (!isDone || endsFormer) raisePullEpoch(tables, key);
+      // A reset from below feature level 5 has raised nothing yet.
+      if (pullEpochOf(tables, key, name).epoch === 0) raisePullEpoch(tables, key);
     }
     // Until a member has reached the new offset, it may still send back what it got before.
     endLetterRun(tables, group);
