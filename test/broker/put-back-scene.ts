@@ -86,6 +86,10 @@ export const FORMS: Readonly<Record<string, Form>> = {
   converted: moved(moveTo(HERE, { makesFixed: true })),
   'converted and moved': moved(moveTo('broker-a,broker-c', { makesFixed: true })),
   moved: moved(moveTo('broker-a')),
+  'with a period': async (scene) => {
+    const warnings = await moved(moveTo(HERE, { makesFixed: true }))(scene);
+    return [...warnings, ...(await changed({ onceMs: 3_600_000 })(scene))];
+  },
   'under a smaller size limit': async ({ ask }) => {
     for (const row of rowsOfValues({ 'body-size-bytes-max': SMALLEST_LIMIT_BYTES }))
       await ask({ kind: 'settingPut', ...row, isDryRun: false });
