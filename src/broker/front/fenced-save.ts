@@ -8,6 +8,6 @@ export function fencedSaveRefusal({
 }: Pick<OffsetPutRequest, 'group' | 'queueId' | 'topic'>): BrokerError {
   return new BrokerError(
     'forbidden',
-    `The offset of group "${group}" in queue ${queueId} of "${topic}" was reset or restored, and this client has not pulled from it since. Pull first, or use: mq-raft group reset-offset`,
+    `The offset of consumer group "${group}" in queue ${queueId} of "${topic}" was reset or restored, and this client has not pulled from it since. Pull first, or use: mq-raft group reset-offset`,
   );
 }

@@ -153,7 +153,7 @@ function broadcastFields(header: PullHeader, peer: Peer, { members }: Environmen
   if (broadcaster === undefined) {
     throw new Refusal(
       CODE.subscriptionNotExist,
-      `This connection has not named its member of group "${header.group}" yet. Retry after its next heartbeat.`,
+      `This connection has not named its member of consumer group "${header.group}" yet. Retry after its next heartbeat.`,
     );
   }
   const topicNumber = members.pulls.topicNumberOf(peer, header);
@@ -174,7 +174,7 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
   if (known.version >= header.subscriptionVersion) return known.filter;
   throw new Refusal(
     CODE.subscriptionNotLatest,
-    `The subscription of group "${group}" to topic "${topic}" has changed. Retry after its next heartbeat.`,
+    `The subscription of consumer group "${group}" to topic "${topic}" has changed. Retry after its next heartbeat.`,
   );
 }
 
