@@ -223,7 +223,7 @@ test('a message before the hello ends the stream', () => {
   const { inbound, trace } = openPair();
   // Encoded as frame 0: what a caller sends that skips the handshake.
   inbound.receive(encodePeerFrame(0, { kind: 'message', message: heartbeat }, []));
-  assert.deepEqual(trace, ['called corrupt: an unexpected message came', 'called ends']);
+  assert.deepEqual(trace, ['called corrupt: received an unexpected message', 'called ends']);
 });
 
 test('a second hello ends the stream', async () => {
