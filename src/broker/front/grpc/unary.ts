@@ -168,7 +168,7 @@ function unexpected(environment: Environment, rpc: string, error: unknown): Stat
   environment.counters.unexpectedErrors++;
   environment.logger.error(
     { event: 'grpc.unexpected', rpc, err: error },
-    'Request failed on a bug',
+    'Request failed with an internal error',
   );
   return {
     code: CODE.internalServerError,

@@ -13,6 +13,7 @@ export const brokerGroups = defineTable({
   name: 'broker groups',
   since: LEVEL_OF.placement,
   topicAt: null,
+  isCached: true,
   keyColumns: { brokerGroup: textColumn },
   valueColumns: { number: u32Column, isLeaving: flagColumn, heir: textColumn },
 });
