@@ -51,7 +51,7 @@ export async function attemptAt(
   const chosen = brokerGroup === undefined ? {} : { group: brokerGroup };
   const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request, ...chosen };
   try {
-    return outcomeOf(await connections.to(node.raft).call(call, signal));
+    return outcomeOf(request, await connections.to(node.raft).call(call, signal));
   } catch (error) {
     if (!(error instanceof BrokerCallFailure)) throw error;
     signal.throwIfAborted();

@@ -29,7 +29,10 @@ export function unknownOutcome({ kind }: BrokerRequest): BrokerError {
 }
 
 /** @throws BrokerError if a retry cannot help */
-export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, BrokerError> {
+export function outcomeOf(
+  request: BrokerRequest,
+  reply: BrokerReply,
+): AttemptOutcome<BrokerResponse, BrokerError> {
   switch (reply.kind) {
     case 'answer':
       return { kind: 'answer', answer: reply.response };
@@ -44,6 +47,7 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
       if (hasReason(reply, 'servesNobody')) return troubled('busy', reply.message, { reason });
       // No other node of this group would store it. The caller follows the refusal.
       if (reply.elsewhere !== undefined) throw errorOfFailure(reply);
+      if (isLeftToProducer(request, reason)) throw errorOfFailure(reply);
       if (reply.code !== 'timeout' && reply.code !== 'busy' && reply.code !== 'quotaExceeded') {
         throw errorOfFailure(reply);
       }
@@ -52,6 +56,12 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
     default:
       return unreachable(reply);
   }
+}
+
+/** A transaction or a conversion can outlast a send, whose producer would then see a timeout instead of the reason. */
+function isLeftToProducer({ kind }: BrokerRequest, reason: FailureReason | undefined): boolean {
+  const isLasting = reason?.code === 'onceUndecided' || reason?.code === 'topicBecomingFixed';
+  return isLasting && (kind === 'send' || kind === 'sendDrafts');
 }
 
 export function troubled(...words: ConstructorParameters<typeof BrokerError>) {

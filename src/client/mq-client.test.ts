@@ -9,6 +9,8 @@ import {
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { NodeId, PhysicalOffset, QueueOffset, Term } from '../base/units.ts';
 import { BrokerError, type BrokerReply, type OutgoingMessage } from '../protocol/broker-api.ts';
+import { failureReplyOf } from '../protocol/broker-error.ts';
+import { brokerError } from '../protocol/failures/errors.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { MqClient } from './mq-client.ts';
 import { NodeDirectory, NoNodesKnown } from './node-directory.ts';
@@ -103,6 +105,18 @@ test('an answer that no other node would change is not asked for twice', async (
   const { client, cluster } = aClient(() => gone);
   await rejects(client.send([message]), { code: 'topicNotFound', message: 'No topic orders' });
   equal(cluster.calls.length, 1);
+});
+
+test('a send does not wait for a transaction or a conversion to end', async () => {
+  for (const refusal of [
+    brokerError('onceUndecided', { key: 'a', messageId: '01AA' }),
+    brokerError('topicBecomingFixed', { topic: 'orders' }),
+  ]) {
+    const { client, clock, cluster } = aClient(() => failureReplyOf(refusal));
+    const answer = rejects(client.send([message]), { code: 'busy', message: refusal.message });
+    await Promise.all([answer, clock.advanceSettling(6000)]);
+    equal(cluster.calls.length, 1);
+  }
 });
 
 test('a node that does not lead and may not forward is passed over', async () => {
