@@ -13,6 +13,8 @@ export class Onlooker {
   readonly #fixedIds = new Set<string>();
   /** By send and broker group. */
   readonly #triedWhileClosed = new Set<string>();
+  /** The sends that were tried while their topic was fixed or becoming so. A conversion may be cancelled before the last try. */
+  readonly #metHome = new Set<Send>();
 
   constructor(cluster: Pick<Cluster, 'named' | 'node' | 'placementOf'>, ledger: Ledger) {
     this.#cluster = cluster;
@@ -46,6 +48,8 @@ export class Onlooker {
     const isLacking =
       node.view.state.topic(send.topic) === null &&
       (log.state.topic(send.topic) === null || node.view.leader() === null);
+    if (log.state.layout(send.topic)?.placement.home || this.#hasHome(send))
+      this.#metHome.add(send);
     const key = `${send.name} ${name}`;
     if (isClosed) this.#triedWhileClosed.add(key);
     const isReopened = !isClosed && this.#triedWhileClosed.delete(key);
@@ -56,7 +60,11 @@ export class Onlooker {
 
   /** After the answer to a send with a priority or a lite topic, which a fixed topic refuses. */
   sentForSpread(send: Send): void {
-    send.mayBeRefused ||= (this.#cluster.placementOf(send.topic)?.home ?? '') !== '';
+    send.mayBeRefused ||= this.#metHome.has(send) || this.#hasHome(send);
+  }
+
+  #hasHome({ topic }: Send): boolean {
+    return (this.#cluster.placementOf(topic)?.home ?? '') !== '';
   }
 
   createdFixed(topic: string): void {
