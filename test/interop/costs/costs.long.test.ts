@@ -22,9 +22,9 @@ const BOUNDS = {
   'classic send': { heapBytes: 33_000, bufferBytes: 12_500, promises: 4.8, systemCalls: 2.5 },
   'gRPC send': { heapBytes: 35_000, bufferBytes: 14_500, promises: 4.8, systemCalls: 2.5 },
   'gRPC receive and acknowledge': {
-    heapBytes: 47_000,
+    heapBytes: 41_000,
     bufferBytes: 13_500,
-    promises: 7.2,
+    promises: 6.6,
     systemCalls: 3.1,
   },
 } satisfies Record<string, Costs>;
