@@ -4,8 +4,8 @@ export interface Clock {
   monotonicMs(): number;
   /** Wall clock in ms since the Unix epoch. It may jump, so never use it for timeouts. */
   wallMs(): number;
-  /** Calls back once, no earlier than `delayMs`. */
-  setTimer(delayMs: number, onFire: () => void): Timer;
+  /** Calls back once, no earlier than `delayMs`. A `periodic` timer may be half a second early, to share a wake-up. */
+  setTimer(delayMs: number, onFire: () => void, kind?: 'periodic'): Timer;
 }
 
 export interface Timer {

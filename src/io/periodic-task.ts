@@ -19,7 +19,7 @@ export class PeriodicTask {
   readonly #run: () => PauseMs | Promise<PauseMs>;
   #active: Activation | null = null;
 
-  /** @param run returns the pause before the next run. It may throw only on a bug, which ends the process. */
+  /** @param run returns the longest pause before the next run. It may throw only on a bug, which ends the process. */
   constructor(clock: Clock, run: () => PauseMs | Promise<PauseMs>) {
     this.#clock = clock;
     this.#run = run;
@@ -59,11 +59,11 @@ export class PeriodicTask {
     else if (this.#clock.monotonicMs() + pauseMs < active.dueAtMs) this.#schedule(active, pauseMs);
   }
 
-  #schedule(active: Activation, pauseMs: number): void {
+  #schedule(active: Activation, pauseMs: number, kind?: 'periodic'): void {
     if (pauseMs === Infinity) return;
     active.timer?.cancel();
     active.dueAtMs = this.#clock.monotonicMs() + pauseMs;
-    active.timer = this.#clock.setTimer(pauseMs, () => this.#runOnce(active));
+    active.timer = this.#clock.setTimer(pauseMs, () => this.#runOnce(active), kind);
   }
 
   #runOnce(active: Activation): void {
@@ -73,7 +73,7 @@ export class PeriodicTask {
     const onEnd = (pauseMs: PauseMs): void => {
       active.isRunning = false;
       if (this.#active === active)
-        this.#schedule(active, Math.min(pauseMs ?? Infinity, active.wokenMs));
+        this.#schedule(active, Math.min(pauseMs ?? Infinity, active.wokenMs), 'periodic');
     };
     const outcome = this.#run();
     if (outcome instanceof Promise) void outcome.then(onEnd);

@@ -98,7 +98,7 @@ export class TaskTracker {
       const { kind, ...fields } = report;
       this.#logger.info({ event: 'task.progress', task: kind, ...fields }, taskText(report));
     }
-    this.#timer = this.#clock.setTimer(TASK_SAMPLE_MS, () => this.#sample());
+    this.#timer = this.#clock.setTimer(TASK_SAMPLE_MS, () => this.#sample(), 'periodic');
   }
 }
 

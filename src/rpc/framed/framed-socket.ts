@@ -4,6 +4,7 @@
  */
 
 import { EventEmitter } from 'node:events';
+import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
@@ -19,6 +20,8 @@ const COPIED_SIZE_BYTES_MAX = 2 * KIB;
 const KEEPALIVE_MS = 1_000;
 /** Silence is counted in timer periods, so that a pause of this process is not mistaken for silence of the other end. */
 const SILENT_PERIODS_MAX = 3;
+/** A message this recent stands for the keepalive. Raft's heartbeats are more frequent. */
+const RECENT_MS = 200;
 const KEEPALIVE = Buffer.alloc(0);
 
 /** Emits `data` for each message and `drain` as a Node stream does; then `close` once, with the reason. */
@@ -26,6 +29,7 @@ export class FramedSocket extends EventEmitter {
   readonly #socket: Duplex;
   readonly #splitter = new FrameSplitter(checkedSize);
   #silentPeriods = 0;
+  #writtenAtMs = Number.NEGATIVE_INFINITY;
   #why = 'Connection dropped';
 
   constructor(socket: Duplex, keepaliveMs = KEEPALIVE_MS) {
@@ -53,6 +57,7 @@ export class FramedSocket extends EventEmitter {
   writePieces(pieces: readonly Uint8Array[], onWritten?: () => void): boolean {
     const socket = this.#socket;
     if (!socket.writable) return false;
+    this.#writtenAtMs = performance.now();
     const sizeBytes = totalSizeBytes(pieces);
     const isCopied = sizeBytes <= COPIED_SIZE_BYTES_MAX * pieces.length;
     const head = Buffer.allocUnsafe(SIZE_SIZE_BYTES + (isCopied ? sizeBytes : 0));
@@ -101,8 +106,9 @@ export class FramedSocket extends EventEmitter {
   }
 
   #keepAlive(): void {
+    const isQuiet = performance.now() - this.#writtenAtMs > RECENT_MS;
     if (++this.#silentPeriods > SILENT_PERIODS_MAX) this.destroy('the other node is silent');
-    else if (!this.#socket.writableNeedDrain) this.write(KEEPALIVE);
+    else if (isQuiet && !this.#socket.writableNeedDrain) this.write(KEEPALIVE);
   }
 }
 

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { EventEmitter, on, once } from 'node:events';
 import { connect } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { ServerCredentials, status } from '@grpc/grpc-js';
@@ -116,4 +117,20 @@ test('a silent connection is given up', async (t) => {
   // The server waits for the end of the opening.
   socket.write('F');
   match((await once(new FramedSocket(socket, 5), 'close'))[0], /silent/);
+});
+
+test('a keepalive is sent only if no message has just been sent', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const socket = new PassThrough();
+  t.after(() => socket.destroy());
+  new FramedSocket(socket, 900).write(Uint8Array.of(1));
+  const { mock } = t.mock.method(socket, 'write');
+  const counts = [150, 1_050].map((atMs) => {
+    nowMs = atMs;
+    t.mock.timers.tick(900);
+    return mock.callCount();
+  });
+  deepEqual(counts, [0, 1]);
 });

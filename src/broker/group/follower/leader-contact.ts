@@ -261,7 +261,11 @@ export class LeaderContact {
     if (this.#isDue) return;
     this.#timer?.cancel();
     this.#isDue = delayMs === 0;
-    this.#timer = this.#context.clock.setTimer(delayMs, () => runInBackground(() => this.#poll()));
+    this.#timer = this.#context.clock.setTimer(
+      delayMs,
+      () => runInBackground(() => this.#poll()),
+      'periodic',
+    );
   }
 
   async #poll(): Promise<void> {

@@ -10,11 +10,13 @@
  *
  * A process that still loses the directory ends before it acknowledges anything more: disk-lock-guard.ts.
  */
+
 import { stat } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { FatalError } from '../../../base/errors.ts';
 import type { DirectoryLock } from '../../disk.ts';
 import { attempting, codeOf } from '../disk-errors.ts';
+import { sharedDelayMs } from '../shared-wake-ups.ts';
 import { BEAT_EVERY_MS, claim } from './disk-lock-claim.ts';
 import { LockFile } from './disk-lock-file.ts';
 import type { LockGuard } from './disk-lock-guard.ts';
@@ -125,7 +127,7 @@ class HeldLock implements GuardedLock {
     const beat = (): void => {
       this.#beating = this.#beat();
     };
-    return setTimeout(beat, BEAT_EVERY_MS).unref();
+    return setTimeout(beat, sharedDelayMs(BEAT_EVERY_MS)).unref();
   }
 
   async #beat(): Promise<void> {

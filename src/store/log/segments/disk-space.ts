@@ -104,9 +104,7 @@ export class DiskSpaceGuard {
 
   #pollLater(): void {
     if (this.#isClosed) return;
-    this.#timer = this.#options.clock.setTimer(ROOM_SAMPLE_MS, () => {
-      void this.#poll();
-    });
+    this.#timer = this.#options.clock.setTimer(ROOM_SAMPLE_MS, () => void this.#poll(), 'periodic');
   }
 
   /** Called by the timer. The next sample is scheduled only after this one. */

@@ -56,7 +56,7 @@ export class ClockReconciler {
 
   #poll(): void {
     const { clock, onClockOff, time } = this.#options;
-    this.#timer = clock.setTimer(CLOCKS.pollPeriodMs, () => this.#poll());
+    this.#timer = clock.setTimer(CLOCKS.pollPeriodMs, () => this.#poll(), 'periodic');
     const aheadMs = time.wallAheadMs();
     const isOff = aheadMs !== 0;
     if (isOff !== this.#isOff) onClockOff(aheadMs);
