@@ -32,6 +32,7 @@ test('a period needs one owner, and no move splits the topic', async (t) => {
   await ask(CHANGE);
   for (const wish of [moveTo('broker-b,broker-c'), moveTo('broker-b', { queueIds: [0] })])
     await rejects(plan(wish), /all its queues go to one broker group/);
+  match(String((await plan(moveTo('broker-b'))).warnings), /refused while broker-a is down/);
 });
 
 test('the owner asks every earlier one for the period, and refuses while one is silent', async (t) => {

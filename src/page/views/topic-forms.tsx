@@ -25,6 +25,8 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
   const [type, setType] = useState('');
   const [isFixed, setFixed] = useState(false);
   const { edited, fields } = useTopicSettings({});
+  // A period for keys makes the topic fixed.
+  const maySpread = isSeveral && !edited.onceMs;
   const create = async (): Promise<void> => {
     const topic = name.trim();
     const messageTypes = Object.entries(MESSAGE_TYPES).flatMap(([each, number]) =>
@@ -52,7 +54,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
         <QuantityField
           kind="count"
           isRequired
-          label={topics.queueCount(isSeveral && !isFixed)}
+          label={topics.queueCount(maySpread && !isFixed)}
           value={queues}
           onChange={setQueues}
         />
@@ -63,7 +65,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
           onChange={setType}
         />
         {fields}
-        {isSeveral && <CheckField label={topics.isFixed} value={isFixed} onChange={setFixed} />}
+        {maySpread && <CheckField label={topics.isFixed} value={isFixed} onChange={setFixed} />}
       </div>
     </Confirmation>
   );

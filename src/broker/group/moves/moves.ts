@@ -33,7 +33,7 @@ import { MoveLog, otherMove } from './move-log.ts';
 import { Mover } from './mover.ts';
 import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
 import { planRebalance, requireAll } from './plan-rebalance.ts';
-import { conversionWarnings, importWarnings, refuseHarm } from './plan-warnings.ts';
+import { conversionWarnings, importWarnings, periodWarnings, refuseHarm } from './plan-warnings.ts';
 import { cannotRetire, Retirer } from './retirer.ts';
 import { SealReporter } from './seal-reporter.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
@@ -127,6 +127,7 @@ export class Moves {
     const warnings = await this.#warningsOf(plan, (facts, moves) => [
       ...conversionWarnings(facts, moves),
       ...importWarnings(facts, moves),
+      ...periodWarnings(facts, moves),
     ]);
     const loads = 'loads' in plan ? plan.loads : [];
     return {

@@ -36,6 +36,18 @@ export function importWarnings(facts: TopicFacts, moves: readonly Move[]): reado
     );
 }
 
+/** Needs no confirmation either: a refused send loses nothing. */
+export function periodWarnings(
+  { onceMs, topic }: TopicFacts,
+  moves: readonly Move[],
+): readonly string[] {
+  const owners = new Set(onceMs ? moves.flatMap(({ from }) => from) : []);
+  return [...owners].map(
+    (owner) =>
+      `${owner} keeps the ONCE_KEY values of ${topic} for one more period. Until then, sends are refused while ${owner} is down`,
+  );
+}
+
 /** @throws BrokerError if there is a warning */
 export function refuseHarm(warnings: readonly string[]): void {
   if (warnings.length > 0) throw brokerError('skipsUnconfirmed', { harm: warnings.join('; ') });
