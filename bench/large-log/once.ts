@@ -60,7 +60,7 @@ try {
 /** The filter is loaded during the first of them. */
 async function measureRepeats(): Promise<void> {
   printHead([
-    `${REPEAT_COUNT} repeats of old keys`,
+    `${REPEAT_COUNT} look-ups of old keys`,
     'ms each',
     'Page faults that read the disk: main thread',
     'all threads',
@@ -68,12 +68,13 @@ async function measureRepeats(): Promise<void> {
   ]);
   const faults = () => [`${node.pid}/task/${node.pid}`, node.pid].map(majorFaultCountOf);
   await repeat();
-  for (const name of ['first', 'second', 'third']) {
+  await find();
+  for (const lookUp of [repeat, find, repeat]) {
     const [before, fromMs] = [faults(), performance.now()];
-    for (let count = 0; count < REPEAT_COUNT; count++) await repeat();
+    for (let count = 0; count < REPEAT_COUNT; count++) await lookUp();
     const counts = faults().map((count, at) => count - before[at]!); // of one length
     printRow([
-      name,
+      lookUp.name,
       (performance.now() - fromMs) / REPEAT_COUNT,
       ...counts,
       ownBytesOf(node.pid) / MIB,
@@ -85,6 +86,12 @@ async function repeat(): Promise<void> {
   const key = keyOf(randomInt(plan.messageCount));
   const [receipt] = await node.send({ topic: KEYED, keys: [], userProperties: { ONCE_KEY: key } });
   if (receipt?.duplicate !== true) throw new Error(`Key ${key} was stored again`);
+}
+
+async function find(): Promise<void> {
+  const id = keyOf(randomInt(plan.messageCount));
+  const messages = await node.client.findMessages({ topic: KEYED, id, by: 'key', countMax: 1 });
+  if (messages.length === 0) throw new Error(`Key ${id} was not found`);
 }
 
 function majorFaultCountOf(task: string | number): number {

@@ -1,6 +1,5 @@
 /** What services read of derived state, by the names of topics and consumer groups. */
 
-import { firstWhere } from '../../base/first-where.ts';
 import type { LocalOffset, PhysicalOffset, Term } from '../../base/units.ts';
 import { advance } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
@@ -103,11 +102,7 @@ export abstract class StateReader {
   /** The offset of the first message that was stored after this time; null if none was. */
   offsetStoredAfter(atMs: number): PhysicalOffset | null {
     const { messageList } = this.tables;
-    const at = firstWhere(
-      messageList.first,
-      messageList.next,
-      (each) => messageList.storeTimestampMs(each) > atMs,
-    );
+    const at = messageList.numberAfter(atMs);
     return at < messageList.next ? messageList.physicalOffset(at) : null;
   }
 

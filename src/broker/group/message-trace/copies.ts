@@ -1,5 +1,5 @@
 /** The records of one message: held, queued, and copied as a retry or a dead letter. The key index finds them without a scan. */
-import type { PhysicalOffset } from '../../../base/units.ts';
+import { mapBounded } from '../../../base/map-bounded.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
@@ -7,6 +7,7 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { MessageTraceRequest } from '../../common/broker-api.ts';
 import { deadLetterTopicOf, liteHomeOf, retryTopicOf } from '../../common/names.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
+import { readKeyPage, TOPICS_PER_TURN } from '../messages/warm-reads.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 
 type Source = Pick<Replica, 'log' | 'state'>;
@@ -59,9 +60,10 @@ async function recordsWithId(
   topics: readonly string[],
   messageId: string,
 ): Promise<readonly StoredMessage[]> {
-  const places: PhysicalOffset[] = topics.flatMap((topic) =>
-    state.findByKey(topic, messageId, LIMITS.copiesMax),
+  const pages = await mapBounded(topics, TOPICS_PER_TURN, (topic) =>
+    readKeyPage(state, { topic, key: messageId, countMax: LIMITS.copiesMax }),
   );
+  const places = pages.flat();
   const records: StoredMessage[] = [];
   for (const place of places.sort((a, b) => a - b).slice(-LIMITS.copiesMax)) {
     const record = await readMessageAt(log, place);

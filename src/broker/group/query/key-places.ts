@@ -1,11 +1,18 @@
 /** Walks the key index from the end of a time range back, so that newer messages with the key cost nothing. */
+import { mapBounded } from '../../../base/map-bounded.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { termOfOnceKey } from '../../../protocol/message/once-key.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { onceTimesOf } from '../../../store/state/features/messages/once-times.ts';
 import { FOUND } from '../../common/limits/queries.ts';
-import { forEachInSlices, requireCaller } from '../../common/slices.ts';
+import { requireCaller, Slices } from '../../common/slices.ts';
+import {
+  readKeyPage,
+  readOffsetAfter,
+  TOPICS_PER_TURN,
+  warmOffset,
+} from '../messages/warm-reads.ts';
 
 export interface KeyQuery {
   readonly topics: readonly string[];
@@ -28,25 +35,30 @@ export async function* placesOfKey(
   { topics, key, fromMs, toMs, before: end = null }: KeyQuery,
   signal: AbortSignal,
 ): AsyncGenerator<PhysicalOffset> {
-  let before = state.offsetStoredAfter(toMs);
+  const slices = new Slices(clock, signal);
+  const start = fromMs > 0 ? await readOffsetAfter(state, Math.ceil(fromMs) - 1) : 0;
+  if (start === null) return;
+  let before = await readOffsetAfter(state, toMs);
   if (end !== null && (before === null || end < before)) before = end;
   for (let left = topics; left.length > 0; ) {
     const places: PhysicalOffset[] = [];
     const having: string[] = [];
+    if (before !== null) await warmOffset(state, before);
     // Each topic is a look-up of its own, of up to about 70 rows.
-    const visit = (topic: string): void => {
+    await mapBounded(left, TOPICS_PER_TURN, async (topic) => {
+      if (slices.isOver) await slices.pause();
+      requireCaller(signal);
       if (state.topic(topic) === null) return;
       const hasOnceKeys = onceTimesOf(state.tables, state.topicNumber(topic)).newestMs > 0;
       const terms = hasOnceKeys ? [key, termOfOnceKey(key)] : [key];
-      const page = new Set(
-        terms.flatMap((term) => state.findByKey(topic, term, FOUND.countMax, before)),
-      );
+      const { countMax } = FOUND;
+      const reads = terms.map((term) => readKeyPage(state, { topic, key: term, countMax, before }));
+      const page = new Set((await Promise.all(reads)).flat());
       if (page.size > 0) having.push(topic);
       places.push(...page);
-    };
-    await forEachInSlices(clock, left, visit, signal);
+    });
     for (const place of places.sort((a, b) => b - a).slice(0, FOUND.countMax)) {
-      if ((state.storeTimeFrom(place) ?? 0) < fromMs) return;
+      if (place < start) return;
       before = place;
       yield place;
     }

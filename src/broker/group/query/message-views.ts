@@ -26,6 +26,7 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { firstStoredFrom, isPurged, queueOf } from '../messages/queues.ts';
 import { shownMessageOf } from '../messages/shown-message.ts';
+import { warmStanding } from '../messages/warm-reads.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { placesOfKey } from './key-places.ts';
@@ -78,6 +79,8 @@ async function find(
     if (stored === null) continue;
     if (by === 'id' && messageIdOf(stored) !== id) continue;
     if (by === 'key' && !keysOf(stored).includes(id) && onceKeyOf(stored) !== id) continue;
+    await warmStanding(state, stored);
+    if (state.topic(stored.topic) === null) continue;
     const heldUntilMs = isHeld(stored) ? heldUntil(state, stored.topic, place) : null;
     // A held message that was delivered since is found in its queue.
     if (isHeld(stored) ? heldUntilMs === null : isPurged(state, stored)) {

@@ -10,6 +10,7 @@ import type { GroupContext } from '../context.ts';
 import { readMessageAt, readMessages } from '../messages/message-reader.ts';
 import { firstStoredFrom, isPurged } from '../messages/queues.ts';
 import { localPhysicalOf, shownPhysicalOf } from '../messages/shown-message.ts';
+import { warmStanding } from '../messages/warm-reads.ts';
 import { placesOfKey } from './key-places.ts';
 
 export interface Walk {
@@ -39,6 +40,7 @@ export async function* walkTopic(context: GroupContext, walk: Walk): AsyncGenera
   if (places === null) return yield* walkQueues(context, walk);
   for (const place of places) {
     const message = await readMessageAt(replica.log, place);
+    if (message !== null) await warmStanding(state, message);
     if (message === null || state.topic(message.topic) === null) continue;
     if (!isHeld(message) && !isPurged(state, message)) yield message;
   }

@@ -34,6 +34,7 @@ import { queueOfHeld, releasedRecordOf } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
 import { nearQueueOf } from '../messages/queue-choice.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';
+import { readKeyPage, warmHold } from '../messages/warm-reads.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { periodMsOf } from '../once/period.ts';
 import { appendReleased } from '../once/released-keys.ts';
@@ -63,8 +64,11 @@ export class EndTransaction {
     const { topic, transactionId, decision } = request;
     const name = decodeHoldHandle(this.#context.state, topic, transactionId);
     if (name === null) throw unknown(request);
-    const { locks, replica } = this.#context;
+    const { locks, replica, state } = this.#context;
     return locks.withLock(holdKey(name), async () => {
+      // A repeat of a once key names a message of any age.
+      if (state.topic(topic) !== null && periodMsOf(state, topic) > 0)
+        await warmHold(state, topic, name.holdId);
       const config = replica.state.topic(topic);
       if (config === null) throw topicNotFound(topic);
       const held = replica.state.holds.get(topic, name.holdId);
@@ -99,7 +103,11 @@ export class EndTransaction {
   ): Promise<string> {
     const { replica, state } = this.#context;
     if (periodMsOf(state, topic) === 0) throw unknown(request);
-    const [released = holdId] = state.findByKey(topic, keyOfHoldId(holdId), 1);
+    const [released = holdId] = await readKeyPage(state, {
+      topic,
+      key: keyOfHoldId(holdId),
+      countMax: 1,
+    });
     const first = await findMessageAt(replica, shownPhysicalOf(state, released));
     const isNamed =
       first?.topic === topic && messageIdOf(first) === messageId && onceKeyOf(first) !== null;

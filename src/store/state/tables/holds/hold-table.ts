@@ -95,6 +95,14 @@ export class HoldTable {
     return holdOf(row, physicalOffset);
   }
 
+  /** Brings the pages of `get` into memory, on another thread. @throws ViewRevoked */
+  async warm(topicNumber: number, holdId: PhysicalOffset): Promise<void> {
+    const name = { topicNumber, holdId, physicalOffset: holdId };
+    await Promise.all([this.#held.warm(name), this.#moved.warm(name)]);
+    const physicalOffset = this.#moved.get(name)?.physicalOffset;
+    if (physicalOffset !== undefined) await this.#held.warm({ topicNumber, physicalOffset });
+  }
+
   nameAt(topicNumber: number, physicalOffset: PhysicalOffset): PhysicalOffset | null {
     return this.#held.get({ topicNumber, physicalOffset })?.holdId ?? null;
   }

@@ -119,6 +119,12 @@ export class ConsumeQueues {
     return chunk === null ? null : readQueueUnit(chunk, unitPlace(at));
   }
 
+  /** Brings the page of a unit into memory, on another thread. @throws ViewRevoked */
+  async warm(topicNumber: number, queueId: number, at: QueueOffset): Promise<void> {
+    const queue = this.#topics.get(topicNumber)?.get(queueId);
+    if (queue) await this.#overlay.warm([chunkKey(queue, Math.floor(at / UNITS_PER_CHUNK))]);
+  }
+
   /** Whether the queue has a message before the physical offset. Mostly needs no read. */
   hasBefore(topicNumber: number, queueId: number, physicalOffset: number): boolean {
     if ((this.#keptFrom.get(topicNumber) ?? 0) >= physicalOffset) return false;

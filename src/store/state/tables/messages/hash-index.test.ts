@@ -208,3 +208,28 @@ test('an id leads to exactly its messages in the window, while the table grows a
     { numRuns: 15 },
   );
 });
+
+test('`warm` covers the newest block after a restart, and the lists of a frequent hash', async (t) => {
+  const replica = new Replica(SHAPE);
+  replica.tables.index.begin();
+  for (let number = 0; number < 650; number++) replica.append(`m${number}`, `k${number % 3}`);
+  await replica.restart();
+  const { index, messageList, overlay } = replica.tables;
+  const warmed = new Set<string>();
+  t.mock.method(overlay, 'warm', async (keys: readonly string[]) => {
+    for (const key of keys) warmed.add(key);
+  });
+  const get = overlay.get.bind(overlay);
+  t.mock.method(overlay, 'get', (key: string) => {
+    ok(warmed.has(key), `a cold row of ${key[0]}`);
+    return get(key);
+  });
+  await index.warm(hashOf('k0'), 200, 300);
+  const offsets = [...index.numbersOf(hashOf('k0'), 300)].map((at) =>
+    messageList.physicalOffset(at),
+  );
+  deepEqual(
+    offsets,
+    Array.from({ length: 100 }, (_, at) => 297 - 3 * at),
+  );
+});

@@ -9,6 +9,7 @@
  */
 import { ByteBuilder, copyShort } from '../../../../base/byte-builder.ts';
 import { viewOf } from '../../../../base/bytes.ts';
+import type { KvKey } from '../../kv/kv-store.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { TRIMMED_RUN_ROWS_PER_ENTRY } from '../../limits.ts';
@@ -27,12 +28,15 @@ import {
   termHash,
 } from './hash-runs.ts';
 import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
-import type { MessageList } from './message-list.ts';
+import { MESSAGE_LIST_UNITS_PER_CHUNK, type MessageList } from './message-list.ts';
 
 /** A row without entries. It says that the bucket is merged. */
 const EMPTY_ROW = Uint8Array.of(0);
 /** Counts entries by the low bits of their hash. */
 const tally = new Uint32Array(1024);
+
+/** Message numbers, and the key of each list of a frequent hash just before that list is read. */
+type Walk = Generator<number | KvKey, void>;
 
 export class HashIndex {
   readonly #overlay: Overlay;
@@ -83,11 +87,43 @@ export class HashIndex {
 
   /** Live messages that have a term with the hash, newest first. Other terms can have it too. */
   *numbersOf(hash: number, before = Number.POSITIVE_INFINITY): Generator<number> {
-    for (const number of this.#numbersNear(hash, before)) if (number < before) yield number;
+    for (const each of this.#numbersNear(hash, before)) {
+      if (typeof each === 'number' && each < before) yield each;
+    }
   }
 
-  /** Brings the rows that `numbersOf` will read into memory, level by level, on another thread. */
-  async warm(hash: number): Promise<void> {
+  /** Brings the rows behind the first results of `numbersOf` into memory, on another thread. @throws ViewRevoked */
+  async warm(hash: number, countMax: number, before = Number.POSITIVE_INFINITY): Promise<void> {
+    if (this.#messageList.next <= this.#from) return;
+    if (this.#tail === null) await this.#warmTail();
+    await this.#warmRuns(hash);
+    const lists = new Set<KvKey>();
+    const numbers: number[] = [];
+    // Rows change during a wait, so the walk starts again after each.
+    for (let walk = this.#numbersNear(hash, before); numbers.length < countMax; ) {
+      const { done, value } = walk.next();
+      if (done) break;
+      const end = numbers.at(-1) ?? before;
+      if (typeof value === 'number') {
+        if (value < end) numbers.push(value);
+      } else if (!lists.has(value)) {
+        lists.add(value);
+        await this.#overlay.warm([value]);
+        walk = this.#numbersNear(hash, end);
+      }
+    }
+    await this.#messageList.warm(numbers);
+  }
+
+  #warmTail(): Promise<void> {
+    const { next } = this.#messageList;
+    const numbers: number[] = [];
+    for (let at = next - (next % this.#blockSize); at < next; at += MESSAGE_LIST_UNITS_PER_CHUNK)
+      numbers.push(at);
+    return this.#messageList.warm(numbers);
+  }
+
+  async #warmRuns(hash: number): Promise<void> {
     const shape = this.#shape;
     let ranges = [{ from: this.#floor, to: this.#messageList.next }];
     for (let level = shape.topLevel; level >= 0; level--) {
@@ -106,13 +142,13 @@ export class HashIndex {
   }
 
   /** Skips the runs that begin at or after `before`. */
-  *#numbersNear(hash: number, before: number): Generator<number> {
+  *#numbersNear(hash: number, before: number): Walk {
     const { next } = this.#messageList;
     if (next <= this.#from) return;
     const shape = this.#shape;
     const { view, length } = this.#tailBefore(next);
     const sealedEnd = next - (next % this.#blockSize);
-    yield* this.#matches(view, length, sealedEnd, hash);
+    yield* this.#matches(view, length, sealedEnd, hash, before);
     const size = runSizeOf(shape, shape.topLevel);
     for (let run = Math.floor(next / size); (run + 1) * size > this.#floor; run--) {
       yield* this.#numbersIn(shape.topLevel, run, hash, Math.min(sealedEnd, before));
@@ -249,11 +285,13 @@ export class HashIndex {
     }
   }
 
-  *#numbersIn(level: number, run: number, hash: number, sealedEnd: number): Generator<number> {
+  *#numbersIn(level: number, run: number, hash: number, sealedEnd: number): Walk {
     const size = runSizeOf(this.#shape, level);
     if (run * size >= sealedEnd || (run + 1) * size <= this.#floor) return;
-    const row = this.#overlay.get(runRowKey(level, run, bucketOf(this.#shape, level, hash)));
-    if (row !== null) yield* this.#matches(viewOf(row), row.length, run * size, hash);
+    const key = runRowKey(level, run, bucketOf(this.#shape, level, hash));
+    if (level === LIST_LEVEL) yield key;
+    const row = this.#overlay.get(key);
+    if (row !== null) yield* this.#matches(viewOf(row), row.length, run * size, hash, sealedEnd);
     if (row !== null || level === 0 || level === LIST_LEVEL) return;
     const fanOut = 2 ** this.#shape.fanOutBits;
     for (let child = fanOut - 1; child >= 0; child--) {
@@ -262,12 +300,12 @@ export class HashIndex {
   }
 
   /** The entries of one hash ascend within a row. */
-  *#matches(row: DataView, sizeBytes: number, start: number, hash: number): Generator<number> {
+  *#matches(row: DataView, sizeBytes: number, start: number, hash: number, end: number): Walk {
     for (let at = matchBefore(row, sizeBytes, hash); at >= 0; at = matchBefore(row, at, hash)) {
       const message = row.getUint32(at + MESSAGE_AT);
       if (message >= LIST_FLAG) {
         const block = (start + message - LIST_FLAG) / this.#blockSize;
-        yield* this.#numbersIn(LIST_LEVEL, block, hash, Number.POSITIVE_INFINITY);
+        yield* this.#numbersIn(LIST_LEVEL, block, hash, end);
       } else if (start + message >= this.#floor) yield start + message;
     }
   }

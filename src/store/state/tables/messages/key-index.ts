@@ -94,8 +94,7 @@ export class KeyIndex {
     before: PhysicalOffset | null = null,
   ): readonly PhysicalOffset[] {
     const end = before ?? Number.MAX_SAFE_INTEGER;
-    const endNumber = before === null ? this.#messageList.next : this.#messageList.numberAt(before);
-    const found = this.#findHashed(topicNumber, key, countMax, endNumber);
+    const found = this.#findHashed(topicNumber, key, countMax, this.#numberAt(before));
     const hashedCount = found.size;
     const byId = this.#offsetOf(idKey(topicNumber, key));
     if (byId !== null && byId >= logStart && byId < end) found.add(byId);
@@ -111,6 +110,20 @@ export class KeyIndex {
       .sort((a, b) => b - a)
       .slice(0, countMax)
       .map(PhysicalOffset);
+  }
+
+  /** Brings the pages of the hash index that `find` will read into memory, and the first of its rows. @throws ViewRevoked */
+  async warm(
+    topicNumber: number,
+    key: string,
+    countMax: number,
+    before: PhysicalOffset | null,
+  ): Promise<void> {
+    const { view, length } = new ByteBuilder().binary(key);
+    const hash = termHash(topicNumber, view, 0, length);
+    // `find` takes one number more before it stops.
+    await this.#hashes.warm(hash, countMax + 1, this.#numberAt(before));
+    await this.#overlay.warm([idKey(topicNumber, key), TABLE.key + u32Key(topicNumber) + key]);
   }
 
   /** Messages before the start need not be told apart any more. They are few. */
@@ -154,6 +167,10 @@ export class KeyIndex {
       if (number >= this.#hashes.from && terms.isHashed(at)) continue;
       this.#overlay.setIndexRow(this.#entryKey(topicNumber, view, at, physicalOffset), null);
     }
+  }
+
+  #numberAt(offset: PhysicalOffset | null): number {
+    return offset === null ? this.#messageList.next : this.#messageList.numberAt(offset);
   }
 
   #findHashed(topicNumber: number, key: string, countMax: number, endNumber: number): Set<number> {

@@ -49,6 +49,7 @@ const KEY_COUNT_MAX = 0xffff;
 export const MESSAGE_LIST_UNITS_PER_CHUNK = 64;
 const CHUNK_SIZE_BYTES_FIRST = 8 * 1024;
 const META_SIZE_BYTES = 32;
+const FIRST_SEARCH_STEP = 2 ** 52;
 
 interface Chunk {
   readonly number: number;
@@ -130,14 +131,27 @@ export class MessageList {
 
   /** Number of the first message of the log at or behind the offset; `next` when there is none. */
   numberAt(offset: PhysicalOffset): number {
-    let low = this.#first;
-    let high = this.#next;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.physicalOffset(middle) < offset) low = middle + 1;
-      else high = middle;
+    return this.#firstWhere((number) => this.physicalOffset(number) >= offset);
+  }
+
+  /** Number of the first message of the log that was stored after this time; `next` when there is none. */
+  numberAfter(atMs: number): number {
+    return this.#firstWhere((number) => this.storeTimestampMs(number) > atMs);
+  }
+
+  /** Brings the chunks of these messages into memory, on another thread. @throws ViewRevoked */
+  warm(numbers: readonly number[]): Promise<void> {
+    const chunks = new Set(numbers.map((each) => Math.floor(each / MESSAGE_LIST_UNITS_PER_CHUNK)));
+    return this.#overlay.warm([...chunks].map(messageListChunkKey));
+  }
+
+  /** Warms what `numberAt` and `numberAfter` read if their result is the first message that passes. @throws ViewRevoked */
+  async warmSearch(passes: (number: number) => boolean): Promise<void> {
+    for (let [count, step] = [0, FIRST_SEARCH_STEP]; step >= 1; step /= 2) {
+      const number = count + step - 1;
+      if (number >= this.#first && number < this.#next) await this.warm([number]);
+      if (this.#fails(number, passes)) count += step;
     }
-    return low;
   }
 
   /** Store time of the first message at or after the offset, or of the newest message; null before any message. */
@@ -187,6 +201,19 @@ export class MessageList {
     this.#newestStoreTimestampMs = this.#floorStoreTimestampMs;
     this.#dirty = wanted.next > 0;
     return wanted;
+  }
+
+  /** A binary search whose steps are powers of two, so that it reads the same chunks while the list grows. */
+  #firstWhere(passes: (number: number) => boolean): number {
+    let count = 0;
+    for (let step = FIRST_SEARCH_STEP; step >= 1; step /= 2) {
+      if (this.#fails(count + step - 1, passes)) count += step;
+    }
+    return count;
+  }
+
+  #fails(number: number, passes: (number: number) => boolean): boolean {
+    return number < this.#first || (number < this.#next && !passes(number));
   }
 
   #putTail(tail: Chunk): void {

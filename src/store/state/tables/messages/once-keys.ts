@@ -17,11 +17,7 @@ import type { TableForm } from '../define-table.ts';
 import type { HashIndex } from './hash-index.ts';
 import { termHash } from './hash-runs.ts';
 import { IndexTerms, onceTermOf, termSizeBytesAt } from './index-terms.ts';
-import {
-  MESSAGE_LIST_UNITS_PER_CHUNK,
-  type MessageList,
-  messageListChunkKey,
-} from './message-list.ts';
+import type { MessageList } from './message-list.ts';
 import { PrintFilter } from './print-filter.ts';
 
 export const oncePrints: TableForm = {
@@ -31,11 +27,12 @@ export const oncePrints: TableForm = {
   snapshot: 'derived',
   isCompared: false,
   topicAt: null,
-  key: 'first of 4,096 message numbers u64',
+  key: 'first of 4,000 message numbers u64',
   value: 'for each keyed message: two hashes of its key, u32 each',
 };
 
-const MESSAGES_PER_ROW = 4096;
+/** A row of 4,096 would end just inside a ninth page, which LMDB's prefetch does not read. */
+const MESSAGES_PER_ROW = 4000;
 const PRINT_SIZE_BYTES = 8;
 
 /** A row that begins before the log has more fingerprints on a replica that has applied those messages. */
@@ -105,10 +102,7 @@ export class OnceKeys {
   /** Brings the pages that `offsetsOf` will read into memory, on another thread. */
   async warm(topicNumber: number, key: string): Promise<void> {
     if (!this.mayHave(topicNumber, key)) return;
-    const hash = hashOf(topicNumber, key);
-    await this.#hashes.warm(hash);
-    const chunkOf = (number: number) => Math.floor(number / MESSAGE_LIST_UNITS_PER_CHUNK);
-    await this.#overlay.warm((this.#numbersOf(hash) ?? []).map(chunkOf).map(messageListChunkKey));
+    await this.#hashes.warm(hashOf(topicNumber, key), HASH_COLLISIONS_MAX + 1);
   }
 
   /** @returns the records with the key, newest first; null if too many have its hash to tell */
