@@ -19,10 +19,10 @@ import type {
 } from '../../../store/state/derived-state.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { accountTime } from '../leader/account-fields.ts';
 import { runInBackground } from '../leader/background.ts';
 import { type MessageKey, messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { accountTime } from '../leader/reasons.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { type DeliveryName, deliveryOf, hasSuccessor } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';

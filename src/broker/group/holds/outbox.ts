@@ -21,7 +21,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { HOLDS, MOVED_SENDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
-import { accountTime } from '../leader/reasons.ts';
+import { accountTime } from '../leader/account-fields.ts';
 import { shownPhysicalOf } from '../messages/shown-message.ts';
 import { firstEntryOf } from './hold-batch.ts';
 

@@ -9,10 +9,10 @@ import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
+import { accountTime } from '../leader/account-fields.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { holdKey } from '../leader/message-locks.ts';
-import { accountTime } from '../leader/reasons.ts';
 import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
 
 /** @returns the id of the recalled message */

@@ -12,7 +12,7 @@ import type { WithIds } from '../../../protocol/requests/item-ids.ts';
 import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
-import { accountTime } from '../leader/reasons.ts';
+import { accountTime } from '../leader/account-fields.ts';
 import { readMessages } from '../messages/message-reader.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { requireSameItems } from '../metadata/item-ids.ts';

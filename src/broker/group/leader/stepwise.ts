@@ -10,9 +10,9 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { WORK } from '../../../store/state/features/stepwise/floor-raise.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
+import { type Reason, timeAndActor } from './account-fields.ts';
 import type { LeaderTime } from './leader-time.ts';
 import type { Proposer } from './proposer.ts';
-import { type Reason, timeAndActor } from './reasons.ts';
 
 interface Context {
   readonly entryWorkMax: number;

@@ -16,8 +16,8 @@ import {
 import { LITE_LIMITS as LIMITS } from '../../common/limits/metadata.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { reasonFields } from '../leader/account-fields.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { reasonFields } from '../leader/reasons.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
 import { keepsUnconsumed } from '../metadata/keep-default.ts';
 

@@ -37,9 +37,9 @@ import {
 } from '../../common/names.ts';
 import { checkSend } from '../../common/send-validation.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
+import { reasonFields } from '../leader/account-fields.ts';
 import { runInBackground } from '../leader/background.ts';
 import { changed, type Handlers } from '../leader/handlers.ts';
-import { reasonFields } from '../leader/reasons.ts';
 import { checkType } from '../produce/message-type.ts';
 import { checkWritable } from '../produce/send-message.ts';
 import { liteChangeOf } from './lite-change.ts';

@@ -28,8 +28,8 @@ import {
 import { forEachInSlices } from '../../common/slices.ts';
 import { checkTakesDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
+import { timeAndActor } from '../leader/account-fields.ts';
 import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
-import { timeAndActor } from '../leader/reasons.ts';
 import { prepareGroupDeletion } from '../leader/stepwise.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
 import { ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';

@@ -18,10 +18,10 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits/pull.ts';
 import { hasTrait } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
+import { reasonFields } from '../leader/account-fields.ts';
 import { runInBackground } from '../leader/background.ts';
 import { resetKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { reasonFields } from '../leader/reasons.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { firstLeftOf, hasOffset } from './pull-scan.ts';
 

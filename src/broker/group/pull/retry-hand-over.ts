@@ -28,9 +28,9 @@ import { type AnswerTo, BrokerError, type DeathReason } from '../../common/broke
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits/pull.ts';
 import { checkGroupName, deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { accountTime } from '../leader/account-fields.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { accountTime } from '../leader/reasons.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { readMessage } from '../messages/message-reader.ts';
 import type { GroupQueue } from '../messages/queues.ts';

@@ -15,10 +15,10 @@ import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RESET as LIMITS } from '../../common/limits/pull.ts';
 import { retryTopicOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
+import { reasonFields } from '../leader/account-fields.ts';
 import type { ReleaseLock } from '../leader/message-locks.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { reasonFields } from '../leader/reasons.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { consumedTopicOf, originalsOf } from './retry-copy.ts';
 

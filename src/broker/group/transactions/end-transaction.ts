@@ -26,9 +26,9 @@ import { keyOfHoldId } from '../../../store/state/tables/messages/index-terms.ts
 import type { BrokerError, Decision, TransactionEndRequest } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits/produce.ts';
 import type { GroupContext } from '../context.ts';
+import { accountTime } from '../leader/account-fields.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { accountTime } from '../leader/reasons.ts';
 import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
 import { queueOfHeld, releasedRecordOf } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';

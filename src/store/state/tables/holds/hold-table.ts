@@ -16,7 +16,7 @@ import type { RowWriter } from '../../kv/row-codec.ts';
 import { DueOrder } from '../due-order.ts';
 import { RowTable } from '../row-table.ts';
 import type { TopicTable } from '../topics/topic-table.ts';
-import { DueFront } from './due-front.ts';
+import { EarliestHolds } from './earliest-holds.ts';
 import {
   type DuePlace,
   type Hold,
@@ -45,7 +45,7 @@ export type { DuePlace, Hold };
 
 /** Where the searches in one topic start. */
 interface Fronts {
-  readonly byKind: Map<number, DueFront>;
+  readonly byKind: Map<number, EarliestHolds>;
   /** No open hold lies before this offset. New and moved holds lie at the end of the log. */
   openFrom: PhysicalOffset;
 }
@@ -254,14 +254,14 @@ export class HoldTable {
     return fronts;
   }
 
-  #frontOf(topicNumber: number, holdKind: number): DueFront {
+  #frontOf(topicNumber: number, holdKind: number): EarliestHolds {
     const { byKind } = this.#frontsOf(topicNumber);
-    const front = byKind.get(holdKind) ?? new DueFront();
+    const front = byKind.get(holdKind) ?? new EarliestHolds();
     byKind.set(holdKind, front);
     return front;
   }
 
-  #knownFront(topicNumber: number, holdKind: number): DueFront | undefined {
+  #knownFront(topicNumber: number, holdKind: number): EarliestHolds | undefined {
     return this.#fronts.get(topicNumber)?.byKind.get(holdKind);
   }
 

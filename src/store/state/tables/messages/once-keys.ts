@@ -14,11 +14,11 @@ import type { KvKey } from '../../kv/kv-store.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { HASH_COLLISIONS_MAX, PRINT_ROWS } from '../../limits.ts';
 import type { TableForm } from '../define-table.ts';
+import { FingerprintFilter } from './fingerprint-filter.ts';
 import type { HashIndex } from './hash-index.ts';
 import { termHash } from './hash-runs.ts';
 import { IndexTerms, onceTermOf, termSizeBytesAt } from './index-terms.ts';
 import type { MessageList } from './message-list.ts';
-import { PrintFilter } from './print-filter.ts';
 
 export const oncePrints: TableForm = {
   prefix: numberedTable(1),
@@ -44,7 +44,7 @@ export class OnceKeys {
   readonly #overlay: Overlay;
   readonly #messageList: MessageList;
   readonly #hashes: HashIndex;
-  readonly #filter = new PrintFilter();
+  readonly #filter = new FingerprintFilter();
   /** The filter has the rows before this one; infinite once it has all and follows new messages. */
   #loadedRows = 0;
   #hasLoadBegun = false;

@@ -22,7 +22,7 @@ interface Generation {
   lastNumber: number;
 }
 
-export class PrintFilter {
+export class FingerprintFilter {
   readonly #bounds: typeof PRINT_FILTER;
   /** Oldest first. */
   #generations: Generation[] = [];

@@ -12,7 +12,7 @@ import type { DuePlace, Hold } from './hold-forms.ts';
 const FIRST_PLACE: DuePlace = { dueMs: 0, holdId: PhysicalOffset(0) };
 const LAST_PLACE: DuePlace = { dueMs: Number.MAX_SAFE_INTEGER, holdId: PhysicalOffset(0) };
 
-export class DueFront {
+export class EarliestHolds {
   #from = FIRST_PLACE;
   readonly #batch = new Map<PhysicalOffset, Hold>();
   #batchEnd = FIRST_PLACE;

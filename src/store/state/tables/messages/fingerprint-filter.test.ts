@@ -1,7 +1,7 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../../../test/prng.ts';
-import { PrintFilter } from './print-filter.ts';
+import { FingerprintFilter } from './fingerprint-filter.ts';
 
 const BOUNDS = { keysMin: 64, keysMax: 1_024, keySizeBytes: 3, generationsMax: 4 };
 
@@ -11,13 +11,13 @@ function printsOf(name: string, length: number) {
 }
 
 test('within its bound the filter denies nearly every new key', () => {
-  const filter = new PrintFilter(BOUNDS);
+  const filter = new FingerprintFilter(BOUNDS);
   for (const print of printsOf('known', 4_000)) filter.add(...print, 0);
   ok(printsOf('new', 20_000).filter((print) => filter.mayHave(...print)).length < 40);
 });
 
 test('beyond its bound it denies no key that the log has, and does not grow', () => {
-  const [filter, prints] = [new PrintFilter(BOUNDS), printsOf('known', 10_000)];
+  const [filter, prints] = [new FingerprintFilter(BOUNDS), printsOf('known', 10_000)];
   for (const [number, print] of prints.entries()) filter.add(...print, number);
   equal(filter.sizeBytes, 3 * (64 + 4 * 1_024));
   for (let first = 0; first <= prints.length; first += 1_000) {
