@@ -1,6 +1,7 @@
 /** Only the node that has handed a delivery to a push consumer has it renewed. All else comes again within a minute. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { AUTO_RENEW } from '../../src/broker/common/limits/consume.ts';
 import { HeldDeliveries } from '../../src/broker/front/grpc/clients/held-deliveries.ts';
@@ -10,13 +11,13 @@ import { WatchedGateway } from '../grpc/watched-gateway.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 
 /** The leader has answered a poll of c1 with `a`, its last attempt. That client lives throughout. */
-async function answered() {
+async function answered(relay = '') {
   const gateway = await WatchedGateway.open();
   const { clock, receive, send, serve } = gateway.fixture;
   await gateway.addTopic(TOPIC, 1);
   await serve({ kind: 'groupPut', group: GROUP, maxAttempts: 1 }, 'groupPut');
   await send({ messageId: 'a' });
-  const messages = await receive({ autoRenew: true });
+  const messages = await receive({ autoRenew: true, relay });
   const [closing, connection] = [new Closing(), new AbortController()];
   const held = new HeldDeliveries({ gateway, clock, closing, counters: new EndpointCounters() });
   const poll = { group: GROUP, topic: TOPIC, clientId: 'c1', connection: connection.signal };
@@ -44,6 +45,23 @@ test('an answer that reaches no node comes again after a minute, and has used no
   const { pass } = await answered();
   deepEqual(await pass(59_000), []);
   deepEqual(await pass(1_000), [1]);
+});
+
+test('so does an answer for a follower that loses its network, is drained, and returns', async () => {
+  const { gateway, pass } = await answered('boot-n2');
+  const { replica } = gateway.fixture;
+  const nodeId = NodeId('n2');
+  // It is a member, and not connected.
+  replica.addresses.set(nodeId, { raft: 'n2:1', grpc: 'n2:2', http: 'n2:3' });
+  replica.bootIds.set(nodeId, 'boot-n2');
+  deepEqual(await pass(5_000), []);
+  const words = { actor: 'ops', action: 'drain n2', phase: 'done', planHash: '', details: '' };
+  const line = { ...words, atMs: 1, configIndex: LogIndex(0) };
+  await gateway.write({ kind: 'admin', line, deed: { kind: 'drain', nodeId } });
+  deepEqual(replica.state.admin.drained, [nodeId]);
+  deepEqual(await pass(5_000), []);
+  replica.connected.add(nodeId);
+  deepEqual(await pass(50_000), [1]);
 });
 
 test('a delivery stays with its client, through an election and a time without a leader', async () => {
