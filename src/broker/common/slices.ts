@@ -13,6 +13,7 @@ export class Slices {
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;
   #startMs: number;
+  #pause: Promise<void> | null = null;
 
   constructor(clock: Clock, signal?: AbortSignal) {
     this.#clock = clock;
@@ -24,11 +25,17 @@ export class Slices {
     return this.#clock.monotonicMs() - this.#startMs >= METADATA_LIMITS.sliceMsMax;
   }
 
-  /** @throws BrokerError as `requireCaller` */
+  /** Concurrent readers share the pause and the slice after it. @throws BrokerError as `requireCaller` */
   async pause(): Promise<void> {
-    await new Promise<void>((resolve) => void this.#clock.setTimer(0, resolve));
+    this.#pause ??= new Promise<void>((resolve) => {
+      this.#clock.setTimer(0, () => {
+        this.#pause = null;
+        this.#startMs = this.#clock.monotonicMs();
+        resolve();
+      });
+    });
+    await this.#pause;
     requireCaller(this.#signal);
-    this.#startMs = this.#clock.monotonicMs();
   }
 }
 

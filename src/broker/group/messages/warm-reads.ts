@@ -5,6 +5,7 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { binaryOf, indexedKey } from '../../../store/state/kv/key-codec.ts';
 import { ViewRevoked } from '../../../store/state/kv/kv-store.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
+import type { Slices } from '../../common/slices.ts';
 
 /** A look-up takes several turns of the event loop, which are long under load. This many topics share them. */
 export const TOPICS_PER_TURN = 32;
@@ -21,10 +22,12 @@ interface KeyPage {
 export async function readKeyPage(
   state: DerivedState,
   { topic, key, countMax, before = null }: KeyPage,
+  slices?: Slices,
 ): Promise<readonly PhysicalOffset[]> {
   if (state.topic(topic) === null) return [];
   const term = indexedKey(binaryOf(key));
   await untilWarm(state.tables.keys.warm(state.topicNumber(topic), term, countMax, before));
+  while (slices?.isOver) await slices.pause();
   return state.topic(topic) === null ? [] : state.findByKey(topic, key, countMax, before);
 }
 

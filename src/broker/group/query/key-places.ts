@@ -52,7 +52,9 @@ export async function* placesOfKey(
       const hasOnceKeys = onceTimesOf(state.tables, state.topicNumber(topic)).newestMs > 0;
       const terms = hasOnceKeys ? [key, termOfOnceKey(key)] : [key];
       const { countMax } = FOUND;
-      const reads = terms.map((term) => readKeyPage(state, { topic, key: term, countMax, before }));
+      const reads = terms.map((term) =>
+        readKeyPage(state, { topic, key: term, countMax, before }, slices),
+      );
       const page = new Set((await Promise.all(reads)).flat());
       if (page.size > 0) having.push(topic);
       places.push(...page);
