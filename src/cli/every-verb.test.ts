@@ -473,7 +473,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'archive export': 'archive/archive',
   'archive find': 'archive/archive',
   'archive prune': 'archive/archive',
-  'archive cold': 'archive/cold',
+  'archive cold': 'archive/cold-objects',
   'archive rotate-key': 'archive/archive',
   'archive verify': 'archive/archive',
   'backup verify': 'backup/backup',

@@ -493,7 +493,7 @@ test('the doctor is green on a healthy group, and red with the numbers when a vo
     [
       'sameSubscriptions',
       'warning',
-      'group billing, topic payments: c1 asks for "a", c2 asks for everything',
+      'consumer group billing, topic payments: c1 asks for "a", c2 asks for everything',
     ],
   );
   const leader = (await admins.group.leader()).nodeId;

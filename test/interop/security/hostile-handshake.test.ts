@@ -154,7 +154,7 @@ suite('hostile handshakes', { timeout: 280_000 }, () => {
     refused(
       hello({ storeUuid: storeOf.get(otherId())! }),
       'olderStore',
-      ['start 1 was 00000000000000aa', 'a new id'],
+      ['start 1 of its store had the id 00000000000000aa', 'a new id'],
       [],
     ));
   test('another segment size', () =>
