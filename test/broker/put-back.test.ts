@@ -1,16 +1,20 @@
 /** Tries each command that stores old messages again, with every kind of message and every form of topic. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { QueueOffset } from '../../src/base/units.ts';
+import { QueueOffset, Term } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { NEVER } from '../../src/broker/common/call-scope.ts';
+import { unqueuedAt } from '../../src/broker/group/messages/hold-records.ts';
 import { directoryStore } from '../../src/io/object-store.ts';
 import { MESSAGE_PROPERTY as PROPERTY } from '../../src/protocol/message/message-properties.ts';
-import { SYS_FLAG } from '../../src/protocol/message/message-record.ts';
+import { encodeMessageRecord, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
+import { storedMessageOf } from '../../src/protocol/message-contents.ts';
 import { MemoryRocketMq } from '../cli/memory-rocketmq.ts';
 import { extent } from '../extent.ts';
 import { ArchiveScene } from './archive-scene.ts';
-import { GROUP, TOPIC } from './broker-fixture.ts';
+import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
 import { terminalAt } from './broker-terminal.ts';
+import { openGroups } from './groups-fixture.ts';
 import { importOnce } from './import-scene.ts';
 import { diskOf, reconcile } from './lost-site.ts';
 import { moveTo } from './move-scene.ts';
@@ -170,3 +174,22 @@ for (const [command, prepare] of Object.entries(COMMANDS)) {
     }
   }
 }
+
+test('a late retry of a passed-on request stores only what the former owner lacks', async (t) => {
+  const { groups, a, b } = await openGroups(t);
+  await groups.createFixed([a]);
+  const records = ['m1', 'm2'].map((messageId) =>
+    encodeMessageRecord(
+      storedMessageOf(outgoing({ messageId }), 'replay', unqueuedAt(0), '10.0.0.1:1'),
+    ),
+  );
+  const how = { isOwnTopic: true, mayBeStored: false, isDryRun: false };
+  const putBack = { kind: 'putBack', topic: TOPIC, ...how } as const;
+  await a.call({ ...putBack, records: records.slice(0, 1), passedBy: [] });
+  await groups.move(0, b);
+  const request = { ...putBack, records, passedBy: [a.groupId] };
+  const call = { remainingMs: 5_000, hops: 0, leaderTerm: Term(0), retried: true, request };
+  await b.gateway.answer({ ...call, group: b.groupId }, NEVER);
+  const countOf = (id: string) => [...b.replica.state.findByKey(TOPIC, id, 2)].length;
+  deepEqual([countOf('m1'), countOf('m2')], [0, 1]);
+});

@@ -56,10 +56,9 @@ export function putBackHandlers(
       const known: number[] = [];
       for (const [at, message] of all.entries())
         if (await hasCopy(context, message, request)) known.push(at);
-      const mayBeElsewhere = (isRetry || request.mayBeStored) && request.passedBy.length === 0;
       const stored = new Set([
         ...known,
-        ...(mayBeElsewhere ? await askOthers(context, request) : []),
+        ...(mayBeElsewhere(request, isRetry) ? await askOthers(context, request) : []),
       ]);
       // A dry run continues only to look keys up.
       const left = [...all.entries()].filter(
@@ -175,6 +174,12 @@ async function storeAll(
 function withoutRedirect(error: unknown): never {
   if (!(error instanceof BrokerError) || error.elsewhere === undefined) throw error;
   throw new BrokerError(error.code, error.message, { reason: error.reason });
+}
+
+function mayBeElsewhere(request: PutBackRequest, isRetry: boolean): boolean {
+  if (request.passedBy.length === 0) return isRetry || request.mayBeStored;
+  // The sender looked only before its first try. Since then the queue may have moved away, taken a copy, and come back.
+  return isRetry && !request.isDryRun;
 }
 
 /** The positions of the messages that other broker groups have. In doubt a message is stored twice. */
