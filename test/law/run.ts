@@ -112,6 +112,7 @@ async function play(stage: Stage, script: Script, options: PlayOptions): Promise
   // The nodes register, and the broker groups find each other.
   await timeline.sleep((stage.cluster.hasSeveral ? OTHER_GROUPS.pollPeriodMs : 0) + 1_000);
   for (const topic of TOPICS) await operator.createTopic(topic);
+  stage.cluster.noteFounder();
   if (stage.has(KEYED.name)) await setPeriod(stage);
   for (const group of groups) await operator.createGroup(group);
   for (const group of groups) {

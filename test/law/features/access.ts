@@ -7,7 +7,6 @@ import { Guest } from '../clients/guest.ts';
 import { ACCESS_CONTROL, APPLICATION, Program } from '../clients/program.ts';
 import { type Attempt, type Grant, judgeAttempt } from '../model/access.ts';
 import type { BrokerGroup } from '../world/broker-group.ts';
-import { GROUP_NAMES } from '../world/names.ts';
 import { patience } from '../world/patience.ts';
 import { asFault, trouble } from './faults.ts';
 import type { Feature, Stage } from './feature.ts';
@@ -19,7 +18,6 @@ const SILENCE_MS = 40_000;
 /** The age of a copy of the catalogue when nothing is wrong. */
 const COPY_AGE_MS = 8_000;
 
-const [HOME] = GROUP_NAMES;
 const PAUSE_MS = 1_000;
 /** By run: how many guests have come. */
 const GUEST_COUNTS = new WeakMap<object, number>();
@@ -101,7 +99,7 @@ async function excuseSilence({ cluster, ledger, timeline }: Stage): Promise<void
   for (let heardMs = 0; ; await timeline.sleep(PAUSE_MS)) {
     const nowMs = ledger.nowMs();
     const isStale = cluster.groups.some(({ staleUntilMs }) => staleUntilMs > nowMs);
-    const isDown = cluster.named(HOME)?.leader == null || cluster.barriers.size > 0;
+    const isDown = cluster.named(cluster.founder)?.leader == null || cluster.barriers.size > 0;
     if (!isStale && !isDown) heardMs = nowMs;
     else if (nowMs - heardMs > SILENCE_MS - COPY_AGE_MS)
       ledger.faults.push({ host: null, fromMs: nowMs, untilMs: nowMs + PAUSE_MS });
@@ -187,7 +185,7 @@ async function revoke(stage: Stage, grant: Grant, missing?: BrokerGroup): Promis
     stage.spawn(() => asFault(stage, () => timeline.sleep(grant.boundMs.leaderlessPull)));
   }
   grant.revokingMs = ledger.nowMs();
-  if ((await operator.ask(request, isMissed ? HOME : undefined)) === null) return;
+  if ((await operator.ask(request, isMissed ? cluster.founder : undefined)) === null) return;
   grant.revokedMs = ledger.nowMs();
   ledger.tell(null, `${grant.user} is ${how}`);
   saw(`user ${how}`);

@@ -18,7 +18,7 @@ import { allowForLoss } from '../sites/loss.ts';
 import type { BrokerGroup } from '../world/broker-group.ts';
 import type { GroupLogs } from '../world/cluster.ts';
 import { IdealGroup } from '../world/ideal-group.ts';
-import { CLUSTER_NAME, GROUP_NAMES } from '../world/names.ts';
+import { CLUSTER_NAME } from '../world/names.ts';
 import { RealGroup } from '../world/real-group.ts';
 import { Archiver } from './archiver.ts';
 import { Backups } from './backups.ts';
@@ -44,7 +44,6 @@ export function restores(bugs: Bugs = {}, only?: Saved['kind']): Feature {
   return { name: RESTORED, perMinute: 'once', act: (stage) => new Drill(stage, bugs, only).play() };
 }
 
-const [HOME] = GROUP_NAMES;
 /** Before each restore, as a share of the time until the calm. */
 const PAUSE_SHARE = { min: 0.1, max: 0.35 };
 const RETRY_MS = 1_000;
@@ -142,8 +141,9 @@ class Drill {
       await Promise.all(restored.map((each) => this.#start(each)));
       spawn(() => sendBurst(this.#stage));
       await timeline.sleep(random.pick(UNRESUMED_MS));
-      // The catalogue's group is the first.
-      for (const group of doomed) await resume(this.#stage, group);
+      const isHome = ({ options }: BrokerGroup) => Number(options.name === cluster.home);
+      for (const group of doomed.toSorted((a, b) => isHome(b) - isHome(a)))
+        await resume(this.#stage, group);
     });
     this.#resumedMs = ledger.nowMs();
     if (isNew) {
@@ -167,6 +167,7 @@ class Drill {
 
   #mayUndo(doomed: readonly BrokerGroup[], all: SavedGroups, isNew: boolean): boolean {
     const { decisions } = this.#stage.ledger;
+    const { home } = this.#stage.cluster;
     return doomed.every(({ clusterId, options: { log, name } }) => {
       const saved = all.get(name);
       if (saved?.manifest.identity.clusterId !== clusterId) return false;
@@ -174,7 +175,7 @@ class Drill {
       const isRemade = decisions.some(
         (each) => each.kind === 'topicDeletion' && each.remade.atMs >= wholeUntilMs,
       );
-      const kinds = [...NEVER_UNDONE, ...(isNew || name === HOME ? OF_CATALOGUE : [])];
+      const kinds = [...NEVER_UNDONE, ...(isNew || name === home ? OF_CATALOGUE : [])];
       const isBarred = (command: Command) =>
         kinds.includes(command.kind) ||
         (command.kind === 'admin' && command.deed.kind === 'require');

@@ -8,7 +8,7 @@ import { NodeDirectory } from '../../../src/client/node-directory.ts';
 import type { Clock } from '../../../src/io/clock.ts';
 import type { BrokerCall } from '../../../src/protocol/broker-api.ts';
 import type { TopicPlacement } from '../../../src/protocol/requests/placement.ts';
-import { itemKey } from '../../../src/store/state/features/catalogue/tables.ts';
+import { catalogueHeadOf, itemKey } from '../../../src/store/state/features/catalogue/tables.ts';
 import type { StackBugs } from '../../stack/stack-bugs.ts';
 import type { BrokerGroup, BrokerGroupOptions } from './broker-group.ts';
 import type { BrokerNode } from './broker-node.ts';
@@ -56,8 +56,10 @@ export class Cluster implements Network {
   readonly options: ClusterOptions;
   /** A restore of all broker groups gives it another. */
   name = CLUSTER_NAME;
+  /** The broker group that had the catalogue first. */
+  founder: string = GROUP_NAMES[0];
   /** The broker group that has the catalogue. */
-  home: string = GROUP_NAMES[0];
+  home = this.founder;
   /** Those that are ready and have not retired. */
   readonly groups: BrokerGroup[] = [];
   /** Also those that have retired or were stopped. */
@@ -134,6 +136,13 @@ export class Cluster implements Network {
     await Promise.all(
       this.everStarted.map((group) => new Promise<void>((end) => group.whenReady(end))),
     );
+  }
+
+  /** The first by name does not found the catalogue if the others have met before it was ready. */
+  noteFounder(): void {
+    for (const { log, name } of this.groups.map(({ options }) => options))
+      if (catalogueHeadOf(log.state.tables)?.phase === 'home') this.founder = name;
+    this.home = this.founder;
   }
 
   /** At the end of a run. */
