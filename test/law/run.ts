@@ -32,6 +32,7 @@ import { TOPICS } from './world/world.ts';
 const AUDIT_MS = 10_000;
 /** Without any delivery. The longest honest wait is a minute each for a retry, a hand-over between the ports and a lost answer. */
 const QUIET_MS_MAX = 200_000;
+/** A drain lasts longer only while listeners fail further messages, each of which holds back the ordered ones behind it. */
 const DRAIN_MS_MAX = 600_000;
 /** What was excluded, and must not come, has this time to come. */
 const DRAIN_MS_MIN = 40_000;
@@ -148,7 +149,7 @@ async function play(stage: Stage, script: Script, options: PlayOptions): Promise
     // Nobody need wait for a message that its group has long shown no lag for.
     const isDone = open?.every((entry) => isMissed(ledger, entry)) === true;
     const patienceMs = Math.min(
-      DRAIN_MS_MAX,
+      Math.max(DRAIN_MS_MAX, ledger.lastNewFailureMs - fromMs + QUIET_MS_MAX),
       Math.max(0, ledger.lastDeliveryMs - fromMs) + QUIET_MS_MAX,
     );
     if (!skipsDrain && ledger.nowMs() - fromMs < (isDone ? DRAIN_MS_MIN : patienceMs)) continue;

@@ -68,7 +68,7 @@ export async function consume(
     world.has('failing listeners') && (isPoison || (!world.isCalm && random.chance(1, 10)));
   if (fails && mayFail) {
     world.saw('failing listeners');
-    ledger.tell(send, `${reader.name} fails it`);
+    ledger.listenerFailed(delivery);
     return false;
   }
   world.saw(kind.name);

@@ -68,6 +68,9 @@ export class Ledger {
   readonly lostGroups: { readonly name: string; readonly lostMs: number }[] = [];
   readonly tally: Tally = {};
   lastDeliveryMs = 0;
+  /** When a reader last failed a message for the first time. Endless retries do not advance it. */
+  lastNewFailureMs = 0;
+  readonly #failed = new Set<Account>();
   /** From then on, every consumer group has a running member. */
   faultsEndedMs = Infinity;
   /** The setting `classic-repeats` of the run. */
@@ -204,6 +207,13 @@ export class Ledger {
     const problem = this.#problemOf(reader, send, stamp);
     if (problem !== null) this.violate(problem, `${reader.name} got ${send.name}`, send, reader);
     return delivery;
+  }
+
+  listenerFailed({ reader, send }: Pick<Delivery, 'reader' | 'send'>): void {
+    const account = this.accountOf(reader, send);
+    if (!this.#failed.has(account)) this.lastNewFailureMs = this.nowMs();
+    this.#failed.add(account);
+    this.tell(send, `${reader.name} fails it`);
   }
 
   consumed({ reader, send, receivedMs }: Delivery): void {
