@@ -136,3 +136,26 @@ test('a broadcasting group that was told as a clustering one loses its lag, and 
   await tell(b, true);
   equal(await lagAt(b), 1);
 });
+
+test('a reader from before the deletion of its group does not keep a broadcasting group clustering', async (t) => {
+  const { a, ask, b, c, consume, create, lagAt, run, send } = await open(t);
+  await create(1, false);
+  await ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, a);
+  await run(1_000);
+  const lagAfterCorrection = async (at: BrokerGroup, afterCreationMs: number) => {
+    const { state } = at.replica;
+    const sinceMs = state.group(GROUP)!.createdAtMs + afterCreationMs;
+    const readers = [{ clientId: '', sinceMs, traits: 0, fixedQueues: '' }];
+    const topicId = itemIdOf(state, 'topic', TOPIC);
+    const told = { topic: TOPIC, topicId, group: GROUP, groupId: 0, isOnlyIfUsed: false };
+    for (const kind of [{ isBroadcasting: false, readers }, { isBroadcasting: true }])
+      await at.call({ kind: 'subscriptionsTell', subscriptions: [{ ...told, ...kind }] });
+    await send(at);
+    return lagAt(at);
+  };
+  equal(await lagAfterCorrection(c, -60_000), null);
+  equal(await lagAfterCorrection(a, 1), 1, 'a reader of the present group counts');
+  await send(b);
+  await consume(b);
+  equal(await lagAfterCorrection(b, -60_000), 1, 'a reader with offsets here counts');
+});

@@ -144,5 +144,11 @@ function verdictOn(
 /** Below the feature level that records readers, assumes that there is one. */
 function hasClusteringReader(state: DerivedState, group: string, topic: string): boolean {
   if (state.featureLevel < LEVEL_OF.readers) return true;
-  return state.rows(readers).get({ group, topic, clientId: '' }) !== null;
+  const reader = state.rows(readers).get({ group, topic, clientId: '' });
+  if (reader === null) return false;
+  // Only a listed consumer group has the same creation time in every broker group.
+  if (itemIdOf(state, 'group', group) === 0) return true;
+  // A reader that is older than its group was inferred from pulls before a deletion, which may have been broadcasts.
+  const isInferred = reader.sinceMs + READERS.clockSkewMs < (state.group(group)?.createdAtMs ?? 0);
+  return !isInferred || state.topicsOf(group).includes(topic);
 }
