@@ -247,6 +247,11 @@ export class Witness {
     if (command.kind === 'subscriptionPut') {
       const { group, topic } = command;
       subscriptions.push({ brokerGroup, group, topic, fromMs: atMs, untilMs: Infinity });
+    } else if (command.kind === 'readerPut') {
+      const { group, topic } = command;
+      for (const each of subscriptions)
+        if (each.brokerGroup === brokerGroup && each.group === group && each.topic === topic)
+          each.firstMemberMs ??= atMs;
     } else if (command.kind === 'topicDelete' || command.kind === 'groupDelete') {
       for (const each of subscriptions) {
         const isEnded =

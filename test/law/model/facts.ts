@@ -301,6 +301,8 @@ export interface Subscription extends Interval {
   readonly brokerGroup: string;
   readonly group: string;
   readonly topic: string;
+  /** When that log first recorded a member. */
+  firstMemberMs?: number;
 }
 
 export interface LagReport extends Interval {

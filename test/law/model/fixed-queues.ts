@@ -1,6 +1,6 @@
 /** The offsets of a fixed queue are dense, and each is given once, whichever broker groups store them. */
-import { queuedCopiesOf } from './copies.ts';
-import type { Copy, Send } from './facts.ts';
+import { isAt, queuedCopiesOf } from './copies.ts';
+import type { Copy, Place, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
 /** docs/operations/disaster.md */
@@ -22,7 +22,7 @@ export function judgeFixedQueues(ledger: Ledger): void {
       const [isBegun, isEnded] = [isIn(send.firstTryMs), isIn(lastMs)];
       if (!isBegun && !isEnded) continue;
       const excuse = !isBegun ? 'topicFixedMeanwhile' : isEnded ? null : 'topicMadeAnew';
-      if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send);
+      if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send, isIn);
     }
     const copies = sends
       .flatMap(queuedCopiesOf)
@@ -56,11 +56,16 @@ function firstGapOf(ledger: Ledger, seen: readonly number[], copies: readonly Co
   return null;
 }
 
-function enter(ledger: Ledger, queues: Queues, send: Send): void {
+function enter(ledger: Ledger, queues: Queues, send: Send, isIn: (atMs: number) => boolean): void {
   const { dueMs, mayBeRepetition, places, receipt, transaction } = send;
   const isToldTruly = dueMs === null && transaction === null && !mayBeRepetition;
+  // A try that was overtaken can be stored long after the OK.
+  const isInNextTopic = (place: Place) => {
+    const copies = queuedCopiesOf(send).filter((copy) => isAt(place, copy));
+    return copies.length > 0 && !copies.some(({ storedMs }) => isIn(storedMs));
+  };
   for (const { queueId, queueOffset } of [
-    ...places,
+    ...places.filter((place) => !isInNextTopic(place) || ledger.judges(DENSE, 'topicMadeAnew')),
     ...(isToldTruly && receipt ? [receipt] : []),
   ]) {
     if (queueId === null) continue;

@@ -44,17 +44,26 @@ export function isBeforeStart(ledger: Ledger, reader: Reader, send: Send, owed: 
 
 /** A member began beyond the copy, and the copy's log did not have the subscription when it stored it. */
 function isPassedAtStart(
-  { starts, subscriptions }: Ledger,
+  { decisions, starts, subscriptions }: Ledger,
   { reader, send }: Debt,
   copy: Copy,
   byMs: number,
 ): boolean {
+  // The offsets of a reset are told to other broker groups as a subscription, even before the first heartbeat.
+  const isResetBy = (atMs: number) =>
+    decisions.some(
+      (each) =>
+        each.kind === 'reset' &&
+        each.group === reader.group &&
+        each.topic === send.topic &&
+        each.fromMs <= atMs,
+    );
   const isSubscribed = subscriptions.some(
-    ({ brokerGroup, fromMs, group, topic, untilMs }) =>
+    ({ brokerGroup, firstMemberMs = Infinity, fromMs, group, topic, untilMs }) =>
       brokerGroup === copy.brokerGroup &&
       group === reader.group &&
       topic === send.topic &&
-      fromMs + SKEW_MS_MAX < copy.storedMs &&
+      (isResetBy(fromMs) ? firstMemberMs : fromMs) + SKEW_MS_MAX < copy.storedMs &&
       untilMs === Infinity,
   );
   // The log has the subscription of a broadcasting group, and not that of each member.
