@@ -236,6 +236,23 @@ test('a stale member in a span that began after the reset is sent back once it s
   deepEqual([await get(), await old.pull(4), await old.pull(0)], [0, 'moved 0', 'found 3']);
 });
 
+test('a member that is sent back into a trimmed span reads the rest of it', async (t) => {
+  const { b, c, fresh, get, groups, old, reset, store } = await openQueue(t, 'fixed');
+  await old.pull(0);
+  await groups.move(0, b);
+  await store(b, 1);
+  const { plans } = await b.call({ kind: 'topicPurgePlan', topic: TOPIC });
+  for (const { beforeOffset } of plans)
+    await b.call({ kind: 'topicPurge', topic: TOPIC, beforeOffset, withDelayed: false });
+  await store(b, 1);
+  await reset(EARLIEST);
+  for (const offset of [0, 4]) await fresh.pull(offset);
+  await fresh.save(4);
+  await groups.move(0, c);
+  await old.save(5);
+  deepEqual([await get(), await old.pull(5), await old.pull(4)], [4, 'moved 4', 'found 5']);
+});
+
 test('a new member starts in a later span while the owner of a finished one is silent', async (t) => {
   const { b, c, fresh, groups, memberOf, reset, store } = await openQueue(t, 'fixed');
   await groups.move(0, b);

@@ -140,11 +140,11 @@ export function chainStepOf(
     ({ consumerOffset, end, first, hasOffset }) =>
       hasOffset && consumerOffset < end && (first >= queueOffset || queueOffset > target),
   );
-  // A failover records no reset in the other broker groups. A group that the member has never pulled from has no offset.
-  const unread = chain.find(
-    ({ end, hasOffset, min }) => !hasOffset && Math.max(min, queueOffset) < end,
-  );
-  const firstUnread = unread === undefined ? target : Math.max(unread.min, queueOffset);
+  // A failover or the fence records no reset in the other broker groups, whose unconsumed messages must not be passed.
+  const unreadFrom = ({ consumerOffset, hasOffset, min }: ChainSpan) =>
+    Math.max(min, queueOffset, hasOffset ? consumerOffset : 0);
+  const unread = chain.find((span) => unreadFrom(span) < span.end);
+  const firstUnread = unread === undefined ? target : unreadFrom(unread);
   const to = Math.min(target, ahead?.consumerOffset ?? target, firstUnread, fenced ?? target);
   return redirectionOf(chain, queueOffset, to);
 }
