@@ -2,35 +2,50 @@
  * The settings that only a topic has. An entry here is the whole declaration: the request fields, the storage, the catalogue's
  * copy, the options of `topic create` and `topic set`, the cluster file, `definitions` and the page follow from it.
  *
- * A value is a duration in milliseconds, and 0 turns the setting off. A topic can also override a cluster setting of any form
- * that is declared with `isPerTopic`.
+ * A setting is a duration in milliseconds, which 0 turns off, or a switch. Both are off by default. For any other form, or a
+ * default for the whole cluster, declare a cluster setting with `isPerTopic`.
  */
 
 import { DAY_MS } from '../base/durations.ts';
 import { LEVEL_OF } from './level-of.ts';
 
-interface TopicSettingDeclaration {
-  /** One word: the command-line option, and the key in files. */
-  readonly option: string;
-  /** The field's number in `topicChange` and in a topic's description. Numbers from 200 are reserved for these settings. */
-  readonly fieldNumber: number;
-  /** The feature level that every broker group must have before the setting is turned on. */
-  readonly since: number;
+interface Duration {
+  readonly form: 'duration';
   readonly minMs: number;
   readonly maxMs: number;
   readonly help: string;
   /** These two complete "topic orders ...". */
   readonly onText: (duration: string) => string;
   readonly offText: string;
-  /** What a lower value discards. Applying a file, or an edit on the page, then asks for confirmation. */
+}
+
+interface Switch {
+  readonly form: 'switch';
+  /** The help of `--option` and of `--no-option`. */
+  readonly help: string;
+  readonly offHelp: string;
+  /** These two complete "topic orders ...". */
+  readonly onText: string;
+  readonly offText: string;
+}
+
+interface Declaration {
+  /** One word: the command-line option, and the key in files. */
+  readonly option: string;
+  /** The field's number in `topicChange` and in a topic's description. Numbers from 200 are reserved for these settings. */
+  readonly fieldNumber: number;
+  /** The feature level that every broker group must have before the setting is turned on. */
+  readonly since: number;
+  /** What lowering it or turning it off discards. Applying a file, or an edit on the page, then asks for confirmation. */
   readonly loss: string;
   readonly page: Readonly<
     Record<'en' | 'zh', { readonly label: string; readonly warning: string }>
   >;
 }
 
-export const TOPIC_SETTINGS = {
+const TOPIC_SETTINGS = {
   onceMs: {
+    form: 'duration',
     option: 'once',
     fieldNumber: 200,
     since: LEVEL_OF.once,
@@ -49,52 +64,100 @@ export const TOPIC_SETTINGS = {
       zh: { label: 'ONCE_KEY 去重周期', warning: '较早的键将被遗忘，重复发送会被再次存储。' },
     },
   },
-} as const satisfies Record<string, TopicSettingDeclaration>;
+} as const satisfies Record<string, Declaration & (Duration | Switch)>;
+
+const KEEP_UNCONSUMED = {
+  form: 'switch',
+  name: 'keepsUnconsumed',
+  option: 'keepUnconsumed',
+  help: 'never expire what a consumer group or an unread dead letter needs; a full disk then refuses sends',
+  offHelp: 'let unconsumed messages expire',
+  onText: 'never expires unconsumed messages',
+  offText: 'lets unconsumed messages expire',
+} as const;
+
+/**
+ * The settings from before feature level 5. Their request fields and commands are frozen
+ * (broker/group/metadata/topic-settings.ts), they have their own forms on the page, and a cluster file cannot set them.
+ */
+const FROZEN_TOPIC_SETTINGS = [
+  { form: 'duration', name: 'minRetentionMs', option: 'minRetention' },
+  { form: 'duration', name: 'maxRetentionMs', option: 'maxRetention' },
+  { form: 'duration', name: 'liteExpiryMs', option: 'liteExpiry' },
+  KEEP_UNCONSUMED,
+] as const;
 
 /** The row beside `onceMs` that says since when the topic has had a period. Only the broker writes it. */
 export const ONCE_SINCE_SETTING = 'onceSinceMs';
 
 export type TopicSettingName = keyof typeof TOPIC_SETTINGS;
-export type TopicSettings = { readonly [Name in TopicSettingName]?: number | undefined };
+type Declared = {
+  [Name in TopicSettingName]: { readonly name: Name } & (typeof TOPIC_SETTINGS)[Name];
+}[TopicSettingName];
+export type AnyTopicSetting = Declared | (typeof FROZEN_TOPIC_SETTINGS)[number];
+
+type Form = AnyTopicSetting['form'];
+type Key = 'name' | 'option';
+type OfForm<Setting, F extends Form> = Extract<Setting, { readonly form: F }>;
+type Names<F extends Form> = Pick<OfForm<AnyTopicSetting, F>, Key | 'form'>;
+
+export type WordedTopicSetting = (Names<'duration'> & Duration) | (Names<'switch'> & Switch);
+export type TopicSetting = WordedTopicSetting & Declaration;
+
+type Values<Setting extends AnyTopicSetting, By extends Key> = {
+  readonly [Each in Setting as Each[By]]?:
+    | (Each['form'] extends 'switch' ? boolean : number)
+    | undefined;
+};
+export type TopicSettings = Values<Declared, 'name'>;
+export type AllTopicSettings<By extends Key = 'name'> = Values<AnyTopicSetting, By>;
 
 export function isTopicSettingName(name: string): name is TopicSettingName {
   return Object.hasOwn(TOPIC_SETTINGS, name);
 }
 
-export const TOPIC_SETTING_LIST = Object.keys(TOPIC_SETTINGS)
-  .filter(isTopicSettingName)
-  .map((name) => ({ name, ...TOPIC_SETTINGS[name] }));
+// `Object.entries` forgets which declaration belongs to which name.
+const DECLARED = Object.entries(TOPIC_SETTINGS).map(
+  ([name, line]) => ({ name, ...line }) as Declared,
+);
 
-export type TopicSetting = (typeof TOPIC_SETTING_LIST)[number];
+export const TOPIC_SETTING_LIST: readonly TopicSetting[] = DECLARED;
+/** The settings whose command-line options and output are generated. */
+export const WORDED_TOPIC_SETTINGS: readonly WordedTopicSetting[] = [KEEP_UNCONSUMED, ...DECLARED];
+/** Durations come first. This is the order in exported files. */
+export const ALL_TOPIC_SETTINGS = [...FROZEN_TOPIC_SETTINGS, ...DECLARED].sort(
+  (a, b) => Number(a.form === 'switch') - Number(b.form === 'switch'),
+);
 
-/**
- * The declared settings and the durations from before feature level 5. Those have frozen fields and commands
- * (broker/group/metadata/topic-settings.ts) and their own help, and are otherwise handled alike.
- */
-export const TOPIC_DURATIONS = [
-  { name: 'minRetentionMs', option: 'minRetention' },
-  { name: 'maxRetentionMs', option: 'maxRetention' },
-  { name: 'liteExpiryMs', option: 'liteExpiry' },
-  ...TOPIC_SETTING_LIST,
-] as const;
-
-export type TopicDuration = (typeof TOPIC_DURATIONS)[number];
-export type TopicDurations = { readonly [Name in TopicDuration['name']]?: number | undefined };
-
-type Keyed<Key extends string, Value> = undefined extends Value
-  ? { [Each in Key]?: Exclude<Value, undefined> }
-  : { [Each in Key]: Value };
+type Keyed<Name extends string, Value> = undefined extends Value
+  ? { [Each in Name]?: Exclude<Value, undefined> }
+  : { [Each in Name]: Value };
 
 /** The result builds an object with a property for each setting, under its name or its option. Undefined values are omitted. */
-function mapperOf<Setting extends Record<'name' | 'option', string>>(settings: readonly Setting[]) {
-  return <By extends 'name' | 'option', Value>(
+function mapperOf<
+  Setting extends AnyTopicSetting,
+  D extends Names<'duration'>,
+  S extends Names<'switch'>,
+>(settings: readonly (D | S)[]) {
+  const isSwitch = (setting: D | S): setting is S => setting.form === 'switch';
+  return <By extends Key, OfDuration, OfSwitch>(
     by: By,
-    toValue: (setting: Setting) => Value,
-  ): Keyed<Setting[By], Value> => {
-    const entries = settings.map((setting) => [setting[by], toValue(setting)]);
+    to: { duration(setting: D): OfDuration; switch(setting: S): OfSwitch },
+  ): Keyed<OfForm<Setting, 'duration'>[By], OfDuration> &
+    Keyed<OfForm<Setting, 'switch'>[By], OfSwitch> => {
+    const entries = settings.map((each) => [
+      each[by],
+      isSwitch(each) ? to.switch(each) : to.duration(each),
+    ]);
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
   };
 }
 
-export const mapTopicSettings = mapperOf(TOPIC_SETTING_LIST);
-export const mapTopicDurations = mapperOf<TopicDuration>(TOPIC_DURATIONS);
+export const mapTopicSettings = mapperOf<
+  Declared,
+  OfForm<TopicSetting, 'duration'>,
+  OfForm<TopicSetting, 'switch'>
+>(TOPIC_SETTING_LIST);
+export const mapAllTopicSettings = mapperOf<AnyTopicSetting, Names<'duration'>, Names<'switch'>>(
+  ALL_TOPIC_SETTINGS,
+);

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 
-import { mapTopicDurations } from '../../protocol/topic-settings.ts';
+import { mapAllTopicSettings } from '../../protocol/topic-settings.ts';
 
 import { liteChoicesOf, parseDelays } from '../group/policy-options.ts';
 
@@ -164,10 +164,11 @@ function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): T
     ...(queues !== undefined && { queueCount: queues }),
     ...(entry.fixed === true && { isFixed: true }),
     ...(permission !== undefined && { permission: parsePermission(permission) }),
-    ...(entry.keepUnconsumed !== undefined && { keepsUnconsumed: entry.keepUnconsumed }),
-    ...mapTopicDurations('name', ({ option }) =>
-      entry[option] === undefined ? undefined : durationMsOf(entry[option]),
-    ),
+    ...mapAllTopicSettings('name', {
+      duration: ({ option }) =>
+        entry[option] === undefined ? undefined : durationMsOf(entry[option]),
+      switch: ({ option }) => entry[option],
+    }),
   };
 }
 

@@ -17,7 +17,7 @@ import {
   type QuotaMeasure,
 } from '../../protocol/quota.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
-import { mapTopicDurations } from '../../protocol/topic-settings.ts';
+import { mapAllTopicSettings } from '../../protocol/topic-settings.ts';
 import { liteModelOf } from '../group/group-policy-output.ts';
 import { permissionText } from '../topic/topic-output.ts';
 
@@ -55,8 +55,10 @@ export function topicEntry(topic: TopicDescription) {
     ...(topic.isFixed === true && { fixed: true }),
     permission: permissionText(topic.permission),
     types: typesValue(topic.messageTypes),
-    ...mapTopicDurations('option', ({ name }) => durationValue(topic[name] ?? 0)),
-    keepUnconsumed: topic.keepsUnconsumed === true,
+    ...mapAllTopicSettings('option', {
+      duration: ({ name }) => durationValue(topic[name] ?? 0),
+      switch: ({ name }) => topic[name] === true,
+    }),
   };
 }
 

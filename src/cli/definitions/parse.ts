@@ -12,7 +12,7 @@ import type { QuotaMeasure } from '../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
 import { parseAddressRange } from '../../protocol/security/address-range.ts';
 
-import { mapTopicDurations } from '../../protocol/topic-settings.ts';
+import { mapAllTopicSettings } from '../../protocol/topic-settings.ts';
 
 import { LITE_MODELS, parseDelays } from '../group/policy-options.ts';
 
@@ -107,8 +107,10 @@ const topic = mapOf({
       typesValue(words.flatMap((word) => (word === 'mixed' ? EVERY_TYPE : MESSAGE_TYPES[word]))),
     )
     .exactOptional(),
-  ...mapTopicDurations('option', () => duration.exactOptional()),
-  keepUnconsumed: flag.exactOptional(),
+  ...mapAllTopicSettings('option', {
+    duration: () => duration.exactOptional(),
+    switch: () => flag.exactOptional(),
+  }),
 });
 
 const group = mapOf({

@@ -153,8 +153,10 @@ export function lossOf(step: Step): string | null {
   if (step.section !== 'topics' || step.before === null) return null;
   const { before } = step;
   const after = { ...before, ...step.after };
-  const lowered = TOPIC_SETTING_LIST.filter(
-    ({ option }) => durationMsOf(after[option]) < durationMsOf(before[option]),
+  const lowered = TOPIC_SETTING_LIST.filter(({ form, option }) =>
+    form === 'switch'
+      ? before[option] === true && after[option] === false
+      : durationMsOf(after[option]) < durationMsOf(before[option]),
   );
   const losses = [messageLossOf(before, after) ?? [], ...lowered.map(({ loss }) => loss)];
   return losses.flat().join(' and ') || null;

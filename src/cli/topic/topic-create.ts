@@ -8,13 +8,11 @@ import { type Invocation, parseCount, type Run } from '../invocation/invocation.
 import { plural } from '../output/text.ts';
 import {
   addSettingOptions,
-  KEEP_OPTION,
-  NO_KEEP_OPTION,
   QUEUE_COUNT_MAX,
   type SettingOptions,
   typeOption,
 } from './topic-options.ts';
-import { declaredText, keepingText, topicJson, typesText } from './topic-output.ts';
+import { declaredText, topicJson, typesText } from './topic-output.ts';
 import { settingsOf, settingsText } from './topic-settings.ts';
 
 /** RocketMQ's default queue count for a topic that is created by hand. */
@@ -43,9 +41,7 @@ export function addTopicCreate(topic: Command, run: Run): void {
       '--fixed',
       'the queues are for the whole cluster: they can move, and keys keep their order',
     )
-    .addOption(typeOption())
-    .option(...KEEP_OPTION)
-    .option(...NO_KEEP_OPTION);
+    .addOption(typeOption());
   addSettingOptions(create);
   create
     .option(...DRY_RUN_OPTION)
@@ -105,8 +101,7 @@ async function createTopic(
         );
   const verb = created ? 'created,' : changeText(before, topic);
   const accepts = options.type === undefined ? '' : `, accepts ${typesText(topic)}`;
-  const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
-  const text = `topic ${name} ${verb} ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${keeps}${declaredText(topic)}\n`;
+  const text = `topic ${name} ${verb} ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${declaredText(topic)}\n`;
   invocation.print(output === 'json' ? topicJson(topic, created) : text);
   return CLI_EXIT.ok;
 }
@@ -129,7 +124,7 @@ function changeText(before: TopicDescription | null, after: TopicDescription): s
   if (before === null) return 'has';
   if (after.queueCount > before.queueCount) return `extended from ${before.queueCount} to`;
   const textOf = (topic: TopicDescription) =>
-    [topic.isFixed, typesText(topic), keepingText(topic), declaredText(topic)].join();
+    [topic.isFixed, typesText(topic), declaredText(topic)].join();
   return textOf(before) === textOf(after) ? 'exists already,' : 'updated,';
 }
 
@@ -180,6 +175,5 @@ async function previewCreation(
 interface CreateOptions extends DryRunFlag, SettingOptions {
   readonly queues: number;
   readonly fixed?: true;
-  readonly keepUnconsumed?: boolean;
   readonly type?: readonly number[];
 }

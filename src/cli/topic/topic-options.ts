@@ -3,16 +3,10 @@ import { type Command, Option } from 'commander';
 import { DAY_MS } from '../../base/durations.ts';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
-import { TOPIC_SETTING_LIST, type TopicDuration } from '../../protocol/topic-settings.ts';
+import { type AllTopicSettings, WORDED_TOPIC_SETTINGS } from '../../protocol/topic-settings.ts';
 import { usageError } from '../invocation/cli-error.ts';
 
 export const QUEUE_COUNT_MAX = 1024;
-
-export const KEEP_OPTION = [
-  '--keep-unconsumed',
-  'never expire what a consumer group or an unread dead letter needs; a full disk then refuses sends',
-] as const;
-export const NO_KEEP_OPTION = ['--no-keep-unconsumed', 'let unconsumed messages expire'] as const;
 
 export const PERMISSION_CHOICES = 'read+write, read, write or none';
 /** RocketMQ's bits, by the names that people and other tools give them. */
@@ -74,9 +68,13 @@ export function parseKeptMs(option: string): (text: string) => number {
   };
 }
 
-export type SettingOptions = { readonly [Name in TopicDuration['option']]?: number };
+export type SettingOptions = AllTopicSettings<'option'>;
 
 export function addSettingOptions(command: Command): void {
-  for (const { option, help } of TOPIC_SETTING_LIST)
-    command.option(`--${option} <duration>`, help, parseKeptMs(`--${option}`));
+  for (const setting of WORDED_TOPIC_SETTINGS) {
+    const flag = setting.option.replace(/[A-Z]/g, '-$&').toLowerCase();
+    if (setting.form === 'switch')
+      command.option(`--${flag}`, setting.help).option(`--no-${flag}`, setting.offHelp);
+    else command.option(`--${flag} <duration>`, setting.help, parseKeptMs(`--${flag}`));
+  }
 }

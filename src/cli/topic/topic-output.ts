@@ -7,7 +7,11 @@ import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { messageCountIn } from '../../protocol/requests/fixed-queues.ts';
 import { messageCountOf } from '../../protocol/requests/metadata.ts';
-import { TOPIC_SETTING_LIST, type TopicSetting } from '../../protocol/topic-settings.ts';
+import {
+  TOPIC_SETTING_LIST,
+  WORDED_TOPIC_SETTINGS,
+  type WordedTopicSetting,
+} from '../../protocol/topic-settings.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -82,9 +86,8 @@ export function topicText(topic: TopicDescription, paint: Paint): string {
   const kept = retention === null ? '' : `, kept ${retention}`;
   const accepts = `, accepts ${typesText(topic)}`;
   const expiry = topic.liteExpiryMs === undefined ? '' : `, ${liteExpiryText(topic)}`;
-  const keeps = topic.keepsUnconsumed === true ? `, ${keepingText(topic)}` : '';
   const created = paint(
-    `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${keeps}${declaredText(topic)}`,
+    `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${declaredText(topic)}`,
     'dim',
   );
   const activity = [ratesText(topic), waitingText(topic)].filter((line) => line !== null);
@@ -137,21 +140,16 @@ function ageText(ageMs: number): string {
   return plural(ageMs / unitMs, unit);
 }
 
-export function settingText(topic: TopicDescription, setting: TopicSetting): string {
+export function settingText(topic: TopicDescription, setting: WordedTopicSetting): string {
+  if (setting.form === 'switch') return topic[setting.name] ? setting.onText : setting.offText;
   const valueMs = topic[setting.name];
   return valueMs === undefined ? setting.offText : setting.onText(ageText(valueMs));
 }
 
 /** The declared settings that are on, each after a comma. */
 export function declaredText(topic: TopicDescription): string {
-  const enabled = TOPIC_SETTING_LIST.filter(({ name }) => topic[name] !== undefined);
+  const enabled = WORDED_TOPIC_SETTINGS.filter(({ name }) => topic[name]);
   return enabled.map((setting) => `, ${settingText(topic, setting)}`).join('');
-}
-
-export function keepingText({ keepsUnconsumed }: TopicDescription): string {
-  return keepsUnconsumed === true
-    ? 'never expires unconsumed messages'
-    : 'lets unconsumed messages expire';
 }
 
 export function liteExpiryText({ liteExpiryMs }: TopicDescription): string {
@@ -206,10 +204,11 @@ export function topicPreviewJson(preview: {
   });
 }
 
+const SWITCHES = WORDED_TOPIC_SETTINGS.filter(({ form }) => form === 'switch');
 const OPTIONAL_NUMBERS = [
   'maxRetentionMs',
   'liteExpiryMs',
-  ...TOPIC_SETTING_LIST.map(({ name }) => name),
+  ...TOPIC_SETTING_LIST.flatMap(({ form, name }) => (form === 'duration' ? name : [])),
   'sizeBytes',
   'storedPerMinute',
   'storedBytesPerMinute',
@@ -226,7 +225,7 @@ function topicObject(topic: TopicDescription): object {
     messageTypes: topic.messageTypes.map(messageTypeName),
     createdAt: timeText(topic.createdAtMs),
     minRetentionMs: String(topic.minRetentionMs),
-    keepUnconsumed: topic.keepsUnconsumed === true,
+    ...Object.fromEntries(SWITCHES.map(({ name, option }) => [option, topic[name] === true])),
     messageCount: String(messageCountOf(topic)),
     ...Object.fromEntries(OPTIONAL_NUMBERS.map((name) => [name, topic[name]?.toString()])),
     delayedCount: String(topic.delayedCount ?? 0),

@@ -1,10 +1,9 @@
 /** The settings that `topic create` and `topic set` were given. */
 import type { TopicDescription } from '../../protocol/broker-api.ts';
-import { mapTopicDurations, TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
+import { mapAllTopicSettings, WORDED_TOPIC_SETTINGS } from '../../protocol/topic-settings.ts';
 import { plural } from '../output/text.ts';
 import type { SettingOptions } from './topic-options.ts';
 import {
-  keepingText,
   liteExpiryText,
   permissionText,
   retentionText,
@@ -17,7 +16,6 @@ export interface SetOptions extends SettingOptions {
   readonly queues?: number;
   readonly retention?: number;
   readonly dryRun?: boolean;
-  readonly keepUnconsumed?: boolean;
   readonly type?: readonly number[];
 }
 
@@ -25,14 +23,16 @@ export type Settings = ReturnType<typeof settingsOf>;
 
 /** Only the settings that were given. */
 export function settingsOf(options: SetOptions) {
-  const { permission, queues, type, retention, keepUnconsumed } = options;
+  const { permission, queues, type, retention } = options;
   return {
     ...(permission !== undefined && { permission }),
     ...(queues !== undefined && { queueCount: queues }),
     ...(retention !== undefined && { minRetentionMs: retention, maxRetentionMs: retention }),
     ...(type !== undefined && { messageTypes: type }),
-    ...(keepUnconsumed !== undefined && { keepsUnconsumed: keepUnconsumed }),
-    ...mapTopicDurations('name', ({ option }) => options[option]),
+    ...mapAllTopicSettings('name', {
+      duration: ({ option }) => options[option],
+      switch: ({ option }) => options[option],
+    }),
   };
 }
 
@@ -47,9 +47,8 @@ export function settingsText(topic: TopicDescription, given: Settings): string {
     ...(hasRetention ? [`keeps messages ${kept}`] : []),
     ...('messageTypes' in given ? [`accepts ${typesText(topic)}`] : []),
     ...('liteExpiryMs' in given ? [liteExpiryText(topic)] : []),
-    ...('keepsUnconsumed' in given || isOverruled ? [keepingText(topic)] : []),
-    ...TOPIC_SETTING_LIST.filter(({ name }) => name in given).map((each) =>
-      settingText(topic, each),
-    ),
+    ...WORDED_TOPIC_SETTINGS.filter(
+      ({ name }) => name in given || (isOverruled && name === 'keepsUnconsumed'),
+    ).map((each) => settingText(topic, each)),
   ].join(', ');
 }

@@ -15,8 +15,6 @@ import { addTopicCreate } from './topic-create.ts';
 import { addTopicMove } from './topic-move.ts';
 import {
   addSettingOptions,
-  KEEP_OPTION,
-  NO_KEEP_OPTION,
   PERMISSION_CHOICES,
   parseKeptMs,
   parsePermission,
@@ -103,9 +101,7 @@ function addTopicSet(topic: Command, run: Run): void {
       'expire a lite topic after this long without a message, read or not: 15m to 30d; 0 for never',
       parseKeptMs('--lite-expiry'),
     )
-    .addOption(typeOption())
-    .option(...KEEP_OPTION)
-    .option(...NO_KEEP_OPTION);
+    .addOption(typeOption());
   addSettingOptions(set);
   set
     .option(...DRY_RUN_OPTION)

@@ -125,10 +125,10 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
 
 function settingFacts(topic: TopicView['topic'], words: Words) {
   return TOPIC_SETTING_LIST.flatMap((setting) => {
-    const ms = topic[setting.name];
-    return ms === undefined
-      ? []
-      : [[words.topics.setting(setting).label, durationText(ms, words)] as const];
+    const value = topic[setting.name];
+    if (!value) return [];
+    const text = value === true ? words.topics.switchedOn : durationText(value, words);
+    return [[words.topics.setting(setting).label, text] as const];
   });
 }
 

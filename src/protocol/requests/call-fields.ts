@@ -212,3 +212,11 @@ export function writeText(writer: ByteWriter, tag: number, text: string): void {
 function levelOf<T>(type: FieldType<T>, value: T): number {
   return type.levelOf?.(value) ?? FIRST_LEVEL;
 }
+
+/** An optional field that needs the feature level unless it is false or 0, its only value below that level. */
+export function optionSince<T extends boolean | number>(
+  level: number,
+  type: FieldType<T>,
+): FieldType<T | undefined> {
+  return { ...optional(type), levelMax: level, levelOf: (value) => (value ? level : FIRST_LEVEL) };
+}

@@ -4,8 +4,6 @@ import { LEVEL_OF } from '../level-of.ts';
 import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import { mapTopicSettings } from '../topic-settings.ts';
 import {
-  FIRST_LEVEL,
-  type FieldType,
   field,
   flag,
   list,
@@ -19,7 +17,7 @@ import {
   type ValueOf,
 } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
-import { optional, orNull } from './call-fields.ts';
+import { optional, optionSince, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
 import {
   fixedRow,
@@ -33,14 +31,11 @@ import { itemIds } from './item-ids.ts';
 import { topicItem } from './request-traits.ts';
 import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
 
-/** 0 needs no feature level: an older broker that ignores it does what was asked. */
-const declaredSettings = mapTopicSettings('name', ({ fieldNumber, since }) =>
-  field<number | undefined>(fieldNumber, {
-    ...optional(u64),
-    levelMax: since,
-    levelOf: (value = 0) => (value > 0 ? since : FIRST_LEVEL),
-  }),
-);
+/** Turning a setting off needs no feature level: an older broker that ignores the field does what was asked. */
+const declaredSettings = mapTopicSettings('name', {
+  duration: ({ fieldNumber, since }) => field(fieldNumber, optionSince(since, u64)),
+  switch: ({ fieldNumber, since }) => field(fieldNumber, optionSince(since, flag)),
+});
 
 export const topic = {
   topic: field(1, text),
@@ -149,13 +144,6 @@ export const group = {
   /** The group's lite consumers share all lite topics, without subscribing to any. */
   isWildcard: field(15, optional(flag)),
 };
-
-/** Only true needs the level: below it the value is always false. */
-const choiceSince = (level: number): FieldType<boolean | undefined> => ({
-  ...optional(flag),
-  levelMax: level,
-  levelOf: (isOn) => (isOn === true ? level : FIRST_LEVEL),
-});
 
 const described = answerWith('topic', 17, 'topic', topic);
 
@@ -288,7 +276,7 @@ export const topicChange = defineRequest('topicChange', 42, {
     isClassicExempt: field(15, optional(flag), { since: 3 }),
     /** A new topic has `queueCount` queues in the whole cluster. An existing one must be fixed already. */
     isFixed: field(17, optional(flag), { since: 3 }),
-    keepsUnconsumed: field(25, choiceSince(LEVEL_OF.keepUnconsumed)),
+    keepsUnconsumed: field(25, optionSince(LEVEL_OF.keepUnconsumed, flag)),
     ...declaredSettings,
     isForThisGroup,
   },
@@ -366,10 +354,10 @@ export const groupChange = defineRequest('groupChange', 43, {
     isExclusive: field(7, optional(flag)),
     /** Validates the change and answers with the group as it would be. */
     dryRun: field(8, optional(flag)),
-    isPaused: field(9, choiceSince(LEVEL_OF.groupPause)),
+    isPaused: field(9, optionSince(LEVEL_OF.groupPause, flag)),
     /** Only beside the two delays, which without it remove the group's list. */
     delaysMs: field(10, optional(u32List), { since: LEVEL_OF.groupOptions }),
-    isWildcard: field(11, choiceSince(LEVEL_OF.groupOptions)),
+    isWildcard: field(11, optionSince(LEVEL_OF.groupOptions, flag)),
     isForThisGroup,
   },
   answer: answer('groupChanged', 43, {

@@ -2,7 +2,7 @@
 
 import { AdminError } from '../../../protocol/admin/admin.ts';
 import { verbatim, type Worded, withReason } from '../../../protocol/failures/reasons.ts';
-import { TOPIC_DURATIONS } from '../../../protocol/topic-settings.ts';
+import { ALL_TOPIC_SETTINGS } from '../../../protocol/topic-settings.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
@@ -35,8 +35,7 @@ const TOLD = [
   'isSuper',
   'isEnabled',
   'permission',
-  ...TOPIC_DURATIONS.map(({ name }) => name),
-  'keepsUnconsumed',
+  ...ALL_TOPIC_SETTINGS.map(({ name }) => name),
   'beforeOffset',
   'quotas',
   'isDryRun',

@@ -17,8 +17,7 @@ import { lostGroups } from '../../../store/state/features/placement/lost-groups.
 import { placementOf } from '../../../store/state/features/placement/placements.ts';
 import { OF_CLUSTER, settingRows } from '../../../store/state/features/settings/settings.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
-import { keepsUnconsumed } from '../metadata/keep-default.ts';
-import { topicSettingCommands } from '../metadata/topic-settings.ts';
+import { keepsUnconsumed, topicSettingCommands } from '../metadata/topic-settings.ts';
 import { isClassicExempt } from '../produce/message-type.ts';
 
 type Contents = Omit<CatalogueItem, 'key' | 'id'>;
@@ -191,9 +190,6 @@ function topicCommands(
     commands.push({ kind: 'topicPut', topic, queueCount, permission, atMs, ...unused });
   }
   commands.push(...topicSettingCommands(state, topic, wanted));
-  if (wanted.keepsUnconsumed !== (had?.keepsUnconsumed ?? false)) {
-    commands.push({ kind: 'topicKeepPut', topic, keepsUnconsumed: wanted.keepsUnconsumed });
-  }
   const { isClassicExempt } = wanted;
   const isSame = messageTypes.join() === (had?.messageTypes.join() ?? '');
   if (!isSame || isClassicExempt !== (had?.isClassicExempt ?? false)) {
@@ -207,7 +203,10 @@ function topicCommands(
     if (!isTopicSettingName(key)) commands.push({ kind: 'settingPut', topic, key, value });
   }
   const texts = Object.fromEntries(pairsOf(wanted.settings));
-  const declared = mapTopicSettings('name', ({ name }) => Number(texts[name] ?? 0));
+  const declared = mapTopicSettings('name', {
+    duration: ({ name }) => Number(texts[name] ?? 0),
+    switch: ({ name }) => name in texts,
+  });
   return [...commands, ...topicSettingCommands(state, topic, declared)];
 }
 

@@ -19,7 +19,7 @@ import type { GroupContext } from '../context.ts';
 import { reasonFields } from '../leader/account-fields.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
-import { keepsUnconsumed } from '../metadata/keep-default.ts';
+import { keepsUnconsumed } from '../metadata/topic-settings.ts';
 
 export class LiteExpiry {
   readonly #context: GroupContext;

@@ -7,9 +7,9 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
 import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/metadata.ts';
 import {
-  TOPIC_DURATIONS,
+  ALL_TOPIC_SETTINGS,
+  type AllTopicSettings,
   TOPIC_SETTING_LIST,
-  type TopicDurations,
 } from '../../../protocol/topic-settings.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
@@ -25,7 +25,6 @@ import type { GroupContext } from '../context.ts';
 import { timeAndActor } from '../leader/account-fields.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { prepareTopicDeletion } from '../leader/stepwise.ts';
-import { keepsUnconsumed } from '../metadata/keep-default.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { shownQueues } from '../metadata/shown-queues.ts';
@@ -110,12 +109,8 @@ export class Topics {
     checkTopicName(change.topic);
     // This runs before the check that the topic exists, so that the settings of a new topic are validated too.
     const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
-    const {
-      isClassicExempt: isExemptNow = false,
-      keepsUnconsumed: keepsNow = false,
-      ...now
-    } = this.describe(change.topic);
-    for (const { name } of TOPIC_DURATIONS) Reflect.deleteProperty(now, name);
+    const { isClassicExempt: isExemptNow = false, ...now } = this.describe(change.topic);
+    for (const { name } of ALL_TOPIC_SETTINGS) Reflect.deleteProperty(now, name);
     const chosen =
       change.messageTypes.length === 0 ? now.messageTypes : chosenTypes(change.messageTypes);
     return {
@@ -126,7 +121,6 @@ export class Topics {
       messageTypes: acceptedTypes({ messageTypes: chosen }),
       ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
       ...(commands.some(({ kind }) => kind === 'placementPut') && { isFixed: true }),
-      ...((change.keepsUnconsumed ?? keepsNow) && { keepsUnconsumed: true }),
       ...topicSettingsOf(this.#context.state, change.topic, change),
     };
   }
@@ -163,9 +157,10 @@ export class Topics {
         : change.queueCount + (before?.priorityQueues.length ?? 0);
     if (change.permission !== undefined) checkPermission(change.permission);
     const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
-    const keeping = this.#context.metadata.keepDefault.commandsFor(topic, change.keepsUnconsumed);
+    const { keepsUnconsumed, ...others } = change;
+    const keeping = this.#context.metadata.keepDefault.commandsFor(topic, keepsUnconsumed);
     checkTopicSettings(change, this.#context.groupId, this.#context.state.featureLevel);
-    const declared = topicSettingCommands(this.#context.state, topic, change);
+    const declared = topicSettingCommands(this.#context.state, topic, others);
     const commands = [
       ...(put === null ? [] : [put]),
       ...keeping,
@@ -323,7 +318,6 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
   const hasOrder = hasOrderHere(state, config.topic);
   const more = {
     ...waiting,
-    ...(keepsUnconsumed(state, config.topic) && { keepsUnconsumed: true }),
     ...topicSettingsOf(state, config.topic),
     ...(hasOrder && { hasOrder }),
   };
@@ -337,7 +331,7 @@ export function describeIfKnown(source: Source, topic: string): TopicDescription
   return config === null ? null : describeTopic(source, config);
 }
 
-function checkRetention({ minRetentionMs = 0, maxRetentionMs = 0 }: TopicDurations): void {
+function checkRetention({ minRetentionMs = 0, maxRetentionMs = 0 }: AllTopicSettings): void {
   if (maxRetentionMs === 0 || minRetentionMs <= maxRetentionMs) return;
   throw brokerError('retentionOrder', { minRetentionMs, maxRetentionMs });
 }

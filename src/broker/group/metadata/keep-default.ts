@@ -8,6 +8,7 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { keepingTopics, NEW_TOPICS } from '../../../store/state/features/keeping/tables.ts';
 import type { Settings } from './settings.ts';
+import { topicSettingCommands } from './topic-settings.ts';
 
 export class KeepDefault {
   readonly #state: DerivedState;
@@ -29,10 +30,9 @@ export class KeepDefault {
    * @param wanted absent: a new topic gets the default, and an existing topic stays as it is
    */
   commandsFor(topic: string, wanted: boolean | undefined): readonly Command[] {
-    const had = keepsUnconsumed(this.#state, topic);
     const isNew = this.#state.topic(topic) === null;
-    const keeps = wanted ?? (isNew ? this.#appliesTo(topic) : had);
-    return keeps === had ? [] : [{ kind: 'topicKeepPut', topic, keepsUnconsumed: keeps }];
+    const keepsUnconsumed = wanted ?? (isNew ? this.#appliesTo(topic) : undefined);
+    return topicSettingCommands(this.#state, topic, { keepsUnconsumed });
   }
 
   /** The command that records this node's setting; null if the log has it already, or it is not set. */
@@ -55,10 +55,4 @@ export class KeepDefault {
 /** The default for new topics, as recorded in the log. */
 export function keepsByDefault(state: DerivedState): boolean {
   return state.rows(keepingTopics).get(NEW_TOPICS) !== null;
-}
-
-/** The topic's own setting. */
-export function keepsUnconsumed(state: DerivedState, topic: string): boolean {
-  const topicNumber = state.topicNumber(topic);
-  return topicNumber > 0 && state.rows(keepingTopics).get({ topicNumber }) !== null;
 }

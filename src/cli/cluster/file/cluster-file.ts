@@ -2,7 +2,7 @@
 import type { SettingKey } from '../../../protocol/cluster-settings.ts';
 import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { Location, PolicyChange } from '../../../protocol/requests/sites.ts';
-import type { TopicSettings } from '../../../protocol/topic-settings.ts';
+import type { AllTopicSettings } from '../../../protocol/topic-settings.ts';
 
 export const RAFT_PORT = 10_912;
 export const NAME_SERVER_PORT = 9_876;
@@ -39,7 +39,7 @@ export interface ClusterFile {
     readonly line?: number;
   }[];
   /** By topic name; omitted topics and settings stay as they are. */
-  readonly topics: ReadonlyMap<string, TopicSettings>;
+  readonly topics: ReadonlyMap<string, AllTopicSettings>;
 }
 
 /** An IPv6 address keeps its brackets. */

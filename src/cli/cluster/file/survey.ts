@@ -12,7 +12,7 @@ import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SettingDescription } from '../../../protocol/requests/settings.ts';
 import type { SitesReport } from '../../../protocol/requests/sites.ts';
-import type { TopicSettings } from '../../../protocol/topic-settings.ts';
+import type { AllTopicSettings } from '../../../protocol/topic-settings.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 
 export interface RunningGroup {
@@ -25,7 +25,7 @@ export interface RunningGroup {
   readonly nameServers: readonly (readonly NameServerPlace[])[];
   /** Empty below the feature level of settings. */
   readonly settings: readonly SettingDescription[];
-  readonly topics: ReadonlyMap<string, TopicSettings>;
+  readonly topics: ReadonlyMap<string, AllTopicSettings>;
   /** The broker group has the catalogue, or follows it, or is the only broker group. */
   readonly hasJoined: boolean;
   readonly archive?: ArchiveLag | undefined;

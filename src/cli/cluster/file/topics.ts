@@ -1,10 +1,6 @@
 /** The `topics` of a cluster file: parsing, comparing and exporting their declared settings. */
 import { parseDuration } from '../../../base/quantities.ts';
-import {
-  mapTopicSettings,
-  TOPIC_SETTING_LIST,
-  type TopicSetting,
-} from '../../../protocol/topic-settings.ts';
+import { mapTopicSettings, TOPIC_SETTING_LIST } from '../../../protocol/topic-settings.ts';
 import { durationValue } from '../../definitions/model.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import type { Part } from './file-reader.ts';
@@ -25,13 +21,23 @@ export function parseTopics(part: Part): Topics {
     );
     return [
       topic.name,
-      mapTopicSettings('name', (each) => parseValue(given.get(each.option), each)),
+      mapTopicSettings('name', {
+        duration: (each) => parseMs(given.get(each.option), each),
+        switch: ({ option }) => given.get(option)?.as('true or false', parseSwitch),
+      }),
     ] as const;
   });
   return new Map(topics);
 }
 
-function parseValue(part: Part | undefined, { minMs, maxMs }: TopicSetting): number | undefined {
+function parseSwitch(text: string): boolean | undefined {
+  return [true, false].find((value) => String(value) === text.toLowerCase());
+}
+
+function parseMs(
+  part: Part | undefined,
+  { minMs, maxMs }: Record<'minMs' | 'maxMs', number>,
+): number | undefined {
   return part?.as(
     `a duration from ${durationValue(minMs)} to ${durationValue(maxMs)}, or off`,
     (text) => {
@@ -51,16 +57,18 @@ export function topicSteps(
     const copies = groups.flatMap((group) => group.topics.get(topic) ?? []);
     const differences = copies.flatMap((copy) =>
       TOPIC_SETTING_LIST.map(({ name }) =>
-        wanted[name] === undefined ? 0 : wanted[name] - (copy[name] ?? 0),
+        wanted[name] === undefined ? 0 : Number(wanted[name]) - Number(copy[name] ?? 0),
       ),
     );
-    if (copies.length > 0 && differences.every((ms) => ms === 0)) return [];
+    if (copies.length > 0 && differences.every((each) => each === 0)) return [];
     const flags = TOPIC_SETTING_LIST.flatMap(({ name, option }) => {
-      const ms = wanted[name];
-      return ms === undefined ? [] : [`--${option}`, ms === 0 ? '0' : durationValue(ms)];
+      const value = wanted[name];
+      if (value === undefined) return [];
+      if (typeof value === 'boolean') return [value ? `--${option}` : `--no-${option}`];
+      return [`--${option}`, value === 0 ? '0' : durationValue(value)];
     });
     const words = ['topic', copies.length === 0 ? 'create' : 'set', topic, ...flags];
-    return [{ words, awaits, kind: differences.some((ms) => ms < 0) ? 'topicLoss' : 'topic' }];
+    return [{ words, awaits, kind: differences.some((each) => each < 0) ? 'topicLoss' : 'topic' }];
   });
 }
 
@@ -75,7 +83,10 @@ export function topicsValue(topics: Topics): ReadonlyMap<string, object> {
   return new Map(
     [...topics].map(([topic, values]) => [
       topic,
-      mapTopicSettings('option', ({ name }) => textOf(values[name])),
+      mapTopicSettings('option', {
+        duration: ({ name }) => textOf(values[name]),
+        switch: ({ name }) => values[name],
+      }),
     ]),
   );
 }

@@ -24,7 +24,10 @@ const onResource = {
   resource: z.enum(RESOURCE_KINDS),
   pattern: z.string(),
 };
-const topicSettings = mapTopicSettings('name', () => z.int().min(0).optional());
+const topicSettings = mapTopicSettings('name', {
+  duration: () => z.int().min(0).optional(),
+  switch: () => z.boolean().optional(),
+});
 
 const FORMS = {
   topicCreate: z.object({

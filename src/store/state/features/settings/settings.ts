@@ -3,11 +3,7 @@
 import { NO_ARCHIVE } from '../../../../protocol/archive-url.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { settingRow } from '../../../../protocol/requests/settings.ts';
-import {
-  isTopicSettingName,
-  type TopicSettingName,
-  type TopicSettings,
-} from '../../../../protocol/topic-settings.ts';
+import { isTopicSettingName, type TopicSettingName } from '../../../../protocol/topic-settings.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
@@ -27,14 +23,16 @@ export const settingRows = defineTable({
   valueColumns: { value: textColumn },
 });
 
-const caches = new WeakMap<Tables, { version: number; byTopic: Map<number, TopicSettings> }>();
+type Numbers = Readonly<Partial<Record<TopicSettingName, number>>>;
 
-/** 0 if the setting is off. Cheap enough for each send. */
+const caches = new WeakMap<Tables, { version: number; byTopic: Map<number, Numbers> }>();
+
+/** 0 if the setting is off; a switch that is on is 1. Cheap enough for each send. */
 export function topicSetting(tables: Tables, topicNumber: number, name: TopicSettingName): number {
   const table = tables.of(settingRows);
   let cache = caches.get(tables);
   if (cache?.version !== table.version) {
-    const byTopic = new Map<number, TopicSettings>();
+    const byTopic = new Map<number, Numbers>();
     for (const { topicNumber: number, key, value } of table.rows()) {
       if (isTopicSettingName(key))
         byTopic.set(number, { ...byTopic.get(number), [key]: Number(value) });
