@@ -3,7 +3,8 @@
 import type { GroupActivity, GroupMember, QueueHead } from '../protocol/requests/activity.ts';
 import { chosenGroups } from './admin-client.ts';
 import { type Located, partsOf } from './every-group.ts';
-import type { CallOptions, MqClient } from './mq-client.ts';
+import type { MqClient } from './mq-client.ts';
+import type { CallOptions } from './routing-client.ts';
 
 export interface Member extends GroupMember {
   readonly queues: readonly Located<GroupMember['queues'][number]>[];

@@ -2,7 +2,8 @@
 import type { QueueReset, ResetOffsetRequest } from '../protocol/broker-api.ts';
 import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { Located } from './every-group.ts';
-import type { CallOptions, MqClient } from './mq-client.ts';
+import type { MqClient } from './mq-client.ts';
+import type { CallOptions } from './routing-client.ts';
 import { aboutTopics, type Deletion, existedIn, idsFrom, withIds } from './with-ids.ts';
 
 /** @returns a function that deletes what has the name now, and throws BrokerError if that was created again */

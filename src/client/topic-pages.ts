@@ -1,7 +1,8 @@
 /** The topics of all broker groups with their queues, in pages of bounded size. */
 import type { TopicDescription } from '../protocol/broker-api.ts';
 import { LISTED_QUEUES_PER_PAGE } from './limits.ts';
-import type { CallOptions, MqClient } from './mq-client.ts';
+import type { MqClient } from './mq-client.ts';
+import type { CallOptions } from './routing-client.ts';
 
 /** Yields the topics sorted by name. A broker group that has failed is not asked again. */
 export async function* topicPages(

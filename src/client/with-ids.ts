@@ -3,8 +3,8 @@
 import { hasReason } from '../compat/failure-reasons.ts';
 import { BrokerError, type BrokerRequest } from '../protocol/broker-api.ts';
 import { brokerError } from '../protocol/failures/errors.ts';
+import type { Deleted } from '../protocol/requests/item-changes.ts';
 import type { IdentifyRequest, ItemId, WithIds } from '../protocol/requests/item-ids.ts';
-import type { Deleted } from '../protocol/requests/metadata.ts';
 import { RESERVED_PREFIXES } from '../protocol/reserved-topics.ts';
 
 export type Identify = (question: IdentifyRequest) => Promise<{ readonly ids: readonly ItemId[] }>;

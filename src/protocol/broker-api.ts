@@ -16,7 +16,6 @@ export type {
   UserChangeRequest,
   UserDescription,
 } from './requests/access.ts';
-export type { ReplyRequest } from './requests/broker-requests.ts';
 export {
   type AnswerTo,
   type AuthorizedUser,
@@ -41,6 +40,11 @@ export type {
   SqlFilter,
   TagFilter,
 } from './requests/consume.ts';
+export type {
+  GroupChangeRequest,
+  GroupDeleteRequest,
+  GroupDescription,
+} from './requests/consumer-groups.ts';
 export type { MessageContents, OutgoingMessage } from './requests/contents.ts';
 export {
   DEATH_REASONS,
@@ -68,16 +72,6 @@ export type {
   MessageInGroup,
 } from './requests/message-views.ts';
 export type {
-  GroupChangeRequest,
-  GroupDeleteRequest,
-  GroupDescription,
-  PurgePlan,
-  TopicChangeRequest,
-  TopicDescription,
-  TopicPurgePlanRequest,
-  TopicPurgeRequest,
-} from './requests/metadata.ts';
-export type {
   DraftedSend,
   Send,
   SendDraftsRequest,
@@ -94,7 +88,9 @@ export type {
   QueueLockRequest,
   SendBackRequest,
 } from './requests/pull.ts';
+export type { PurgePlan, TopicPurgePlanRequest, TopicPurgeRequest } from './requests/purge.ts';
 export type { QuotaDescription, QuotaPutRequest } from './requests/quotas.ts';
+export type { ReplyRequest } from './requests/reply.ts';
 export type { LiveNode, TopicRoute } from './requests/routing.ts';
 export {
   type CertificateReport,
@@ -112,6 +108,7 @@ export {
   type RoomReport,
   type ScrubReport,
 } from './requests/status.ts';
+export type { TopicChangeRequest, TopicDescription } from './requests/topics.ts';
 export {
   DECISIONS,
   type Decision,

@@ -4,7 +4,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerRequest, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { OTHER_GROUPS } from '../../src/broker/common/limits/cluster.ts';
 import { askEvery, type Located } from '../../src/client/every-group.ts';
-import { messageCountOf } from '../../src/protocol/requests/metadata.ts';
+import { messageCountOf } from '../../src/protocol/requests/topics.ts';
 import { GROUP, ids, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, type Groups, openGroups } from './groups-fixture.ts';
 import { aCluster, moveTo } from './move-scene.ts';

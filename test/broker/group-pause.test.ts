@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
-import { groupChange } from '../../src/protocol/requests/metadata.ts';
+import { groupChange } from '../../src/protocol/requests/consumer-groups.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { messagesIn, openFollowerScene, pullAt, sendNumbered } from './follower-scene.ts';

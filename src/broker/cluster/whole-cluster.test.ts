@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { messageCountOf } from '../../protocol/requests/metadata.ts';
+import { messageCountOf } from '../../protocol/requests/topics.ts';
 import {
   BrokerError,
   type BrokerErrorCode,

@@ -1,13 +1,14 @@
 /** What the front knows without asking the leader, and the update that brings it there. */
 
-import type * as metadata from '../../protocol/requests/metadata.ts';
+import type * as groups from '../../protocol/requests/consumer-groups.ts';
 import type { quotaFields } from '../../protocol/requests/quotas.ts';
 import type { liveNode } from '../../protocol/requests/routing.ts';
 import type { settingRow } from '../../protocol/requests/settings.ts';
+import type * as topics from '../../protocol/requests/topics.ts';
 import type { ValueOf } from '../../protocol/wire/record-fields.ts';
 
 export type TopicView = Pick<
-  ValueOf<typeof metadata.topic>,
+  ValueOf<typeof topics.topic>,
   | 'queueCount'
   | 'permission'
   | 'messageTypes'
@@ -17,7 +18,7 @@ export type TopicView = Pick<
   | 'isUnused'
 >;
 export type ConsumerGroupView = Pick<
-  ValueOf<typeof metadata.group>,
+  ValueOf<typeof groups.group>,
   'group' | 'maxAttempts' | 'fifo' | 'retry' | 'deadLetterTopic'
 >;
 

@@ -10,7 +10,8 @@ import {
 } from '../../base/quantities.ts';
 import type { AdminClient } from '../../client/admin-client.ts';
 import type { OnSilentGroup } from '../../client/every-group.ts';
-import type { CallOptions, MqClient } from '../../client/mq-client.ts';
+import type { MqClient } from '../../client/mq-client.ts';
+import type { CallOptions } from '../../client/routing-client.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
 import { type Doing, errorReportOf, hasNoUsersYet, usageError } from './cli-error.ts';
 import { shellWord } from './command-words.ts';

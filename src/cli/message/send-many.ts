@@ -2,7 +2,7 @@
 
 import { createHistogram } from 'node:perf_hooks';
 import { sizeText } from '../../base/size-text.ts';
-import type { CallOptions } from '../../client/mq-client.ts';
+import type { CallOptions } from '../../client/routing-client.ts';
 import { reasonOf } from '../../compat/failure-reasons.ts';
 import { delay } from '../../io/pause.ts';
 import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';

@@ -6,7 +6,7 @@ import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { messageCountIn } from '../../protocol/requests/fixed-queues.ts';
-import { messageCountOf } from '../../protocol/requests/metadata.ts';
+import { messageCountOf } from '../../protocol/requests/topics.ts';
 import {
   TOPIC_SETTING_LIST,
   WORDED_TOPIC_SETTINGS,

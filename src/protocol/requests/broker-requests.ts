@@ -6,8 +6,7 @@
 
 import { BROKER_ERROR_CODES, BrokerError, type BrokerErrorCode } from '../broker-error.ts';
 import { nameHandle, readHandle } from '../message/named-handle.ts';
-import { onTopic } from '../security/access.ts';
-import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import { field, flag, list, message, text, u32, type ValueOf } from '../wire/record-fields.ts';
 import {
   accessExplain,
   accessPut,
@@ -23,7 +22,7 @@ import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.t
 import { archiveReport } from './archive.ts';
 import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
-import { body, leftMs, optional, term } from './call-fields.ts';
+import { leftMs, optional, term } from './call-fields.ts';
 import { CATALOGUE_REQUESTS } from './catalogue.ts';
 import {
   ack,
@@ -36,14 +35,9 @@ import {
   renew,
   resetOffset,
 } from './consume.ts';
+import { groupChange, groupDelete, groupDescribe, groupList, groupPut } from './consumer-groups.ts';
 import { deadLetterList, deadLetterReplay } from './dead-letters.ts';
-import {
-  type AnswerOf,
-  answer,
-  defineRequest,
-  type RequestForm,
-  type RequestOf,
-} from './define-request.ts';
+import type { AnswerOf, RequestForm, RequestOf } from './define-request.ts';
 import { exportSave, exportSurvey, queueRead } from './exports.ts';
 import { FAIL_OVER_REQUESTS } from './fail-over.ts';
 import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
@@ -57,21 +51,6 @@ import { frontRelays, leaderStanding } from './machines.ts';
 import { messageSearch } from './message-search.ts';
 import { messageTrace } from './message-trace.ts';
 import { messageBrowse, messageFind } from './message-views.ts';
-import {
-  groupChange,
-  groupDelete,
-  groupDescribe,
-  groupList,
-  groupPut,
-  topicChange,
-  topicDelete,
-  topicDescribe,
-  topicList,
-  topicPurge,
-  topicPurgePlan,
-  topicPut,
-  topicSet,
-} from './metadata.ts';
 import { firstReceipts, idsKnown, orderConcede, outboundPass } from './moved-sends.ts';
 import { MOVE_REQUESTS } from './moves.ts';
 import { keyHolders } from './once-keys.ts';
@@ -91,10 +70,12 @@ import {
   sendBack,
   subscribe,
 } from './pull.ts';
+import { topicPurge, topicPurgePlan } from './purge.ts';
 import { messagesKept, putBack } from './put-back.ts';
 import { quotaList, quotaPut } from './quotas.ts';
 import { lostCopies, lostReconciled, lostResend, termHistory } from './reconcile.ts';
 import { historyPut, outboundRepeat, spanList } from './rejoin.ts';
+import { reply } from './reply.ts';
 import type { RequestTraits } from './request-traits.ts';
 import { copySource, retryReaders, retryRedeliver } from './retries.ts';
 import type { Route } from './route-by.ts';
@@ -102,6 +83,14 @@ import { topicRoute } from './routing.ts';
 import { settingList, settingPut } from './settings.ts';
 import { spanReset, spanStates, subscriptionsTell } from './span-order.ts';
 import { status } from './status.ts';
+import {
+  topicChange,
+  topicDelete,
+  topicDescribe,
+  topicList,
+  topicPut,
+  topicSet,
+} from './topics.ts';
 import {
   groupProducers,
   groupTransactionCheck,
@@ -111,32 +100,6 @@ import {
   transactionProducers,
 } from './transactions.ts';
 import { groupPrune, groupUsages } from './unused-groups.ts';
-
-/** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
-const reply = defineRequest('reply', 70, {
-  needs: ({ topic }) => [onTopic(topic, 'pub')],
-  since: 2,
-  answeredBy: 'askedNode',
-  repeat: 'never',
-  fields: {
-    clientId: field(1, text),
-    producerGroup: field(2, text),
-    topic: field(3, text),
-    /** The properties as the sender wrote them. */
-    properties: field(4, text),
-    body: field(5, body),
-    sysFlag: field(6, u32),
-    userFlag: field(7, u32),
-    bornTimestampMs: field(8, u64),
-    bornHost: field(9, text),
-    /** Another node has forwarded the reply, so it is not forwarded again. */
-    isLast: field(10, flag),
-  },
-  answer: answer('replied', 70, { isTaken: field(1, flag) }),
-  routeBy: 'requester',
-});
-
-export type ReplyRequest = RequestOf<typeof reply>;
 
 const REQUESTS = [
   send,

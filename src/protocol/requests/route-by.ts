@@ -1,6 +1,6 @@
 /**
  * How a request finds its broker group in a cluster that has several, and how the answers of several groups become
- * one. Every request declares this. Nodes follow it in broker/cluster/router.ts, clients in client/mq-client.ts.
+ * one. Every request declares this. Nodes follow it in broker/cluster/router.ts, clients in client/routing-client.ts.
  */
 
 /** Routes that depend on where a topic is: broker/cluster/placement.ts. */

@@ -3,7 +3,7 @@ import { onTopic } from '../security/access.ts';
 import { field, flag, list, message, nodeId, text, type ValueOf } from '../wire/record-fields.ts';
 import { orNull } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
-import { topic } from './metadata.ts';
+import { topic } from './topics.ts';
 
 export const liveNode = {
   nodeId: field(1, nodeId),

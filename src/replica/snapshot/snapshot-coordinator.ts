@@ -27,6 +27,7 @@ import { callerOf, offererProblem } from './caller-check.ts';
 import { FETCH_PAUSE_MS, SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogCompactor } from './log-compactor.ts';
 import { type LogNeeds, logNeeds } from './log-needs.ts';
+import { MemberContacts } from './member-contacts.ts';
 import type { SnapshotEvent } from './snapshot-event.ts';
 import type { Answer, PeerAddress, SnapshotAnswers, SnapshotPort } from './snapshot-port.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -39,36 +40,6 @@ import {
 } from './snapshot-status.ts';
 import { type SnapshotService, SnapshotTaker, type TakeOutcome } from './snapshot-taker.ts';
 import { baseIndexOf, type StateRebuilder } from './state-rebuilder.ts';
-
-/** When each member was last heard during this leadership. */
-class MemberContacts {
-  readonly #clock: Clock;
-  readonly #heardAtMs = new Map<NodeId, number>();
-  #ledSinceMs: number;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-    this.#ledSinceMs = clock.monotonicMs();
-  }
-
-  /** A new leader counts silence from now. */
-  onLead(): void {
-    this.#ledSinceMs = this.#clock.monotonicMs();
-  }
-
-  onHeard(peer: NodeId): void {
-    this.#heardAtMs.set(peer, this.#clock.monotonicMs());
-  }
-
-  forgetAllBut(members: ReadonlySet<NodeId>): void {
-    for (const peer of this.#heardAtMs.keys()) if (!members.has(peer)) this.#heardAtMs.delete(peer);
-  }
-
-  silentMs(peer: NodeId): number {
-    const since = Math.max(this.#heardAtMs.get(peer) ?? 0, this.#ledSinceMs);
-    return this.#clock.monotonicMs() - since;
-  }
-}
 
 /** What a replica needs if its log can be compacted. */
 export interface SnapshotParts {

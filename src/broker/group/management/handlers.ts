@@ -1,7 +1,7 @@
 /** The requests about topics and consumer groups. */
 
 import { isReplacement } from '../../../client/with-ids.ts';
-import type { Deleted } from '../../../protocol/requests/metadata.ts';
+import type { Deleted } from '../../../protocol/requests/item-changes.ts';
 import type { GroupContext } from '../context.ts';
 import { changed, decided, type Handler, type Handlers, read } from '../leader/handlers.ts';
 import { fenced } from '../metadata/item-ids.ts';

@@ -5,7 +5,7 @@ import { QueueOffset } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
-import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/metadata.ts';
+import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/topics.ts';
 import {
   ALL_TOPIC_SETTINGS,
   type AllTopicSettings,

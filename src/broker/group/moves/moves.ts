@@ -12,26 +12,29 @@ import type {
   Wait,
   Wish,
 } from '../../../protocol/requests/moves.ts';
-import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import {
   movingTopics,
   plannedMoveOf,
   retirements,
 } from '../../../store/state/features/placement/planned-moves.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { METADATA_LIMITS } from '../../common/limits/metadata.ts';
-import { checkTopicName, isReservedKind, quoted } from '../../common/names.ts';
+import { checkTopicName } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import { topicNotFound } from '../metadata/metadata.ts';
 import { handOverHandlers } from '../placement/hand-over.ts';
 import { recordAcceptance, tellAcceptance } from './accepted-skips.ts';
 import { cancelMoves, topicsOf } from './cancel.ts';
+import {
+  checkedRebalance,
+  planTopicMove,
+  requireMember,
+  requireRetirable,
+} from './check-request.ts';
 import { checkPage, holdingHandlers } from './holdings.ts';
 import { MOVES } from './limits.ts';
-import { MoveLog, otherMove } from './move-log.ts';
+import { MoveLog } from './move-log.ts';
 import { Mover } from './mover.ts';
-import { type Aim, covers, planMove, plannedOf, queueCountOf, refusal } from './plan-move.ts';
+import { plannedOf } from './plan-move.ts';
 import { planRebalance, requireAll } from './plan-rebalance.ts';
 import { conversionWarnings, importWarnings, periodWarnings, refuseHarm } from './plan-warnings.ts';
 import { cannotRetire, Retirer } from './retirer.ts';
@@ -102,7 +105,7 @@ export class Moves {
   async #plan(wish: Wish, signal: AbortSignal, isShown = true): Promise<MovePlan> {
     const { tables } = this.#context.state;
     if (wish.action === 'retire') {
-      const { isLeaving, heir } = this.#retiring(wish.brokerGroup);
+      const { isLeaving, heir } = requireRetirable(this.#context, wish.brokerGroup);
       if (heir !== '') return { ...NOTHING, state: 'alreadySo' };
       const { obstacles, ...look } = await this.#retirer.look(wish.brokerGroup, {
         allowsDuplicates: wish.allowsDuplicates,
@@ -121,7 +124,9 @@ export class Moves {
       return { ...NOTHING, waits: this.#progress(wish).waits, state: 'underWay' };
     }
     const plan =
-      wish.action === 'move' ? await this.#planMove(wish) : await planRebalance(this.#context);
+      wish.action === 'move'
+        ? await planTopicMove(this.#context, wish)
+        : await planRebalance(this.#context);
     const isUnderWay = wish.action === 'move' && plannedMoveOf(tables, wish.topic) !== null;
     const state = isUnderWay ? 'underWay' : plan.moves.length > 0 ? 'new' : 'alreadySo';
     const warnings = await this.#warningsOf(plan, (facts, moves) => [
@@ -158,68 +163,6 @@ export class Moves {
       }
     }
     return warnings.slice(0, MOVES.waitsMax);
-  }
-
-  async #planMove({ topic, to, queueIds, makesFixed }: Wish) {
-    checkTopicName(topic);
-    if (to.length === 0 || to.length > MOVES.movesMax || new Set(to).size < to.length) {
-      throw new BrokerError('badRequest', 'A move must not name a broker group twice.');
-    }
-    for (const group of to) this.#member(group);
-    const [facts] = await factsOf(this.#context, [topic], false);
-    if (facts === undefined) throw topicNotFound(topic);
-    const places = new Map(queueIds.map((queueId, at) => [queueId, at]));
-    const targetOf = (queueId: number): string | undefined => {
-      const at = queueIds.length === 0 ? queueId : places.get(queueId);
-      return at === undefined ? undefined : to[at % to.length];
-    };
-    const moves = this.#checked(facts, queueIds, {
-      to,
-      targetOf,
-      fixing: makesFixed ? 'always' : 'ifNeeded',
-    });
-    const staysSpread =
-      facts.placement.fixedCount === 0 && !moves.some((move) => move.becomesFixed);
-    if (queueIds.length > 0 && staysSpread) {
-      throw refusal(
-        topic,
-        'it is spread, so each broker group has all its queues. Leave out --queues, or add --fixed',
-      );
-    }
-    return { facts, moves };
-  }
-
-  /** @throws BrokerError unless the topic can move there now */
-  #checked(facts: TopicFacts, queueIds: readonly number[], aim: Aim): readonly Move[] {
-    const { topic, placement, held, survey } = facts;
-    const recorded = plannedMoveOf(this.#context.state.tables, topic);
-    if (isReservedKind(topic)) throw refusal(topic, 'each broker group keeps its own');
-    if (placement.fixedCount === 0) requireAll(survey);
-    if (held.size === 0 && !facts.isListed) throw topicNotFound(topic);
-    const queueCount = queueCountOf(facts);
-    const odd = queueIds.find((queueId) => queueId >= queueCount);
-    if (odd !== undefined) {
-      throw new BrokerError(
-        'badRequest',
-        `Topic "${topic}" has no queue ${odd}: valid ids are 0 to ${queueCount - 1}.`,
-      );
-    }
-    const moves = planMove(facts, aim);
-    if (recorded !== null) {
-      // A spread topic has its new placement before every group knows it.
-      if (moves.length === 0 && recorded.openIn.join() === aim.to.toSorted().join()) return moves;
-      const isElsewhere = recorded.queues.some(
-        ({ queueId, to }) => (aim.targetOf(queueId, to) ?? to) !== to,
-      );
-      if (isElsewhere || !covers(recorded, plannedOf(facts, moves, ''))) throw otherMove(topic);
-      return moves;
-    }
-    for (const group of new Set(moves.flatMap(({ to }) => to))) {
-      if (!survey.heard.has(group)) requireAll(survey);
-      const error = this.#member(group).isLeaving ? 'is leaving' : survey.heard.get(group)?.trouble;
-      if (error !== '') throw refusal(topic, `broker group ${group} ${error}`);
-    }
-    return moves;
   }
 
   /** Also applies to a move under way, which may be waiting for a consumer group that has begun to pull meanwhile. */
@@ -269,51 +212,20 @@ export class Moves {
       return log.exclusively(() => this.#beginRetire(log, request, actor));
     }
     if (request.action === 'move') {
-      const { facts, moves } = await this.#planMove(request);
+      const { facts, moves } = await planTopicMove(this.#context, request);
       if (plannedMoveOf(this.#context.state.tables, facts.topic) === null)
         refuseHarm(conversionWarnings(facts, moves));
       return record(facts, moves);
     }
-    const confirmed = await this.#confirmed(request.moves);
+    const confirmed = await checkedRebalance(this.#context, request.moves);
     refuseHarm(await this.#warningsOf({ moves: [...confirmed.values()].flat() }));
     for (const [facts, moves] of confirmed) await record(facts, moves);
-  }
-
-  /** Checks all moves of a rebalance before the first is recorded. */
-  async #confirmed(asked: readonly Move[]): Promise<ReadonlyMap<TopicFacts, readonly Move[]>> {
-    const isOdd = ({ to, queueIds }: Move) =>
-      to.length !== 1 || queueIds.length > METADATA_LIMITS.queueCountMax;
-    if (asked.length > MOVES.movesMax || asked.some(isOdd)) {
-      throw new BrokerError('badRequest', 'These are not the moves of a rebalance.');
-    }
-    for (const { topic, to } of asked) {
-      checkTopicName(topic);
-      for (const group of to) this.#member(group);
-    }
-    const checked = new Map<TopicFacts, readonly Move[]>();
-    for (const page of pagesOf([...new Set(asked.map(({ topic }) => topic))])) {
-      for (const facts of await factsOf(this.#context, page, false)) {
-        const own = asked.filter(({ topic }) => topic === facts.topic);
-        const targets = new Map(
-          own.flatMap(({ queueIds, to }) => queueIds.map((id) => [id, to[0]] as const)),
-        );
-        const aim = {
-          to: [],
-          targetOf: (id: number) => targets.get(id),
-          fixing: 'always',
-        } as const;
-        // Only what later steps read is kept: the answers of all groups would add up.
-        const kept = { ...facts, held: new Map(), survey: { heard: new Map(), silences: [] } };
-        checked.set(kept, this.#checked(facts, [...targets.keys()], aim));
-      }
-    }
-    return checked;
   }
 
   async #beginRetire(log: MoveLog, request: MoveBeginRequest, actor: string): Promise<void> {
     const { state } = this.#context;
     const { brokerGroup } = request;
-    const row = this.#retiring(brokerGroup);
+    const row = requireRetirable(this.#context, brokerGroup);
     const wasAllowed =
       row.isLeaving && state.rows(retirements).get({ brokerGroup })?.allowsDuplicates === true;
     const allowsDuplicates = request.allowsDuplicates || wasAllowed;
@@ -327,37 +239,6 @@ export class Moves {
     ]);
   }
 
-  #retiring(brokerGroup: string) {
-    const { groupId, state } = this.#context;
-    const row = this.#member(brokerGroup);
-    if (brokerGroup === groupId) {
-      throw new BrokerError(
-        'forbidden',
-        `Broker group ${groupId} has the catalogue, and cannot retire.`,
-      );
-    }
-    const arriving = row.isLeaving
-      ? undefined
-      : movingTopics(state.tables).find((topic) => {
-          const { openIn = [], queues = [] } = plannedMoveOf(state.tables, topic) ?? {};
-          return openIn.includes(brokerGroup) || queues.some(({ to }) => to === brokerGroup);
-        });
-    if (arriving === undefined) return row;
-    const message = `Topic "${arriving}" is moving to ${brokerGroup}. Wait, or end that with: mq-raft topic move ${arriving} --cancel`;
-    throw new BrokerError('forbidden', message);
-  }
-
-  #member(brokerGroup: string) {
-    const rows = [...this.#context.state.rows(brokerGroups).rows()];
-    const row = rows.find((each) => each.brokerGroup === brokerGroup);
-    if (row !== undefined) return { number: row.number, isLeaving: row.isLeaving, heir: row.heir };
-    const names = rows.flatMap((each) => (each.heir === '' ? [each.brokerGroup] : [])).join(', ');
-    throw new BrokerError(
-      'groupNotFound',
-      `There is no broker group "${quoted(brokerGroup)}". The cluster has ${names}.`,
-    );
-  }
-
   #progress(wish: Wish): MoveProgress {
     const topics = topicsOf(this.#context, wish);
     const topicCount = topics.length;
@@ -365,7 +246,7 @@ export class Moves {
       const waits = distinct(topics.flatMap((topic) => this.#mover.waitsOf(topic)));
       return { isDone: topicCount === 0, topicCount, waits, heir: '' };
     }
-    const { isLeaving, heir } = this.#member(wish.brokerGroup);
+    const { isLeaving, heir } = requireMember(this.#context, wish.brokerGroup);
     if (!isLeaving)
       throw new BrokerError('forbidden', `Broker group ${wish.brokerGroup} is not being retired.`);
     const waits = heir === '' ? this.#retirer.waitsOf(wish.brokerGroup) : [];
@@ -384,7 +265,7 @@ export class Moves {
           await log.write([note(action === 'move' ? `topic move ${topic}` : action)]);
         return wasUnderWay;
       }
-      const row = this.#member(brokerGroup);
+      const row = requireMember(this.#context, brokerGroup);
       if (row.heir !== '') {
         throw new BrokerError('forbidden', `Broker group ${brokerGroup} has retired already.`);
       }

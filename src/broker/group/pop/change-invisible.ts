@@ -28,7 +28,7 @@ import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import { traceTime } from '../leader/leader-time.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { deliveryOf, handleFor, handleOf, invalidHandle } from '../messages/in-flight.ts';
-import { isExhausted } from './delivery-plan.ts';
+import { isExhausted } from './queue-survey.ts';
 
 export class ChangeInvisible {
   readonly #context: GroupContext;

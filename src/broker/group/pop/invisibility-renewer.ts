@@ -33,8 +33,8 @@ import {
   deliveryOf,
   handleFor,
 } from '../messages/in-flight.ts';
-import { isExhausted } from './delivery-plan.ts';
 import { LeaderRenewal } from './leader-renewal.ts';
+import { isExhausted } from './queue-survey.ts';
 import type { Suspects } from './suspects.ts';
 
 interface InFlightMessage {

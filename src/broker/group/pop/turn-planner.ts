@@ -1,14 +1,9 @@
 /** Plans the polls of one turn in sequence. Each gets the usual plan, one suspect, or nothing (trials.ts). */
 
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
-import {
-  type DeliveryPlan,
-  type PlanOptions,
-  planDelivery,
-  planTrial,
-  type QueueView,
-} from './delivery-plan.ts';
+import { type DeliveryPlan, type PlanOptions, planDelivery, planTrial } from './delivery-plan.ts';
 import type { Poll } from './poll.ts';
+import type { QueueView } from './queue-survey.ts';
 import type { Trials } from './trials.ts';
 
 export class TurnPlanner {

@@ -12,13 +12,13 @@ import type {
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { quotaId } from '../../../../protocol/quota.ts';
 import type { IdentifyRequest } from '../../../../protocol/requests/item-ids.ts';
-import { messageCountOf } from '../../../../protocol/requests/metadata.ts';
 import type {
   ClientListRequest,
   TrafficHistoryRequest,
   TrafficSample,
 } from '../../../../protocol/requests/page-activity.ts';
 import { mergeByName } from '../../../../protocol/requests/route-by.ts';
+import { messageCountOf } from '../../../../protocol/requests/topics.ts';
 import type { TopicDescription } from '../../../common/broker-api.ts';
 import { LAG_WATCH } from '../../../common/limits/queries.ts';
 import { forEachInSlices } from '../../../common/slices.ts';

@@ -2,7 +2,7 @@
 
 import type { GroupRow, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { messageCountOf } from '../../../../protocol/requests/metadata.ts';
+import { messageCountOf } from '../../../../protocol/requests/topics.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';

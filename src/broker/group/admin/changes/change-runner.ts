@@ -4,16 +4,13 @@
  */
 
 import { unreachable } from '../../../../base/assert.ts';
-import type { NodeId } from '../../../../base/units.ts';
 import {
   type AdminChange,
   AdminError,
   type AdminResponse,
-  type ChangedResponse,
   type ChangeOptions,
 } from '../../../../protocol/admin/admin.ts';
-import { type Check, type Plan, sentenceFields } from '../../../../protocol/admin/admin-plan.ts';
-import type { Departure } from '../../../../protocol/admin/admin-report.ts';
+import type { Check, Plan } from '../../../../protocol/admin/admin-plan.ts';
 import { adminError } from '../../../../protocol/failures/errors.ts';
 import { joined, verbatim, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { securityText } from '../../../../protocol/requests/security.ts';
@@ -43,8 +40,9 @@ import { type RequireChange, requirementAfter, requireStep } from '../plan/requi
 import { checkSiteNames, isSiteChange, type SiteChange } from '../plan/site-change.ts';
 import { stallCheck } from '../plan/site-checks.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
-import { type GroupView, memberOf } from '../view/group-view.ts';
+import type { GroupView } from '../view/group-view.ts';
 import { type AdminLog, detailsFrom, type Words } from './admin-log.ts';
+import { alreadySo, changed, type Decision, done, drainMessage } from './change-answers.ts';
 import { doneMessage, type MembershipRunner, type Undertaking } from './membership-runner.ts';
 import type { SiteRunner } from './site-runner.ts';
 import type { NodeWork } from './snapshot-and-scrub.ts';
@@ -60,13 +58,6 @@ export interface ChangeRunnerOptions {
 }
 
 type OtherChange = Exclude<AdminChange, DesiredMembership | SiteChange>;
-
-interface Decision {
-  readonly view: GroupView;
-  readonly plan: Plan;
-  readonly checks: readonly Check[];
-  readonly words: Omit<Words, 'phase'>;
-}
 
 export class ChangeRunner {
   readonly #options: ChangeRunnerOptions;
@@ -333,55 +324,6 @@ function wordsOf(change: AdminChange, options: ChangeOptions, plan: Plan): Omit<
     action: actionOf(change),
     planHash: plan.hash,
     details: detailsFrom(...parts),
-  };
-}
-
-function done({ view, plan, checks }: Decision, message: Worded): ChangedResponse {
-  return changed('done', message, view, plan, checks);
-}
-
-function alreadySo({ view, plan }: Decision, change: AdminChange): ChangedResponse {
-  const message =
-    change.kind === 'drain'
-      ? drainMessage(change.nodeId, memberOf(view, change.nodeId)?.health?.departure ?? null)
-      : worded('alreadySo', { action: actionOf(change) });
-  return changed('alreadySo', message, view, plan, []);
-}
-
-/** @param departure null if the node is down or does not report it */
-function drainMessage(nodeId: NodeId, departure: Departure | null): Worded {
-  const { state, userCount } = departure ?? { state: 'left', userCount: 0 };
-  const users = worded(userCount === 1 ? 'oneClientLeft' : 'clientsLeft', { count: userCount });
-  if (state === 'left') {
-    return worded('drainedAndLeft', {
-      nodeId,
-      clients: userCount === 0 ? worded('noClientLeft') : users,
-    });
-  }
-  // The message must fit in one terminal line, where it is redrawn repeatedly.
-  return userCount === 0
-    ? worded('drainedAwaitingRoutes', { nodeId })
-    : worded('drainedInUse', { nodeId, clients: users });
-}
-
-function changed(
-  state: ChangedResponse['state'],
-  message: Worded,
-  view: GroupView,
-  plan: Plan,
-  checks: readonly Check[],
-): ChangedResponse {
-  const { configIndex } = view;
-  const shown = { plan, checks: checks.filter(({ verdict }) => verdict === 'warning') };
-  return {
-    kind: 'changed',
-    state,
-    ...sentenceFields(message),
-    phase: '',
-    configIndex,
-    ...shown,
-    progress: null,
-    ticket: null,
   };
 }
 

@@ -1,14 +1,13 @@
-/** What is asked about topics and consumer groups. */
+/** Requests that create, change, describe and delete topics. */
 
 import { LEVEL_OF } from '../level-of.ts';
-import { onCluster, onGroup, onTopic } from '../security/access.ts';
+import { onCluster, onTopic } from '../security/access.ts';
 import { mapTopicSettings } from '../topic-settings.ts';
 import {
   field,
   flag,
   list,
   message,
-  physicalOffset,
   queueOffset,
   text,
   u32,
@@ -17,19 +16,14 @@ import {
   type ValueOf,
 } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
-import { optional, optionSince, orNull } from './call-fields.ts';
+import { optional, optionSince } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
-import {
-  fixedRow,
-  mergeGroupRows,
-  mergeTopicRows,
-  messageCountIn,
-  withOwners,
-} from './fixed-queues.ts';
+import { fixedRow, mergeTopicRows, messageCountIn, withOwners } from './fixed-queues.ts';
 import { followerOption } from './follower-reads.ts';
+import { deleted, isForThisGroup, mergeDeleted } from './item-changes.ts';
 import { itemIds } from './item-ids.ts';
 import { topicItem } from './request-traits.ts';
-import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
+import { createdInAny, type Mark, mergeByName } from './route-by.ts';
 
 /** Turning a setting off needs no feature level: an older broker that ignores the field does what was asked. */
 const declaredSettings = mapTopicSettings('name', {
@@ -98,53 +92,6 @@ export function messageCountOf({ queues, unlistedCount = 0 }: TopicDescription):
   return queues.reduce((sum, queue) => sum + messageCountIn(queue), unlistedCount);
 }
 
-const deadLetterCounts = {
-  messageCount: field(1, u64),
-  replayedCount: field(2, u64),
-  lastAtMs: field(3, u64),
-};
-
-export const group = {
-  group: field(1, text),
-  maxAttempts: field(2, u32),
-  fifo: field(3, flag),
-  createdAtMs: field(4, u64),
-  queues: field(
-    5,
-    list({
-      topic: field(1, text),
-      queueId: field(2, u32),
-      consumerOffset: field(3, queueOffset),
-      nextOffset: field(4, queueOffset),
-      inFlightCount: field(5, u32),
-      lag: field(6, u64),
-      fixed: field(7, fixedRow),
-    }),
-  ),
-  /** See ../group-policy.ts. null: RocketMQ's schedule. */
-  retry: field(
-    6,
-    orNull(
-      message({
-        firstMs: field(1, u64),
-        lastMs: field(2, u64),
-        delaysMs: field(3, optional(u32List)),
-      }),
-    ),
-  ),
-  /** This field and the next are null from older versions. */
-  deadLetterTopic: field(7, orNull(text)),
-  deadLetters: field(8, orNull(message(deadLetterCounts))),
-  /** Each lite topic has at most one subscriber in the group. */
-  isExclusive: field(9, optional(flag)),
-  /** The group's consumers get no messages from at least one of the broker groups that answered. */
-  isPaused: field(10, optional(flag)),
-  /** The consumers still get messages from another broker group. */
-  isPartlyPaused: field(11, optional(flag)),
-  /** The group's lite consumers share all lite topics, without subscribing to any. */
-  isWildcard: field(15, optional(flag)),
-};
-
 const described = answerWith('topic', 17, 'topic', topic);
 
 export const topicPut = defineRequest('topicPut', 15, {
@@ -171,19 +118,6 @@ export const topicSet = defineRequest('topicSet', 25, {
   locate: locateTopic,
   catalogueItems: topicItem,
 });
-
-/** The request leaves the other broker groups unchanged, as in RocketMQ. Older versions change the catalogue. */
-const isForThisGroup = field(40, optional(flag));
-
-const deleted = {
-  existed: field(1, flag),
-  /** The name belongs to a later topic or consumer group than the request's ids, which was left alone. */
-  isReplaced: field(2, optional(flag)),
-};
-
-function mergeDeleted<A extends Deleted>(a: A, b: A): A {
-  return { ...existedInAny(a, b), ...(b.isReplaced && { isReplaced: true }) };
-}
 
 export const topicDelete = defineRequest('topicDelete', 16, {
   needs: ({ topic }) => [onTopic(topic, 'delete')],
@@ -231,24 +165,6 @@ export const topicList = defineRequest('topicList', 18, {
   }),
 });
 
-export const groupPut = defineRequest('groupPut', 19, {
-  needs: ({ group }) => [onGroup(group, 'create'), onGroup(group, 'update')],
-  fields: { group: field(1, text), maxAttempts: field(2, u32) },
-  answer: answer('groupPut', 19, { created: field(1, flag) }),
-  routeBy: 'everyGroup',
-  merge: createdInAny,
-  catalogueItems: ({ group }) => [['group', group]],
-});
-
-export const groupDescribe = defineRequest('groupDescribe', 20, {
-  needs: ({ group }) => [onGroup(group, 'get', 'sub')],
-  fields: { group: field(1, text) },
-  answer: answerWith('group', 20, 'group', group),
-  routeBy: 'everyGroup',
-  merge: (a, b) => ({ ...a, group: mergeGroups(a.group, b.group) }),
-  locate: locateGroup,
-});
-
 /** Creates or changes a topic atomically. An omitted field or an empty list leaves that setting unchanged. */
 export const topicChange = defineRequest('topicChange', 42, {
   needs: ({ topic, mayCreate }) => [
@@ -290,124 +206,6 @@ export const topicChange = defineRequest('topicChange', 42, {
   catalogueItems: topicItem,
 });
 
-const purgePlan = {
-  /** Messages before this place in the log are purged. */
-  beforeOffset: field(1, physicalOffset),
-  messageCount: field(2, u64),
-  /** Held messages of the topic, whatever their age. */
-  delayedCount: field(3, u64),
-  openTransactionCount: field(4, u64),
-  /** Consumer groups that would lose messages. Those in flight are among the unconsumed. */
-  groups: field(
-    5,
-    list({ group: field(1, text), unconsumedCount: field(2, u64), inFlightCount: field(3, u64) }),
-  ),
-  /** The cluster's archive, if it has one. `keyFile` is the archiver's, or empty. `atMs` is the time of the plan. */
-  archive: field(
-    6,
-    optional(message({ url: field(1, text), keyFile: field(2, text), atMs: field(3, u64) })),
-  ),
-};
-
-/** What a purge would remove. One plan for each broker group. */
-export const topicPurgePlan = defineRequest('topicPurgePlan', 73, {
-  needs: ({ topic }) => [onTopic(topic, 'get')],
-  since: 2,
-  fields: { topic: field(1, text), storedBeforeMs: field(2, optional(u64)) },
-  answer: answer('topicPurgePlanned', 73, { plans: field(1, list(purgePlan)) }),
-  routeBy: 'everyGroup',
-  merge: (a, b) => ({ ...a, plans: [...a.plans, ...b.plans] }),
-  locate: (part, mark) => ({ ...part, plans: mark(part.plans) }),
-});
-
-/** Takes the offset from a plan, so a repeated request never removes messages that were sent meanwhile. */
-export const topicPurge = defineRequest('topicPurge', 74, {
-  needs: ({ topic }) => [onTopic(topic, 'delete')],
-  since: 2,
-  fields: {
-    topic: field(1, text),
-    beforeOffset: field(2, physicalOffset),
-    withDelayed: field(3, flag),
-    actor: actorOfRequest(4),
-    ids: itemIds(41),
-  },
-  answer: answer('topicPurged', 74, {}),
-  routeBy: 'namedGroup',
-});
-
-/** Creates or changes a consumer group, as `topicChange` does a topic. */
-export const groupChange = defineRequest('groupChange', 43, {
-  needs: ({ group, mayCreate }) => [
-    onGroup(group, 'update'),
-    ...(mayCreate ? [onGroup(group, 'create')] : []),
-  ],
-  since: 2,
-  fields: {
-    group: field(1, text),
-    mayCreate: field(2, flag),
-    maxAttempts: field(3, optional(u32)),
-    /** Set both delays or neither; 0 and 0 select RocketMQ's schedule. */
-    firstDelayMs: field(4, optional(u64)),
-    lastDelayMs: field(5, optional(u64)),
-    /** Empty: the default, `%DLQ%` and the group's name. */
-    deadLetterTopic: field(6, optional(text)),
-    isExclusive: field(7, optional(flag)),
-    /** Validates the change and answers with the group as it would be. */
-    dryRun: field(8, optional(flag)),
-    isPaused: field(9, optionSince(LEVEL_OF.groupPause, flag)),
-    /** Only beside the two delays, which without it remove the group's list. */
-    delaysMs: field(10, optional(u32List), { since: LEVEL_OF.groupOptions }),
-    isWildcard: field(11, optionSince(LEVEL_OF.groupOptions, flag)),
-    isForThisGroup,
-  },
-  answer: answer('groupChanged', 43, {
-    created: field(1, flag),
-    group: field(2, message(group)),
-  }),
-  routeBy: 'everyGroup',
-  merge: (a, b) => ({ ...createdInAny(a, b), group: mergeGroups(a.group, b.group) }),
-  locate: locateGroup,
-  catalogueItems: ({ group }) => [['group', group]],
-  reaches: ({ group, deadLetterTopic = '' }) => ({
-    kind: 'deadLetterTopic',
-    group,
-    topic: deadLetterTopic,
-  }),
-});
-
-/** Lists the consumer groups, without their queues. */
-export const groupList = defineRequest('groupList', 44, {
-  needs: [onCluster('list')],
-  since: 2,
-  fields: {},
-  answer: answer('groupList', 44, { groups: field(1, list(group)) }),
-  routeBy: 'everyGroup',
-  merge: (a, b) => ({
-    ...a,
-    groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeGroups),
-  }),
-});
-
-/** Refused while the consumer group has consumers. */
-export const groupDelete = defineRequest('groupDelete', 45, {
-  needs: ({ group }) => [onGroup(group, 'delete')],
-  since: 2,
-  fields: {
-    group: field(1, text),
-    /** Also deletes the group's offsets. Otherwise a later group of the same name resumes from them. */
-    withOffsets: field(2, flag),
-    /** Also deletes the group's retry topic, and its dead-letter topic unless another group uses that. */
-    withTopics: field(3, flag),
-    actor: actorOfRequest(4),
-    isForThisGroup,
-    ids: itemIds(41),
-  },
-  answer: answer('groupDeleted', 45, deleted),
-  routeBy: 'everyGroup',
-  merge: mergeDeleted,
-  catalogueItems: ({ group }) => [['group', group]],
-});
-
 const SUMMED = [
   'sizeBytes',
   'storedPerMinute',
@@ -436,40 +234,10 @@ function mergeTopics(a: TopicDescription, b: TopicDescription): TopicDescription
   };
 }
 
-/** Keeps the settings of the first, and adds up the dead letters. */
-function mergeGroups(a: GroupDescription, b: GroupDescription): GroupDescription {
-  const letters = [a.deadLetters, b.deadLetters].flatMap((counts) => counts ?? []);
-  const sum = (of: (counts: ValueOf<typeof deadLetterCounts>) => number): number =>
-    letters.reduce((total, counts) => total + of(counts), 0);
-  const deadLetters = {
-    messageCount: sum(({ messageCount }) => messageCount),
-    replayedCount: sum(({ replayedCount }) => replayedCount),
-    lastAtMs: Math.max(0, ...letters.map(({ lastAtMs }) => lastAtMs)),
-  };
-  return {
-    ...a,
-    queues: mergeGroupRows([...a.queues, ...b.queues]),
-    deadLetters: letters.length === 0 ? null : deadLetters,
-    ...(b.isPaused && { isPaused: true }),
-    ...((b.isPartlyPaused || a.isPaused !== b.isPaused) && { isPartlyPaused: true }),
-  };
-}
-
 function locateTopic<A extends { readonly topic: TopicDescription }>(part: A, mark: Mark): A {
   return { ...part, topic: { ...part.topic, queues: withOwners(mark(part.topic.queues)) } };
 }
 
-function locateGroup<A extends { readonly group: GroupDescription }>(part: A, mark: Mark): A {
-  return { ...part, group: { ...part.group, queues: withOwners(mark(part.group.queues)) } };
-}
-
-export type Deleted = ValueOf<typeof deleted>;
 export type TopicChangeRequest = RequestOf<typeof topicChange>;
-export type GroupChangeRequest = RequestOf<typeof groupChange>;
 export type TopicDescription = ValueOf<typeof topic>;
-export type GroupDeleteRequest = RequestOf<typeof groupDelete>;
-export type GroupDescription = ValueOf<typeof group>;
-export type PurgePlan = ValueOf<typeof purgePlan>;
-export type TopicPurgePlanRequest = RequestOf<typeof topicPurgePlan>;
-export type TopicPurgeRequest = RequestOf<typeof topicPurge>;
 export type TopicListRequest = RequestOf<typeof topicList>;
