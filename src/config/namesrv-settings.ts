@@ -11,7 +11,7 @@ const table = {
     schema: peerAddress,
     standard: '127.0.0.1:9876',
     help: 'listen address for brokers and clients',
-    more: 'Brokers and clients use it as their namesrv address. Name servers are stateless: run two or three, and restart them freely.',
+    more: 'Brokers and clients use it as their namesrv address. Name servers are stateless: run two or three, and restart them one at a time.',
     example: '0.0.0.0:9876',
   }),
   ...tlsSettings,

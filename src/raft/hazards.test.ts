@@ -1,7 +1,6 @@
 /**
  * The ways in which replicated logs have lost data elsewhere, one by one, as far as the core can
- * prevent them. The ids are those of the project's list of hazards; docs/raft.md says which level
- * proves the rest.
+ * prevent them. docs/testing/hazards.md has the ids, and the tests of the rest.
  */
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';

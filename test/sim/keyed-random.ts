@@ -1,7 +1,6 @@
 /**
  * Random numbers that are looked up by key and not drawn in order: the delay of the 7th message from
- * n1 to n2 stays what it was when a fault elsewhere is removed. Shrinking needs that
- * (docs/testing/simulators.md, "Minimising").
+ * n1 to n2 stays what it was when a fault elsewhere is removed. Shrinking needs that.
  */
 
 /** @returns an unsigned 32-bit value that depends on all arguments. */

@@ -17,8 +17,7 @@ import { withBlocks } from './page.ts';
 import { Producer } from './producer.ts';
 import { type Shown, Terminal } from './terminal.ts';
 
-const PAGES = ['docs/operations/replace.md', 'docs/operations/recover.md'] as const;
-const SHOWN_IN_PAGES: readonly string[] = ['plan', 'loss'];
+const PAGE = 'docs/operations/replace.md';
 const COLUMNS_OF_PAGE = 80;
 const FILL_SIZE_BYTES = 64 * 1024 * 1024;
 /** Somebody wakes up, and reads. */
@@ -177,11 +176,11 @@ try {
 }
 if (values.write) {
   assert.equal(columns, COLUMNS_OF_PAGE, 'the pages are as wide as a terminal is by habit');
-  const pages = withBlocks(
-    PAGES.map((path) => readFileSync(path, 'utf8')),
-    new Map([...night.blocks].filter(([name]) => SHOWN_IN_PAGES.includes(name))),
-  );
-  for (const [i, path] of PAGES.entries()) writeFileSync(path, pages[i]!); // one for each
+  const plan = night.blocks.get('plan');
+  assert.ok(plan !== undefined);
+  const steps = plan.replace(/^CHECKS.*/ms, '...');
+  const [page = ''] = withBlocks([readFileSync(PAGE, 'utf8')], new Map([['plan', steps]]));
+  writeFileSync(PAGE, page);
 } else {
   for (const [name, text] of night.blocks) console.log(`<!-- run: ${name} -->\n${text}\n`);
 }

@@ -73,7 +73,7 @@ pageTest('stuck-group', async ({ node, owner, shell }) => {
     /orders\/0@0.*NODE_JS \S+ at 127.*1 unacknowledged/s,
   );
   const reset = 'group reset-offset billing --topic orders --to';
-  await shell.show('reset', `${reset} '1h ago' --dry-run`, /would/);
+  await shell.expect(`${reset} '1h ago' --dry-run`, /would/);
   await shell.show('reset', `${reset} 0 --queue 0`, / 0$/m);
   equal((await receive()).offset, 0);
 
@@ -118,7 +118,7 @@ pageTest('lost-order', async ({ node, owner, shell }) => {
       await waitFor('a message', async () => (await consumer.receive(1, HOLD_MS))[0] ?? null),
     );
   }
-  await shell.show('find', 'message find A-1042', /payed.*billing +done.*shipping +done/s);
+  await shell.expect('message find A-1042', /payed.*billing +done.*shipping +done/s);
   await shell.show('trace', 'message trace A-1042', /acknowledged.*filtered/s);
   await shell.expect('message peek orders', /A-1042.*A-1043/s);
 });
@@ -134,11 +134,11 @@ pageTest('dead-letters', async ({ cwd, node, owner, shell }) => {
     return ConsumeResult.SUCCESS;
   });
   await shell.until('dlq list', /billing/);
-  await shell.show('list', 'dlq list', /billing/);
+  await shell.expect('dlq list', /billing/);
   await shell.show('list', 'dlq list billing', /orders\/0@0 +2 /);
   await shell.expect('dlq show billing 0', /CHF/);
   isFixed = true;
-  await shell.show('replay', 'dlq replay billing --all --dry-run', /would/);
+  await shell.expect('dlq replay billing --all --dry-run', /would/);
   equal(consumedCount, 0);
   await shell.show('replay', 'dlq replay billing --all --rate 20', /1 message/);
   await waitFor('the replayed message', async () => consumedCount === 1 || null);
@@ -155,8 +155,8 @@ pageTest('tools', async ({ cwd, node, shell }) => {
     /```yaml\n(.*?)```/s.exec(readFileSync('docs/operations/tools.md', 'utf8')) ?? [];
   writeFileSync(join(cwd, 'mq.yaml'), definitions);
   writeFileSync(join(cwd, 'shop.secret'), 'PLANTED-secret');
-  await shell.show('apply', 'definitions apply mq.yaml', /applied 3 changes/);
-  await shell.show('apply', 'definitions apply mq.yaml --check', /3 unchanged/);
+  await shell.expect('definitions apply mq.yaml', /applied 3 changes/);
+  await shell.expect('definitions apply mq.yaml --check', /3 unchanged/);
   await shell.run('send orders PLANTED-body --key PLANTED-key --count 120');
   await shell.run('consume orders --group billing --max 1');
   await shell.expect('bench end-to-end --rate 100 --duration 2s --dry-run', /temporary/);

@@ -64,8 +64,8 @@ pageTest('docs/messages.md', null, async (owner, runNext) => {
   );
   await untilPrinted(shell, 'mq-raft dlq list billing', /orders\/\d/);
   await consumer.stop();
-  await runNext(shell);
-  match(await shell('cat letters.jsonl'), /order-8/);
+  await shell('mq-raft dlq replay billing --all');
+  match(await shell('mq-raft dlq export billing'), /order-8/);
   match(await shell('mq-raft consume orders --group billing --max 1'), /pay 30 EUR/);
 });
 
