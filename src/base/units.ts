@@ -20,7 +20,7 @@ export type PhysicalOffset = Unit<'PhysicalOffset'>;
 export type QueueOffset = Unit<'QueueOffset'>;
 
 declare const side: unique symbol;
-/** A number without this mark fits both sides, so only the sources and the users of offsets need it. */
+/** An unbranded offset is assignable to both kinds, so only code that produces or consumes offsets needs the brand. */
 export type Local<N extends number = number> = N & { readonly [side]?: 'local' };
 export type Shown<N extends number = number> = N & { readonly [side]?: 'shown' };
 /** A queue offset as one broker group stores it. `ShownQueue` translates between the two. */

@@ -54,7 +54,7 @@ export function parseYaml(source: string, schema: 'core' | 'failsafe'): YamlFile
   }
 }
 
-/** The library throws at these without saying where. */
+/** For these, the library throws an error without a position. */
 function badMergeOffsetsIn(document: Yaml.Document.Parsed): readonly number[] {
   const { isAlias, isMap, isScalar, isSeq, visit } = loadYaml();
   const resolved = (node: unknown) => (isAlias(node) ? node.resolve(document) : node);

@@ -91,7 +91,7 @@ class AcceptingServer extends Server {
     const receive = (socket: Socket) =>
       open === null ? admit(socket.resume()) : open.receive(socket);
     this.#stops.push(() => open?.close());
-    // A connection that could not be accepted is its client's to report.
+    // The client reports a connection that could not be accepted.
     listenUnread({ host, port: Number(port) }, receive, () => {}).then(
       (listener) => {
         this.#stops.push(listener.close);

@@ -2,7 +2,7 @@
 import type { SearchQuery, SearchStep } from './api-messages.ts';
 
 export const PAGE_ROWS = 50;
-/** Steps that are taken before the user must ask for more. */
+/** Maximum steps before the user must ask for more. */
 const STEPS_MAX = 25;
 
 export type AskStep = (query: SearchQuery) => Promise<SearchStep>;

@@ -133,7 +133,7 @@ type Keyed<Name extends string, Value> = undefined extends Value
   ? { [Each in Name]?: Exclude<Value, undefined> }
   : { [Each in Name]: Value };
 
-/** The result builds an object with a property for each setting, under its name or its option. Undefined values are omitted. */
+/** Returns a function that builds an object with a property for each setting, under its name or its option. Undefined values are omitted. */
 function mapperOf<
   Setting extends AnyTopicSetting,
   D extends Names<'duration'>,

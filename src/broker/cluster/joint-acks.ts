@@ -32,7 +32,7 @@ export interface JointAcksOptions {
   readonly soon: (run: () => void) => void;
   /** Tells broker groups apart, because one that is down must not fail the acknowledgements of the others. */
   readonly issuerOf: (handle: string) => string;
-  /** It counts a refused call once. */
+  /** Counts a refused call as one failure. */
   readonly call: (request: AckRequest, context: CallContext) => Promise<BrokerResponse>;
   /** Counts each further acknowledgement in a refused call. */
   readonly onRefusal: (code: BrokerErrorCode) => void;

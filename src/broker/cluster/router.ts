@@ -102,7 +102,7 @@ export class Router {
   }
 
   #orderHome(topic: string, context: CallContext): Promise<string> {
-    // The sender must still be there to hear which broker group is silent.
+    // Time out before the sender does, so that it learns which broker group is unreachable.
     const deadlineAtMonotonicMs = context.deadlineAtMonotonicMs - CONSUME_LIMITS.answerMarginMs;
     const early = { signal: context.signal, deadlineAtMonotonicMs };
     return this.#placement.orderHome(topic, async (brokerGroup) => {

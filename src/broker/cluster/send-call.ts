@@ -92,7 +92,7 @@ function authorizedUserIn({ context }: EncodedSend): string | undefined {
   return context.authorizedUsers?.[0]?.user;
 }
 
-/** Each port writes its drafts one behind the other, so most calls need no copy. */
+/** Each port writes its drafts contiguously, so most calls need no copy. */
 function draftsOf(sends: readonly EncodedSend[]): Uint8Array {
   const { buffer, byteOffset } = sends[0]!.drafts; // a call is made for a send
   let end = byteOffset;

@@ -9,7 +9,7 @@ export interface QueuedSend {
   readonly number: number;
   /** The id of the fixed topic, as in a drafted send; empty: any id. */
   fixedId: string | undefined;
-  /** Its position in the call that carries it. */
+  /** The send's position in the call that carries it. */
   place: number;
   hopCount: number;
   /** Why the last try did not end the send. */

@@ -42,7 +42,7 @@ export function hasFormerName(
   return fixedAtMs !== undefined && nowMs < fixedAtMs + PULL_LIMITS.formerRouteMs;
 }
 
-/** A send result can name the relay, and applications pull from that queue. A broker group's own name may end alike. */
+/** A send result can name the relay, and applications pull from that queue. A broker group's own name may have the same suffix. */
 function withoutRelay({ listed }: Numbering, brokerName: string): string {
   const isRelay = brokerName.endsWith(RELAY_SUFFIX) && listed(brokerName) === null;
   return isRelay ? brokerName.slice(0, -RELAY_SUFFIX.length) : brokerName;

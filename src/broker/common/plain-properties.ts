@@ -132,7 +132,7 @@ function scan(
     at = end + 1;
   }
   if (id === null || sizeBytes > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
-  // The region is barred where the classic port is about to add it.
+  // The region property is not allowed if the classic port is about to add it.
   const isClassic = ((seen | barredKinds) & HAS.region) !== 0;
   // Without the type, the name of the message group is an ordinary property.
   if ((seen & HAS.type) === 0)

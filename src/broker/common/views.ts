@@ -1,4 +1,4 @@
-/** What the front knows without asking the leader, and the update that brings it there. */
+/** What the front knows without asking the leader, and the update that keeps it current. */
 
 import type * as groups from '../../protocol/requests/consumer-groups.ts';
 import type { quotaFields } from '../../protocol/requests/quotas.ts';

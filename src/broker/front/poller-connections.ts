@@ -4,7 +4,7 @@
  */
 import type { ConnectionLostRequest } from '../../protocol/requests/consume.ts';
 
-/** Pairs of a client and a broker group that one connection reports. The leader learns of the others from their silence. */
+/** Maximum (client, broker group) pairs that one connection reports. The leader detects the others by timeout. */
 const REPORTS_PER_CONNECTION_MAX = 1_024;
 
 const REPORTS = new WeakMap<AbortSignal, Map<string, ConnectionLostRequest>>();

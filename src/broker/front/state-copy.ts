@@ -10,7 +10,7 @@ export class StateCopy implements LocalView {
   readonly #users = new Map<string, views.User>();
   /** Limits by `quotaId`. */
   readonly #limits = new Map<string, number>();
-  /** The measures that have ever had a quota. Every send asks for others, and need not build their ids. */
+  /** The measures that have ever had a quota. Lets each send skip building the ids of the other measures. */
   readonly #measures = new Set<QuotaKey['measure']>();
   #settings = withDefaults({});
   readonly #userListeners: (() => void)[] = [];

@@ -11,7 +11,7 @@ import { sha256Of } from '../../store/archive/format/seal.ts';
 import type { ArchivedMessage } from '../../store/archive/read/messages.ts';
 import { roleOf } from '../../store/offline/reconcile/record-roles.ts';
 
-/** As long as the sender of a producer's message. */
+/** The same length as the sender of a producer's message. */
 const SENDER_LENGTH = 11;
 
 export interface Replay {

@@ -1,5 +1,5 @@
 /**
- * Has the brokers store archived messages again. An older broker, or a user who is no operator, gets ordinary sends
+ * Has the brokers store archived messages again. An older broker, or a user who is not an operator, gets ordinary sends
  * instead, to which the rules of the topic apply.
  */
 import { mapBounded } from '../../base/map-bounded.ts';
@@ -81,7 +81,7 @@ export class ReplaySender {
   }
 
   /**
-   * @param left loses the messages that the brokers have taken
+   * @param left the messages that the brokers accept are removed from it
    * @returns how many were sent, without those of which their own topic had a copy
    */
   async putBack(left: Set<ArchivedMessage>, mayBeStored: boolean): Promise<number> {

@@ -212,7 +212,7 @@ function finished(
     if (ticket !== null)
       print(welcomeText(invocation, ticket, machine, environment.stdout.columns));
   }
-  // A command that runs this one as a step says itself what comes next.
+  // A command that runs this one as a step prints the next steps itself.
   if (environment.onTransientError !== undefined) return CLI_EXIT.ok;
   if (state === 'pending')
     note(

@@ -26,7 +26,7 @@ import {
 
 const POLL_INTERVAL_MS = 500;
 const WAIT_DEFAULT_MS = 5 * 60_000;
-/** A call asks every broker group that is left, and waits for the silent ones. */
+/** A call asks every surviving broker group, and waits for the silent ones. */
 const CALL_TIMEOUT_MS = 30_000;
 
 interface Options extends DryRunFlag {
@@ -112,7 +112,7 @@ If directories of the lost nodes turn up, \`${program} site reconcile\` sends th
   return isDone ? CLI_EXIT.ok : CLI_EXIT.pending;
 }
 
-/** Any broker group that is left will do. */
+/** Any surviving broker group can answer. */
 async function askingAnother(invocation: Invocation, lost: readonly string[]) {
   const { hasTimeout, signal, timeoutMs } = invocation;
   const client = invocation.client();

@@ -64,7 +64,7 @@ export function parseDelays(text: string): DelayFields {
 
 function parseDelayList(text: string): DelayFields {
   const words = text.toLowerCase().split(',');
-  // `1,5s` is a fraction in half of the world.
+  // In many locales, `1,5s` means 1.5 s.
   if (words.some((word) => !/[a-z]/.test(word)))
     throw usageError(`--backoff '${text}' has a delay without a unit`, BACKOFF_FORMS);
   const delays = listedDelays(words.map((word) => parseDurationMs(word)));

@@ -15,7 +15,7 @@ import {
 import type { Destination, Stamp } from './destination.ts';
 import { type PlannedQueue, progressOf } from './plan.ts';
 
-/** The check of an idle queue reads a message, so a queue that ends in a large one is not checked at every look. */
+/** The check of an idle queue reads a message, so a queue that ends in a large one is not checked at every poll. */
 const IDLE_BYTES_PER_MS = 16;
 
 /** How far a queue is imported. */
@@ -144,10 +144,10 @@ export class Anchors {
     return first !== undefined && first.storeTimestampMs > stamp.storedAtMs;
   }
 
-  /** The copies here tell exactly. Store times do not, because a new master has another clock. */
+  /** The local copies give the exact position. Store times do not, because a new master has another clock. */
   async #lostFrom(position: Position, stamp: Stamp | null): Promise<number> {
     const { queue, end } = position;
-    // A slave lags, and has lost nothing by that.
+    // A slave may only be lagging, which is not a loss.
     await this.#source.masterSettings(queue.broker);
     const { keptEnd, lostFrom } = await this.#compareCopies(position);
     const from = keptEnd ?? Math.min(lostFrom, end, await this.#firstAfter(queue, stamp));
@@ -156,7 +156,7 @@ export class Anchors {
     return from;
   }
 
-  /** The position has moved to where `check` has said. */
+  /** The position has moved to the offset that `check` returned. */
   rewound(position: Position): void {
     this.#anchors.set(position, { stamp: null, isRewound: true });
   }

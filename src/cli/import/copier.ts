@@ -2,7 +2,7 @@
  * Copies queues of RocketMQ. The position in each queue is stored in the same log entry as its messages, so this
  * process may die at any moment, and a second importer does no harm.
  *
- * An idle queue is only checked at each look: the importer wakes it when it sees new messages.
+ * Each poll only checks an idle queue: the importer wakes it when it sees new messages.
  */
 
 import { viewOf } from '../../base/bytes.ts';

@@ -35,10 +35,10 @@ import {
 const TIMEOUT_MS = 20_000;
 /** Requests to mq-raft at once, for each kind of work. */
 export const REQUESTS_AT_ONCE_MAX = 16;
-/** Offsets that a backward read of the copies takes at a time. */
+/** Page size, in offsets, for reading the copies backwards. */
 const COPIES_PAGE_COUNT = 256;
 
-/** Tells a message of RocketMQ from another that takes its offset. */
+/** Distinguishes a RocketMQ message from a later one at the same offset. */
 export interface Stamp {
   readonly offset: number;
   readonly storedAtMs: number;

@@ -23,7 +23,7 @@ export interface SourceBroker {
   readonly groups: readonly SourceGroup[];
   /** Consumer offsets by `topic@group`, then by queue. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<number, number>>;
-  /** The topics that the broker calls its own. */
+  /** The broker's system topics. */
   readonly systemTopics?: readonly string[];
   /** The broker takes no messages, whatever its topics allow. */
   readonly isClosed?: boolean;

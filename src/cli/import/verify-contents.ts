@@ -5,7 +5,7 @@
 import { splitKeys } from '../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 
-/** Notes of a broker, which mean something else on each side, and delays that are over. */
+/** Properties that brokers set, whose meaning differs between the two sides, and expired delays. */
 const NOT_COMPARED = new Set([
   ...['MQ2_FLAG', 'DUP_INFO', 'EXTEND_UNIQ_INFO', 'TRANSFER_FLAG', 'REAL_TOPIC', 'REAL_QID'],
   ...['DELAY', 'TIMER_DELAY_MS', 'TIMER_DELIVER_MS'],

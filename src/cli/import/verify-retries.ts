@@ -5,7 +5,7 @@ import { messageIdOf, type StoredMessage } from '../../protocol/message/message-
 import { type ImportPlan, sourceOf } from './plan.ts';
 import { RETRY } from './retry-owners.ts';
 
-/** Retries whose originals are looked for. Further ones are reported as not read. */
+/** Maximum retries whose originals are looked up. Further ones are reported as not read. */
 const SOUGHT_MAX = 100_000;
 
 export interface RetryCount {

@@ -205,7 +205,7 @@ export class SourceCluster {
     throw new SourceError(`${address} is a slave, and no longer the master of ${broker}`);
   }
 
-  /** The topics that the broker calls its own; none if it will not tell. */
+  /** The broker's system topics; none if it refuses to list them. */
   async systemTopics(broker: string): Promise<readonly string[]> {
     const connection = this.connection(broker);
     const answer = await connection.ask(REQUEST_CODE.getBrokerSystemTopics, {});

@@ -18,7 +18,7 @@ interface Props {
   readonly query: SearchQuery;
 }
 
-/** A hidden tab asks nothing. */
+/** A hidden tab sends no requests. */
 async function pause(): Promise<void> {
   do await new Promise((resolve) => setTimeout(resolve, TAIL_PERIOD_MS));
   while (document.hidden);

@@ -8,7 +8,7 @@ import { field, flag, list, text, type ValueOf } from '../wire/record-fields.ts'
 import { listOf, optional, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
-/** Names in one `identify` request. */
+/** Maximum names in one `identify` request. */
 export const IDENTIFIED_NAMES_MAX = 1_000;
 
 export const localId = {

@@ -1,4 +1,4 @@
-/** Declaring broker groups lost (docs/operations/lost-group.md), and the counts that others keep for that day. */
+/** Declaring broker groups lost (docs/operations/lost-group.md), and the counts that the others keep in case of a loss. */
 import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, list, text, u32, u32List, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull } from './call-fields.ts';
@@ -41,7 +41,7 @@ const plan = {
   isDeclared: field(7, flag),
 };
 
-/** Any broker group that is left answers, or passes the request to the heir. */
+/** Any surviving broker group answers, or passes the request to the heir. */
 const lossPlan = defineRequest('lossPlan', 2080, {
   needs: 'operator',
   since: LEVEL_OF.lostGroups,
@@ -69,7 +69,7 @@ const lossFence = defineRequest('lossFence', 2082, {
   since: LEVEL_OF.lostGroups,
   fields: {
     losses: field(1, list({ ...declaredLoss, brokerGroup: field(4, text) })),
-    /** The broker group that has the catalogue now; empty while that is open. */
+    /** The broker group that has the catalogue now; empty while undecided. */
     home: field(2, text),
   },
   answer: answer('lossFenced', 2082, {

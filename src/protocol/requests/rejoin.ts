@@ -16,7 +16,7 @@ import { answer, defineRequest } from './define-request.ts';
 
 /** Bounds the answer to `spanList`. */
 export const SPAN_LIST_TOPICS_MAX = 32;
-/** The ended holds that one `outboundRepeat` looks at. */
+/** Maximum ended holds that one `outboundRepeat` scans. */
 export const OUTBOUND_REPEAT_HOLDS_MAX = 64;
 
 /** Makes this cluster id the broker group's valid one. Its earlier ids are never valid again. */

@@ -36,7 +36,7 @@ export function isHmacOf(
   input.set(body, bodyAt);
   const signed = new Uint8Array(input.buffer, 0, bodyAt + body.length);
   outer.write(hash('sha1', signed, 'binary'), BLOCK_SIZE_BYTES, 'binary');
-  // Freed memory comes back in other uncleared buffers.
+  // Freed memory can reappear in uninitialised buffers.
   if (input !== scratch) input.fill(0, 0, BLOCK_SIZE_BYTES);
   const mac = hash('sha1', outer, 'binary');
   let difference = claimed.length ^ MAC_SIZE_BYTES;

@@ -1,4 +1,4 @@
-/** Queue offsets whose side is known. Both are encoded as any queue offset. */
+/** Queue offsets that are typed as local or shown. Both are encoded as any queue offset. */
 import type { LocalOffset, ShownOffset } from '../../base/units.ts';
 import { type FieldType, queueOffset } from './record-fields.ts';
 

@@ -66,7 +66,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   readonly #isHead: boolean;
   /** null: the request is not gRPC, or is refused. */
   #method: Method | null = null;
-  /** What content-length still promises; NaN without that header. */
+  /** Bytes remaining according to content-length; NaN without that header. */
   #promisedBytes: number;
   #receiveWindowBytes = INITIAL_WINDOW_BYTES;
   /** The size of a large request that may arrive in full; 0 while it waits for that; null without one. */
@@ -134,7 +134,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   }
 
   end(status: number = STATUS.ok, message = ''): void {
-    // The answer may wait long for its window. These would keep memory alive meanwhile that no bound counts.
+    // The answer may wait long for its window. Meanwhile these would retain memory that no limit counts.
     this.request = NO_REQUEST;
     this.onCancel = null;
     this.#finish(status, message);
@@ -223,7 +223,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     this.close();
   }
 
-  /** Releases everything. A handler that has not ended the call hears that it is cancelled. */
+  /** Releases everything. A handler that has not ended the call is notified of the cancellation. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -399,7 +399,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   }
 
   #refuse(status: number, why: string): void {
-    // Otherwise the RST_STREAM that follows the answer pays.
+    // Otherwise the RST_STREAM that follows the answer is charged to the allowance.
     if (this.#hasRequestEnded) this.#host.allowance.resetsLeft--;
     this.#cancel(status, why);
   }

@@ -197,7 +197,7 @@ export class Connection implements CallHost {
     if (this.#drainedAtId !== null && this.#calls.size === 0) this.close();
   }
 
-  /** Priorities, a client's GOAWAY and frames of unknown types are paid for, and change nothing. */
+  /** Priorities, a client's GOAWAY and frames of unknown types count against the allowance, and are otherwise ignored. */
   #onFrame(frame: FrameReader): void {
     if (this.isClosed) throw new ConnectionError(ERROR.none, 'The connection is closed');
     this.allowance.framesLeft--;
@@ -224,7 +224,7 @@ export class Connection implements CallHost {
       return;
     }
     this.#lastStreamId = streamId;
-    // The limits on open calls and on resets pay for this frame.
+    // This frame is already bounded by the limits on open calls and on resets.
     this.allowance.earnFrames(1);
     if (this.#drainedAtId !== null || this.#calls.size >= this.allowance.limits.callsMax)
       this.resetStream(streamId, ERROR.refusedStream);

@@ -5,12 +5,12 @@ import { KIB, MIB } from '../../base/sizes.ts';
 export const TICK_MS = 1_000;
 
 export interface ConnectionLimits {
-  /** Open calls. Clients are told, and queue the others. */
+  /** Maximum open calls. It is advertised to clients, which queue further calls. */
   readonly callsMax: number;
   /** Calls that the client cancels, or that the transport resets or refuses: in a burst, and each second after it. */
   readonly resetsMax: number;
   readonly resetsPerSecond: number;
-  /** Frames beyond those that messages pay for: in a burst, and each second after it. */
+  /** Maximum frames beyond the credit that messages earn: in a burst, and each second after it. */
   readonly idleFramesMax: number;
   readonly idleFramesPerSecond: number;
   /** One request message, also after decompression. */
@@ -53,7 +53,7 @@ export const AUTHENTICATED_LIMITS: ConnectionLimits = {
   heldBytesMax: PORT_HELD_BYTES_MAX,
 };
 
-/** What messages pay for, in either direction. Clients answer data with window updates and pings. */
+/** The frame credit that messages earn, in either direction. Clients answer data with window updates and pings. */
 export const FRAMES_PER_MESSAGE = 8;
 export const BYTES_PER_FRAME = 256;
 
@@ -74,7 +74,7 @@ export const OUTPUT_BYTES_MAX = 256 * KIB;
 export const UNSENT_BYTES_MAX = 64 * MIB;
 /** A duplex call with more unsent than this reports that it is backed up. */
 export const BACKED_UP_BYTES = 16 * KIB;
-/** Messages that a port decompresses at once. Connections take turns. */
+/** Maximum messages that a port decompresses at once. Connections take turns. */
 export const INFLATIONS_MAX = 2;
 
 /** From the start of a connection to the client's first SETTINGS. */

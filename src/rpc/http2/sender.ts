@@ -20,7 +20,7 @@ export interface SendingStream {
   sendWindowBytes: number;
   unsent: Uint8Array[] | null;
   unsentBytes: number;
-  /** All that has joined `unsent`. A piece stays in memory until its last byte has left, so it counts until then. */
+  /** Total size added to `unsent`. A piece stays in memory until its last byte is sent, so it counts until then. */
   queuedBytes: number;
   /** The last waiting byte is in the output. */
   onSent(): void;

@@ -69,9 +69,9 @@ export interface Service {
   readonly methods: ReadonlyMap<string, Method>;
   /** The headers that handlers read. `:scheme` and `:authority` are always kept, and all others dropped. */
   readonly metadataNames: readonly string[];
-  /** Asked for each call of a connection until it says yes, which lifts the limits for strangers. */
+  /** Called for each call of a connection until it returns true, which lifts the limits for strangers. */
   isAuthenticated(call: IncomingCall): boolean;
-  /** A call for which the answer was no has closed. Its client has learnt that answer, even if no handler saw the call. */
+  /** A call that failed authentication has closed. Its client can infer the failure, even if no handler saw the call. */
   onUnauthenticatedEnd(call: IncomingCall): void;
   /** The client will not read the whole answer of a call that its handler has ended. */
   onUnread(peer: string, callId: number): void;

@@ -31,7 +31,7 @@ export const HASHED_KEYS_MAX = 4;
 export const INDEX_KEY_SIZE_BYTES_MAX = 255;
 
 /**
- * The filter over once keys. A new key that it takes for a known one costs as much as a hundred sends, hence 4 bytes a key.
+ * The filter over once keys. A false positive costs as much as a hundred sends, hence 4 bytes a key.
  * The largest generations take 320 MiB together, for 84 million keys.
  */
 export const PRINT_FILTER = {

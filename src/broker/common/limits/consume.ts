@@ -71,7 +71,7 @@ export const SUSPECTS = {
   claimMs: 1_000,
   /** Each broker group in turn has this long to start decisive trials, and then as long for them to end. */
   turnMs: 1_500,
-  /** Deliveries about which the leader remembers something. Without that, they use no attempt. */
+  /** Maximum deliveries that the leader tracks. An untracked delivery uses no attempt. */
   rememberedMax: 100_000,
   /** Maximum attempts of one message that are in doubt. Its next delivery waits until one is decided. */
   doubtsMax: 8,

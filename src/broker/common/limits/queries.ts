@@ -64,7 +64,7 @@ export const SEARCH_LIMITS = {
   stepMsMax: 1_000,
   /** A key with more messages than this is searched for in the queues. */
   keyPlacesMax: 2_000,
-  /** Messages that are read from the log together. */
+  /** Maximum messages in one read from the log. */
   batchCountMax: 64,
   batchBytesMax: MIB / 2,
 } as const;

@@ -12,7 +12,7 @@ export const CREDENTIAL_HEADERS = [AUTHORIZATION_HEADER, DATE_HEADER];
 const UNFINISHED_CALL = { kind: 'UnfinishedCall' };
 
 const claims = new WeakMap<Metadata, Claim>();
-/** Calls whose wrong credentials the transport has judged, and no handler has yet. */
+/** Calls whose wrong credentials the transport has checked, but which have not reached a handler yet. */
 const unseenGuesses = new WeakSet<IncomingCall>();
 
 /** For a handler, which must pass the result to the gate. */
@@ -23,7 +23,7 @@ export function principalOf(access: AccessGate, call: IncomingCall): Principal {
   return principal;
 }
 
-/** Where access control is not enforced, every caller is as good as a user. */
+/** Where access control is not enforced, every caller counts as authenticated. */
 export function isAuthenticated(access: AccessGate, call: IncomingCall): boolean {
   if (access.mode !== 'enforce' || principalOf(access, call).kind !== 'nobody') return true;
   if (claimIn(call.metadata).proof !== null) unseenGuesses.add(call);
@@ -36,7 +36,7 @@ export function recordUnseenGuess(access: AccessGate, call: IncomingCall): void 
   try {
     access.require(principalOf(access, call), 'anyUser', UNFINISHED_CALL, 'read');
   } catch (error) {
-    // The gate has recorded its refusal, and nobody is left to hear it.
+    // The gate has recorded the refusal, and the call has already closed.
     if (!(error instanceof BrokerError)) throw error;
   }
 }

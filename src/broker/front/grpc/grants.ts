@@ -1,5 +1,5 @@
 /**
- * Remembers the last write that a connection was permitted, so that the next one like it needs no look at the signature or the
+ * Remembers the last write that a connection was permitted, so that the next one like it needs no check of the signature or the
  * rules. A grant holds only while a full check would give the same result: the headers and the user are unchanged, the secret
  * is valid, and this node's copy of the users is current.
  */

@@ -67,13 +67,13 @@ export const FAILED_POLLS = {
   nameLengthMax: 2_048,
 } as const;
 
-/** Answers to push consumers with unsettled messages, per node. Those of further answers are not renewed. */
+/** Maximum answers to push consumers with unsettled messages, per node. Deliveries beyond that are not renewed. */
 export const HELD_ANSWERS_MAX = 1_000_000;
 
 /** How long a stop waits for calls in progress before it cuts them. */
 export const CLOSE_GRACE_MS = 3_000;
 
-/** Where TLS is required, a connection in plain text has this long to make the call that is told so. */
+/** Where TLS is required, a plain-text connection stays open this long, so that its first call gets an explanation. */
 export const PLAIN_TEXT_MS_MAX = 10_000;
 /** A closed connection is logged at most this often for each reason: any stranger can cause one. */
 export const CLOSURE_WARNING_PERIOD_MS = 60_000;

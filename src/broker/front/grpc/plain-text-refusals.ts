@@ -14,7 +14,7 @@ import { PLAIN_TEXT_MS_MAX } from './limits.ts';
 export class PlainTextRefusals {
   readonly #clock: Clock;
   readonly #sockets: Http2Sockets;
-  /** By peer, the function that sends its connection away. */
+  /** For each peer, the function that sends GOAWAY on its connection. */
   readonly #dismissals = new Map<string, () => void>();
 
   constructor(clock: Clock, onBug: Service['onBug'], onClosure: ClosureListener) {

@@ -140,7 +140,7 @@ class Write<Request extends object, Asked extends WriteRequest>
     const { environment, grants } = this.#writer;
     const needs = BROKER_CALLS.formOf(asked).needsOf(asked);
     const authorized = environment.access.authorize(claimed, needs, asked, 'any');
-    // After a wait, the user may already be a newer one than the gate has judged.
+    // After a wait, the user may have changed since the gate checked it.
     if (!(authorized instanceof Promise))
       grants.add(this.#call.metadata, authorized, asked, identifiedAtMs);
     this.#after(authorized, (principal) => {

@@ -95,7 +95,7 @@ function topicHistoryOf(state: DerivedState, brokerGroup: string, topic: string)
   // A deletion of the topic ends its account.
   if (row === null || (row.identity !== 0 && row.identity !== identityOf(state, key))) return null;
   const history: History<TopicCounts, TopicNote> = JSON.parse(row.json);
-  // An earlier version left fewer kinds of counts.
+  // An earlier version stored fewer kinds of counts.
   const days = history.days.map(
     ([day, counts]) => [day, { ...NO_TOPIC_COUNTS, ...counts }] as const,
   );

@@ -139,7 +139,7 @@ export class FollowerReads {
       isRead = true;
       return serve(local);
     });
-    // An answer from the spans alone has had no permit, and they may be those of a deleted topic.
+    // An answer based only on the spans skipped the read permit, and the spans may belong to a deleted topic.
     if (!isRead) return null;
     return pulled?.outcome === 'found' || pulled?.outcome === 'passed' ? pulled : null;
   }

@@ -42,7 +42,7 @@ import { queueOf } from '../messages/queues.ts';
 import { requireSameItems } from '../metadata/item-ids.ts';
 import type { PutBack } from '../put-back/put-back.ts';
 
-/** A lower size limit binds only producers. */
+/** A lower size limit applies only to producers. */
 const STANDARD_SIZE_BYTES = CLUSTER_SETTINGS['body-size-bytes-max'].standard;
 
 /** @returns whether they were stored; false if the import is not at the position that the request expects */

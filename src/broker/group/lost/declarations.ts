@@ -2,7 +2,7 @@
  * The operator's requests to declare broker groups lost. They check, choose the heir and record the loss there;
  * loss-settler.ts does the rest.
  *
- * The heir is the catalogue's group. If that is lost, all others are fenced first, so that their copies stand still. The
+ * The heir is the catalogue's group. If that is lost, all others are fenced first, so that their copies stop changing. The
  * one with the newest copy then takes the catalogue over, and every broker group makes the same choice.
  */
 
@@ -97,7 +97,7 @@ export class Declarations {
     return { kind: 'lossDeclared', heir: groupId, isDone, waits } as const;
   }
 
-  /** The standings of all broker groups that are left, this one too. @throws BrokerError */
+  /** The catalogue standings of all surviving broker groups, including this one. @throws BrokerError */
   async #survey(names: readonly string[]): Promise<Standings> {
     const context = this.#context;
     const { brokerGroups, groupId, state } = context;
@@ -127,7 +127,7 @@ export class Declarations {
     return standings;
   }
 
-  /** A broker group that is fenced already may still answer, until its nodes have heard of that. */
+  /** A broker group that is fenced already may still answer, until its nodes learn of the fence. */
   async #requireSilent(names: readonly string[]): Promise<void> {
     const { brokerGroups, clock, state } = this.#context;
     const sinceMs = clock.monotonicMs() - LOST_GROUPS.silenceValidMs;
@@ -154,7 +154,7 @@ export class Declarations {
   }
 }
 
-/** @throws BrokerError if no broker group that is left has a catalogue or a copy of it */
+/** @throws BrokerError if no surviving broker group has a catalogue or a copy of it */
 function heirAmong(standings: Standings): string {
   const all = [...standings]
     .map(([name, standing]) => ({ name, ...standing }))
@@ -165,7 +165,7 @@ function heirAmong(standings: Standings): string {
     ({ brokerGroups, name, phase }) =>
       hasJoined(phase) && brokerGroups.some((row) => row.brokerGroup === name),
   );
-  // A failover may have undone that this group took the catalogue over.
+  // A failover may have undone this group's takeover of the catalogue.
   const followed = copies.find(({ name }) => copies.some((each) => each.home === name));
   const isLeaving = ({ brokerGroups, name }: (typeof all)[number]) =>
     brokerGroups.some((row) => row.brokerGroup === name && row.isLeaving);

@@ -1,4 +1,4 @@
-/** What each broker group that is left does when others are declared lost. */
+/** What each surviving broker group does when others are declared lost. */
 
 import { BROKER_GROUP_NAME } from '../../../base/broker-group-name.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
@@ -50,7 +50,7 @@ export async function fence(
   };
 }
 
-/** A broker group that has failed over has told all that were members then. Later ones learn it with its counts. */
+/** A failover is announced to the broker groups that exist at the time. Later ones learn of it when they read the counts. */
 function incarnationMaxOf(state: DerivedState): number {
   const listed = [...state.rows(brokerGroups).rows()];
   return Math.max(

@@ -4,9 +4,9 @@ export const LOST_GROUPS = {
   silenceMs: 4_000,
   /** For this long after a broker group was found silent, a repeated request does not ask it again. */
   silenceValidMs: 5_000,
-  /** Broker groups in one declaration. */
+  /** Maximum broker groups in one declaration. */
   declaredMax: 64,
-  /** Topics that a plan lists. */
+  /** Maximum topics that a plan lists. */
   listedTopicsMax: 1_024,
   /** Minimum pause between two readings of the other broker groups' counts. */
   countsPauseMs: 30_000,
@@ -14,6 +14,6 @@ export const LOST_GROUPS = {
   countsBusyShareMax: 0.02,
   /** A page of counts ends once it has this many rows, and an entry has at most this many. */
   countRowsMax: 512,
-  /** Topics that one page of counts looks at. */
+  /** Maximum topics scanned for one page of counts. */
   countedTopicsMax: 2_048,
 } as const;

@@ -2,7 +2,7 @@
  * Settles the losses that the catalogue's group has recorded. Runs in its leader, so the work outlives the command. Every
  * step can be repeated:
  *
- * 1. Each broker group that is left fences the lost ones, and follows this catalogue.
+ * 1. Each surviving broker group fences the lost ones, and follows this catalogue.
  * 2. The lost groups get this one as their successor. From then on nobody waits for them, as for a retired group.
  * 3. This group takes over their topics (lost-topics.ts) and their last known account (lost-account.ts).
  */

@@ -13,7 +13,7 @@ export function unconsumedOf({ counts, groups }: KnownTopic): ReadonlyMap<string
   return new Map([...groups].map(([group, { inFlight, waiting }]) => [group, waiting + inFlight]));
 }
 
-/** The row that says that the others are complete comes last. */
+/** The row that marks the account as complete is written last. */
 export function lostAccountOf(
   state: DerivedState,
   brokerGroup: string,

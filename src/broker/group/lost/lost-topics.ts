@@ -1,5 +1,5 @@
 /**
- * The heir takes over the topics of lost broker groups. Every broker group that is left has fenced them by now, so no
+ * The heir takes over the topics of lost broker groups. Every surviving broker group has fenced them by now, so no
  * queue passes between the two sides any more, and their spans show the last owner of each queue.
  *
  * Invariant: a new span begins above every offset that a lost broker group can have given out (protocol/fork-offsets.ts).
@@ -24,7 +24,7 @@ import { chainOf, evidenceOf, placedOf } from '../rejoin/span-chain.ts';
 
 /**
  * A repetition changes nothing.
- * @param said the spans of each broker group that is left
+ * @param said the spans of each surviving broker group
  */
 export function takeOverTopic(
   context: GroupContext,
@@ -84,7 +84,7 @@ function newSpans(
     const jump = 1 + Math.max(incarnationMax, incarnationOfOffset(last.first));
     const first = withoutJumps(last.first) + jump * QUEUE_OFFSETS_PER_INCARNATION;
     const handOver = { queueId: last.queueId, epoch: last.epoch + 1, first };
-    // The last owner that is left is asked about retries, as after a move.
+    // The last surviving owner is asked about retries, as after a move.
     const from = chain.findLast((span) => !isGone(span) && span.brokerGroup !== here) ?? last;
     const origin = { from: from.brokerGroup, atMs: time.nowMs() };
     adoptions.push({ kind: 'queueAdopt', topic, handOvers: [handOver], ...origin });

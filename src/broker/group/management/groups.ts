@@ -220,7 +220,7 @@ export class Groups {
 
 function checkChange(change: GroupChangeRequest): void {
   checkGroupName(change.group);
-  // With a blank, the topic's lock could be one that the caller holds.
+  // A topic name with a space could match a lock that the caller already holds.
   if (change.deadLetterTopic?.includes(' ')) checkTopicName(change.deadLetterTopic);
   if (change.maxAttempts !== undefined) checkMaxAttempts(change.maxAttempts);
   const { firstDelayMs = 0, lastDelayMs = 0, delaysMs = [] } = change;

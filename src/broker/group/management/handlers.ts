@@ -76,7 +76,7 @@ export function metadataHandlers(
   };
 }
 
-/** A refused deletion has no failure: what it meant is gone here, and other broker groups must still delete theirs. */
+/** A refused deletion is not an error: its target is already gone here, and other broker groups must still delete theirs. */
 async function outcomeOf(remove: () => Promise<boolean>): Promise<Deleted> {
   try {
     return { existed: await remove() };

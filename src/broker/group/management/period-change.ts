@@ -1,4 +1,4 @@
-/** What a change of the period needs besides the setting: one owner for the topic, and the start of its memory. */
+/** What a change of the period needs besides the setting: one owner for the topic, and the time from which keys are remembered. */
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
 import { ONCE_SINCE_SETTING } from '../../../protocol/topic-settings.ts';

@@ -52,7 +52,7 @@ export function idsOf({ groupId: brokerGroup, state }: Source, named: Named): re
 }
 
 /**
- * Whether a request with these ids means the item. Either id suffices: an item gets that of the catalogue only when it
+ * Whether a request with these ids targets the item. Either id suffices: an item gets that of the catalogue only when it
  * enters it, and a broker group that was not asked, or had not copied the item yet, has given no local one.
  */
 function isMeant(now: ItemId, ids: readonly ItemId[]): boolean {
@@ -84,7 +84,7 @@ export function requireSameItems(source: Source, request: Named): void {
     : brokerError('groupReplaced', { group: successor.name });
 }
 
-/** A context whose commands take effect only on the items that the request means. @throws BrokerError as `requireSameItems` */
+/** A context whose commands take effect only on the items that the request targets. @throws BrokerError as `requireSameItems` */
 export function fenced<C extends Proposing>(context: C, request: Named): C {
   requireSameItems(context, request);
   return request.ids ? { ...context, proposer: new FencedProposer(context, request) } : context;
@@ -115,7 +115,7 @@ class FencedProposer extends Proposer {
     assert(verdict.kind === 'idsChecked' && first !== undefined, 'a check precedes its commands');
     if (verdict.refusedCount === 0) return [first, ...others] as const;
     requireSameItems(source, request);
-    // The later item has gone too, or the request means it as well. A repeat finds out.
+    // The later item was deleted too, or the request targets it as well. A retry determines which.
     throw brokerError('logBusy');
   }
 }

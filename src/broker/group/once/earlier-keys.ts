@@ -48,7 +48,7 @@ export class EarlierKeys {
     return false;
   }
 
-  /** The keys of one turn share a question. @throws BrokerError if an earlier owner is silent */
+  /** The keys of one turn share a request. @throws BrokerError if an earlier owner is silent */
   async find(sought: SoughtKey): Promise<KeyHolder | null> {
     if (this.#unasked === null || this.#unasked.keys.length === ONCE.askedKeysMax) {
       const keys: SoughtKey[] = [];

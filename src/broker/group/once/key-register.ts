@@ -2,7 +2,7 @@
  * Decides whether a once key is free, for sends and for old messages that are put back (ADR-33).
  *
  * Invariant: a key is claimed in a turn in which this broker group owns every queue of the topic, the earlier owners have
- * denied the key since it does, and no record or claim here has it. The claim lasts until the record is applied.
+ * reported it absent since that ownership began, and no record or claim here has it. The claim lasts until the record is applied.
  */
 import type { KeyHolder } from '../../../protocol/requests/once-keys.ts';
 import { noSoleOwner } from '../../../protocol/stored-elsewhere.ts';
@@ -32,7 +32,7 @@ interface Finding {
   readonly newestOffset: number;
 }
 
-/** A message that wants a key. */
+/** A message that is about to claim a key. */
 export interface KeyUse {
   readonly key: string;
   readonly message: OutgoingMessage;

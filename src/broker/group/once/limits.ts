@@ -1,8 +1,8 @@
 /** Bounds of the look-up of once keys. */
 export const ONCE = {
-  /** Keys in one question to an earlier owner. */
+  /** Maximum keys in one request to an earlier owner. */
   askedKeysMax: 1_024,
-  /** Look-ups that read the index or a record at one time. Each may hold a body. */
+  /** Maximum concurrent look-ups that read the index or a record. Each may hold a body. */
   searchesMax: 16,
   /** An `ONCE_SINCE` further ahead has the wrong unit, and would never refuse anything. */
   sinceAheadMsMax: 24 * 60 * 60 * 1_000,

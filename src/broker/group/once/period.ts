@@ -1,4 +1,4 @@
-/** The period of a topic, and how far its memory of keys reaches. */
+/** The once-key period of a topic, and how far back its keys are remembered. */
 
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { ONCE_SINCE_SETTING } from '../../../protocol/topic-settings.ts';
@@ -20,7 +20,7 @@ export function coveredFromMs(state: DerivedState, topic: string, nowMs: number)
   return Math.max(Number(row?.value ?? 0), nowMs - periodMsOf(state, topic));
 }
 
-/** For how much longer this broker group's knowledge of the topic's keys is needed. */
+/** How much longer this broker group must keep the topic's keys. */
 export function keysKeptMs(state: DerivedState, topic: string, nowMs: number): number {
   const periodMs = periodMsOf(state, topic);
   if (periodMs === 0) return 0;

@@ -28,7 +28,7 @@ import { invisibleMsOf, nameOf, readerOf } from './poll.ts';
 /** The deliveries of one poll. */
 interface Attempt {
   readonly deliveries: readonly DeliveryName[];
-  /** They were given a second time, to a call that was still open. */
+  /** The messages were handed out a second time, to a call that was still open. */
   readonly wasRepeated: boolean;
 }
 

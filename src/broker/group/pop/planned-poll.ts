@@ -1,4 +1,4 @@
-/** What one poll is about to get, and how the `deliver` command says it. */
+/** What one poll is about to get, and its encoding in the `deliver` command. */
 
 import { assert } from '../../../base/assert.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';

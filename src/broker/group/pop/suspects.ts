@@ -44,7 +44,7 @@ export interface Redelivery {
   readonly doubts: readonly Doubt[];
 }
 
-/** What a client has left to expire since it was last heard. */
+/** The deliveries that a client has let expire since its last contact. */
 interface Remains {
   readonly heardAtMs: number | null;
   /** null: more than one delivery. */
@@ -171,7 +171,7 @@ export class Suspects {
     return this.#orphans.get(deliveryKeyOf(delivery)) === true;
   }
 
-  /** Whether the client was heard after the deadline. */
+  /** Whether the client made contact after the deadline. */
   #isOutlived({ clientId, invisibleUntilMs }: Doubt, nowMs: number): boolean {
     return this.#context.clients.silenceMsOf(clientId) <= nowMs - invisibleUntilMs;
   }

@@ -76,7 +76,7 @@ export class Trials {
 
   /**
    * A consumer of several broker groups can have a suspect of each. If they all began as soon as it has started, the same
-   * good message would meet the poison every time.
+   * good message would be delivered beside the poison message every time.
    */
   get isOwnTurn(): boolean {
     const { brokerGroups, groupId, time } = this.#context;

@@ -22,7 +22,7 @@ import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 
-/** A pull and its answer behind span-pulls.ts. */
+/** A pull and its answer with local offsets, after span-pulls.ts has translated them. */
 export type LocalPull = WithLocalOffsets<PullRequest>;
 export type LocalPulled = WithLocalOffsets<AnswerTo<PullRequest>>;
 

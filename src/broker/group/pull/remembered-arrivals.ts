@@ -14,7 +14,7 @@ interface Arrival {
   readonly members: Set<string | undefined>;
 }
 
-/** Members of one queue that the leader remembers. Further members are checked each time. */
+/** Maximum members of one queue that the leader remembers. Further members are checked each time. */
 const ARRIVED_MEMBERS_MAX = 16;
 
 export class RememberedArrivals {

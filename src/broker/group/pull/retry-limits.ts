@@ -4,7 +4,7 @@ export const UNREAD_RETRIES = {
   checkPeriodMs: 10_000,
   /** Timeout of one call to another broker group. */
   callMs: 3_000,
-  /** Timeout of the question where a consumer's copy belongs. Its client waits 3 s for all tries. */
+  /** Timeout for finding the broker group that must store a consumer's copy. The client allows 3 s for all attempts. */
   sourceCallMs: 1_000,
   /** How long members may pull other topics and ignore the retry topic. A stopped member counts as pulling for a minute. */
   ignoredMsMax: 80_000,

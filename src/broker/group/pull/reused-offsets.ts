@@ -67,7 +67,7 @@ export async function rewindPassedSpans(
 
 /**
  * The next owner of a restored group's queue may give out the rest of the lost offsets. So before it adopts the queue, it
- * sets a reset for each consumer group that it knows. A member that comes from the earlier span passes that unharmed.
+ * sets a reset for each consumer group that it knows. That does not affect a member that comes from the earlier span.
  */
 export async function rewindBeforeAdoption(
   { proposer, state }: Pick<GroupContext, 'proposer' | 'state'>,

@@ -24,7 +24,7 @@ export function historyOfLost(context: GroupContext, brokerGroup: string): TermH
   return { kind: 'termHistory', clusterId, groupId: brokerGroup, runs: [], isLost: true };
 }
 
-/** The lost log parts from this one where this group learned of the loss. */
+/** The lost log diverges from this one where this group learned of the loss. */
 export function inOwnLog(context: GroupContext, request: LostResendRequest): LostResendRequest {
   const { lostGroup, lostTerm, passedBy = [] } = request;
   if (lostGroup === undefined || passedBy.length > 0) return request;

@@ -1,6 +1,6 @@
 /**
  * Whether what the failovers of this broker group have lost may still turn up. Only this group can take its retries and
- * dead letters back, and only it knows where the logs part, so it does not retire before.
+ * dead letters back, and only it knows where the logs diverge, so it cannot retire until then.
  *
  * The record is a resent range in the first term of the lost incarnation, which has no messages.
  */

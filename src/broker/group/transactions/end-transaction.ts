@@ -92,7 +92,7 @@ export class EndTransaction {
   }
 
   /**
-   * A half message that repeats a once key is told the first message, however long ago that was committed, and even if
+   * A half message that repeats a once key gets the receipt of the first message, however long ago that was committed, and even if
    * it had no transaction.
    * @throws BrokerError unless the name is that of such a message
    */

@@ -119,7 +119,7 @@ function describeGroup({ name, policy, report }: RunningGroup): FileGroup {
   };
 }
 
-/** Brokers do not tell where new machines keep their data, or where the archiver runs, so the former file's line stays. */
+/** Brokers do not report where new machines keep their data, or where the archiver runs, so the former file's line stays. */
 export function keptLine(before: string | null, key: 'data-dir' | 'archiver'): string {
   const line = new RegExp(`^\\uFEFF?(${key}:.*)`, 'm').exec(before ?? '')?.[1];
   return line === undefined ? '' : `${line}\n`;

@@ -117,7 +117,7 @@ function displacedIn(
     const { nodeId, raftAddress, isLive } = member;
     const heir = nodes.find((node) => node.raftAddress === raftAddress);
     if (heir === undefined || nodes.some((node) => node.nodeId === nodeId)) continue;
-    // An id that is not new is a problem of its own.
+    // A reused id is reported separately.
     if (
       [...report.removed, ...report.members.map((each) => each.nodeId)].some(
         (id) => id === heir.nodeId,

@@ -28,7 +28,7 @@ import type { CertificatePair } from '../../x509.ts';
 
 /** Timeout for the first byte, and for a handshake. HTTP/2 clients speak first. */
 const SILENCE_MS_MAX = 10_000;
-/** Connections of a port that are silent or in their handshake. Beyond it, the oldest is closed. */
+/** Maximum connections of a port that are silent or in their handshake. Beyond it, the oldest is closed. */
 export const HANDSHAKES_MAX = 4_096;
 const TLS_HANDSHAKE = 0x16;
 const HTTP2_PREFACE = 'PRI * HTTP/2.0';

@@ -40,7 +40,7 @@ export async function* purgedMessagesOf<Loss extends Purged>(
     toMs = Math.max(toMs, loss.lastAtMs + TIME_SLACK_MS);
   }
   if (losses.length === 0) return;
-  // A gap that matters shows in the counts of the caller.
+  // The caller detects a relevant gap from its counts.
   for await (const each of messagesOf(archive, extent, topic, { fromMs, toMs, onGap: () => {} })) {
     const { index, message, stream, term } = each;
     const origin = groupOfStream(stream);

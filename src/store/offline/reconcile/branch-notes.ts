@@ -79,7 +79,7 @@ export class BranchNotes {
     }
     const held = this.#get<number>(key);
     if (held === null || !RELEASING.includes(this.outcomeOf(held) ?? '')) return false;
-    // Nothing tells which of two equal messages of one try it is.
+    // Two equal messages from one attempt cannot be told apart.
     if (this.hasEqualsInTry(message)) return false;
     this.#put(`c ${held}`, true);
     return true;

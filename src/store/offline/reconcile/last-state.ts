@@ -41,7 +41,7 @@ export class LastState {
   }
 
   /**
-   * Goes as far as the branch has no gap.
+   * Applies entries up to the first gap in the branch.
    * @param store empty; the caller closes the result before it
    * @throws NotReconcilable if the branch does not begin with the first entry, and no snapshot makes up for that
    */

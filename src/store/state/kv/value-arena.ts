@@ -8,7 +8,7 @@ import { KIB, MIB } from '../../../base/sizes.ts';
 export const ARENA_VALUE_SIZE_BYTES_MIN = KIB;
 /** A value that does not fit stays in its own buffer. Only the used part of the arena is resident. */
 export const ARENA_SIZE_BYTES = 8 * MIB;
-/** Until a commit has needed more. V8 counts untouched memory too when it schedules a full collection. */
+/** The initial size, until a commit needs more. V8 counts untouched memory too when it schedules a full collection. */
 const FIRST_SIZE_BYTES = 64 * KIB;
 
 export class ValueArena {

@@ -92,7 +92,7 @@ export interface InFlight {
   readonly doubts?: readonly Doubt[];
 }
 
-/** An earlier delivery that was counted as an attempt before its client had shown that it lives. */
+/** An earlier delivery that was counted as an attempt before its client had proved to be alive. */
 export type Doubt = Pick<InFlight, 'clientId' | 'deliveryId' | 'invisibleUntilMs'>;
 
 /** What a group has consumed of one queue. */

@@ -12,7 +12,7 @@ import { defineCommand } from '../define-command.ts';
 import { formerQueues } from './former-queues.ts';
 import { rewindCountOf } from './pull-rewinds.ts';
 
-/** LOG. Members kept for one queue. The one that entered first makes room, and has to enter again. */
+/** LOG. Maximum members kept for one queue. Beyond that, the oldest is evicted and has to enter again. */
 const MEMBERS_PER_QUEUE_MAX = 16;
 
 const queueColumns = { topicNumber: u32Column, group: textColumn, queueId: u32Column };

@@ -1,4 +1,4 @@
-/** The broker groups that an operator has declared lost, and the last counts that this one has heard from others. */
+/** The broker groups that an operator has declared lost, and the last counts that this one has read from the others. */
 import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { countsRow, declaredLoss } from '../../../../protocol/requests/lost-groups.ts';

@@ -2,7 +2,7 @@
  * A Bloom filter over the 64-bit fingerprints of keys, in memory. It has generations, so that it can forget the keys that
  * have left the log. A fingerprint sets one bit in each word of a block, so a generation costs a look-up one cache miss.
  *
- * Invariant: it never denies a fingerprint that was added and not forgotten. At its bound it only gets less exact.
+ * Invariant: no false negatives for a fingerprint that was added and not forgotten. At its bound, false positives rise.
  */
 import { PRINT_FILTER } from '../../limits.ts';
 

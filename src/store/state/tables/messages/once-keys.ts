@@ -48,7 +48,7 @@ export class OnceKeys {
   /** The filter has the rows before this one; infinite once it has all and follows new messages. */
   #loadedRows = 0;
   #hasLoadBegun = false;
-  /** Hashes that the hash index has denied, so that the later steps of a look-up need not ask it again. */
+  /** Hashes that are absent from the hash index, cached for the later steps of a look-up. */
   readonly #absent = new LruCache<number, true>(PRINT_ROWS.absentMax);
   readonly #tail = new ByteBuilder();
   #tailRow = -1;
