@@ -444,3 +444,21 @@ test('the first save of a member does not end a delivery in an earlier span', as
   await put(2);
   equal(await get(), 0);
 });
+
+test('an offset from before the topic became fixed is no start in the span that comes to its broker group', async (t) => {
+  const limits = { filter: { tags: [] }, queueOffset: QueueOffset(0), countMax: 32, waitMs: 0 };
+  const { a, b, groups, pull, store } = await openQueue(t, ({ b }) =>
+    b.call({ kind: 'pull', ...QUEUE, ...limits }),
+  );
+  await groups.clock.advanceSettling(1_000);
+  const storedMs = groups.clock.wallMs();
+  await store(a, 'A0');
+  await groups.move(0, b);
+  for (const at of [a, b]) {
+    const start = await at.call({ kind: 'offsetGet', ...QUEUE, asksAllGroups: true });
+    deepEqual([start.queueOffset, start.owedFromMs! <= storedMs], [null, true]);
+  }
+  await groups.clock.advanceSettling(1_000);
+  await pull(1, { group: 'new' });
+  equal((await a.call({ kind: 'offsetGet', ...QUEUE, group: 'new' })).queueOffset, 1);
+});

@@ -117,7 +117,7 @@ export function hasPulledIn({ consumerOffset, isPulled, min }: ChainSpan): boole
 }
 
 /**
- * The consumer offset; null if no span has one. A span without one is unread, unless members began after it.
+ * The consumer offset; null if the group has yet to start. A span without one is unread, unless members began after it.
  */
 export function consumerOffsetOf(chain: readonly ChainSpan[]): number | null {
   const firstKnownAt = chain.findIndex(({ hasOffset }) => hasOffset);
@@ -129,5 +129,8 @@ export function consumerOffsetOf(chain: readonly ChainSpan[]): number | null {
     ({ hasOffset, mayLackOffset }, at) =>
       hasOffset || at >= begunAt || (mayLackOffset === true && at > readAt),
   );
+  const passesMessages = chain.some((span) => span.min < span.end && !counted.includes(span));
+  // No member has chosen an inherited offset as its start.
+  if (passesMessages && readAt < 0 && chain[startAt]?.isInherited) return null;
   return firstUnfinished(counted, 'consumerOffset')?.consumerOffset ?? null;
 }

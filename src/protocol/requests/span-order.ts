@@ -41,6 +41,8 @@ const pulling = {
   mayLackOffset: field(13, optional(flag)),
   /** The member that the request names has not entered the epoch of this broker group. */
   isMemberOutside: field(14, optional(flag)),
+  /** Members pulled this broker group's queue before the span came, as in a topic that was spread then. */
+  isInherited: field(15, optional(flag)),
 };
 
 /** Offsets are cluster offsets, and are within the span or at its end. */

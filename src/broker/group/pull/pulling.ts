@@ -6,6 +6,7 @@ import type {
   OffsetPutRequest,
   PullRequest,
 } from '../../../protocol/requests/pull.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import { type AnswerTo, BrokerError, type PopModeRequest } from '../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../common/limits/cluster.ts';
@@ -206,7 +207,9 @@ export class Pulling {
     const queueOffset =
       local === null ? null : shownOffsetOf(state, { ...request, queueOffset: local });
     const saved = { kind: 'offsetOfGroup', queueOffset } as const;
-    if (local !== null && request.broadcaster === undefined) return saved;
+    // In a fixed queue the chain of spans decides whether this offset counts.
+    const isFinal = request.broadcaster === undefined && !isFixed(state.layout(request.topic));
+    if (local !== null && isFinal) return saved;
     if (request.asksAllGroups !== true) return { ...saved, ...this.#starts.knownHere(request) };
     return this.#starts.knownAnywhere(request).then((start) => ({ ...saved, ...start }));
   }

@@ -9,6 +9,7 @@ import {
   type TopicLayout,
 } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { pulledQueues } from '../../../store/state/features/consumers/pulled-queues.ts';
 import {
   KEY_OF_LOG,
   restorePoints,
@@ -86,6 +87,9 @@ function pullingOf(
   const isKnown = reset !== null || hasOffset(state, queue);
   const hasLostEntries =
     state.forks.incarnation > 0 || state.rows(restorePoints).get(KEY_OF_LOG) !== null;
+  const pulled = state
+    .rows(pulledQueues)
+    .get({ topicNumber: state.topicNumber(topic), group, queueId });
   return {
     first,
     to,
@@ -93,6 +97,7 @@ function pullingOf(
     hasOffset: isKnown,
     ...(!isKnown && hasLostEntries && { mayLackOffset: true }),
     isPulled: state.pulling.isPulled(queue),
+    ...(pulled !== null && pulled.sinceMs <= span.adoptedAtMs && { isInherited: true }),
     isReset: reset !== null,
     ...(isOutside(state, queue) && { isMemberOutside: true }),
     isBroadcasting: state.pulling.isBroadcasting(group, topic) === true,
