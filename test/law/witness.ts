@@ -208,6 +208,9 @@ export class Witness {
       for (const each of all)
         if (isEndedBy(each, command)) this.#note(each, 'skip', origin, each.copy.group);
     }
+    if (command.kind === 'holdEnd' && command.outcome === 'rolled back') {
+      for (const each of all) if (isEndedBy(each, command)) this.#note(each, 'rollback', origin);
+    }
     // A reset of a fixed queue is about the spans of all broker groups.
     const reached = command.kind === 'spanReset' ? [...this.#watched.values()].flat() : all;
     if (!MOVING.includes(command.kind)) return;

@@ -91,11 +91,11 @@ export interface Copy extends Place {
 }
 
 export interface CopyEvent {
-  /** `skip` and `start` move a consumer group past the copy, and `rewind` back before it. The others remove it. */
+  /** `skip` and `start` move a consumer group past the copy, and `rewind` back before it. `rollback` ends a half message. The others remove it. */
   readonly kind:
     | ('purge' | 'expiry' | 'sizeLimit' | 'topicDeletion' | 'recall' | 'siteLoss')
-    | ('skip' | 'start' | 'rewind');
-  /** null for a removal. */
+    | ('skip' | 'start' | 'rewind' | 'rollback');
+  /** null unless it moves one. */
   readonly group: string | null;
   readonly atMs: number;
   /** Another broker group has applied its part of a reset in a fixed queue. */

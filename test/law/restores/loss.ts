@@ -56,7 +56,10 @@ export function noteLost(ledger: Ledger, lostMs: number): void {
     const originals = send.copies.filter(({ role }) => role === 'original');
     const isLostNow = (copy: Copy) => isLostAt(copy, lostMs);
     if (!originals.some(isLostNow)) continue;
-    const left = originals.filter((copy) => !hasEvent(copy, 'siteLoss'));
+    // The half message of a try that the application gave up cannot stand in for that of the next.
+    const left = originals.filter(
+      (copy) => !hasEvent(copy, 'siteLoss') && !hasEvent(copy, 'rollback'),
+    );
     // The sender passes a held message on again, unless it has retired or no longer has the record.
     const isPassedOn = (held: Copy) =>
       held.isHeld &&
