@@ -44,7 +44,7 @@ import { FOLLOWER_READS } from '../common/limits/pull.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import { endedEarly, ignoreExpected, noLeader, outcomeUnknown, tooOld } from './gateway-errors.ts';
 import { RuleVersions } from './rule-versions.ts';
-import { type SendTurn, SendTurns } from './send-turns.ts';
+import { SendRetryOrder, type SendTurn } from './send-retry-order.ts';
 
 /** This node's share of its broker group: group/broker.ts. */
 interface LocalBroker {
@@ -97,7 +97,7 @@ export class LeaderCalls {
   #scopeCount = 0;
   readonly #bodies = new HeldBodies();
   readonly #versions: RuleVersions;
-  readonly #turns = new SendTurns();
+  readonly #turns = new SendRetryOrder();
   #waiting = 0;
   #attemptCount = 0;
   #closed = false;

@@ -30,7 +30,7 @@ import { MessageLocks } from './leader/message-locks.ts';
 import { Proposer } from './leader/proposer.ts';
 import { QueueAppender } from './leader/queue-appender.ts';
 import { QueueFence } from './leader/queue-fence.ts';
-import { ENTRY_WORK_MAX } from './leader/stepwise.ts';
+import { ENTRY_WORK_MAX } from './leader/stepwise-removal.ts';
 import { limitsInForce } from './limits-in-force.ts';
 import type { LiteTopics } from './lite/lite-topics.ts';
 import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';

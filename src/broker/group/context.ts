@@ -35,7 +35,7 @@ export interface GroupContext extends LimitsInForce, WaitingConsumers {
   /** The `ip:port` written into stored messages. */
   readonly storeHost: string;
   readonly state: DerivedState;
-  /** The bound for one step of a purge or deletion (leader/stepwise.ts). */
+  /** The bound for one step of a purge or deletion (leader/stepwise-removal.ts). */
   readonly entryWorkMax: number;
   readonly settings: Settings;
   readonly clock: Clock;

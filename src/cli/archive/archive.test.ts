@@ -11,7 +11,7 @@ import { directoryStore } from '../../io/object-store.ts';
 import { manifestStemOf } from '../../store/archive/format/records.ts';
 import { sha256Of, signedBytesOf } from '../../store/archive/format/seal.ts';
 import { archiveUrlOf } from './access.ts';
-import { keptFromMsOf } from './upkeep.ts';
+import { keptFromMsOf } from './prune-and-rotate.ts';
 
 const KEY = 'k'.repeat(44);
 const PLANTED = 'PLAINTEXT';

@@ -14,10 +14,10 @@ import { runArchiver } from './archiver.ts';
 import { listCold } from './cold-objects.ts';
 import { exportTopic } from './export.ts';
 import { find } from './find.ts';
+import { pruneArchive, rotateKey } from './prune-and-rotate.ts';
 import { replay } from './replay.ts';
 import { type PurgedOptions, replayPurged } from './replay-purged.ts';
 import { FROM_OPTION, TO_OPTION } from './time-range.ts';
-import { pruneArchive, rotateKey } from './upkeep.ts';
 import { verifyArchive } from './verify.ts';
 
 const FOUND_COUNT = { standard: 20, max: 1_000 };

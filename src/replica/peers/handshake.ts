@@ -28,9 +28,9 @@ import { STRANGERS_MAX } from '../limits.ts';
 import { recoveredMembership } from '../membership-in-force.ts';
 import type { GroupMember, NodeAddresses } from '../replica.ts';
 import { verifyHistory, withPromise } from './peer-history.ts';
-import { PeerMemories } from './peer-memories.ts';
 import type { PeerEvent, PeerMemory } from './peer-transport.ts';
 import { olderStore, type Refusal, refusal } from './refusals.ts';
+import { RememberedPeers } from './remembered-peers.ts';
 import { refusalOfFormer } from './supersession.ts';
 
 export type { Refusal, RefusalCode } from './refusals.ts';
@@ -110,7 +110,7 @@ export class PeerRoster {
   readonly #options: RosterOptions;
   readonly #self: FixedIdentity;
   readonly #founders: string;
-  readonly #memories: PeerMemories;
+  readonly #memories: RememberedPeers;
   #current: LoggedMembership;
   /** The identity last accepted for each node id, members and strangers alike. */
   readonly #seen = new Map<NodeId, PeerIdentity>();
@@ -119,7 +119,7 @@ export class PeerRoster {
     this.#options = options;
     this.#self = options.self;
     this.#founders = options.founders.toSorted().join();
-    this.#memories = new PeerMemories(options.memory);
+    this.#memories = new RememberedPeers(options.memory);
     this.#current = options.membership;
   }
 

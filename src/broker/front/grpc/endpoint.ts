@@ -40,7 +40,7 @@ import { recallMessage, sendMessage } from './sending.ts';
 import { telemetry } from './telemetry.ts';
 import { endTransaction, TransactionProducers } from './transactions.ts';
 import { trackingClient, unary } from './unary.ts';
-import { writing } from './writing.ts';
+import { writing } from './write-calls.ts';
 
 /** Without sessions, the broker cannot reach the clients of this endpoint. */
 export interface MessagingEndpointOptions extends Partial<Sessions> {

@@ -18,7 +18,7 @@ import { toOutgoingMessage } from './incoming-message.ts';
 import { storageName } from './resource-names.ts';
 import { OK } from './status-codes.ts';
 import type { UnaryResponse } from './unary.ts';
-import type { WriteMethod } from './writing.ts';
+import type { WriteMethod } from './write-calls.ts';
 
 export interface SendMessageResponse extends UnaryResponse {
   readonly entries: readonly SendResultEntry[];

@@ -30,7 +30,7 @@ import { checkTakesDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
 import { timeAndActor } from '../leader/account-fields.ts';
 import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
-import { prepareGroupDeletion } from '../leader/stepwise.ts';
+import { prepareGroupDeletion } from '../leader/stepwise-removal.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
 import { ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { fenced } from '../metadata/item-ids.ts';

@@ -24,7 +24,7 @@ import { activeMembers } from '../catalogue/topic-shares.ts';
 import type { GroupContext } from '../context.ts';
 import { timeAndActor } from '../leader/account-fields.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { prepareTopicDeletion } from '../leader/stepwise.ts';
+import { prepareTopicDeletion } from '../leader/stepwise-removal.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { shownQueues } from '../metadata/shown-queues.ts';

@@ -26,7 +26,7 @@ import { askAllNodes } from '../activity/node-consumers.ts';
 import type { GroupContext } from '../context.ts';
 import { timeAndActor } from '../leader/account-fields.ts';
 import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
-import { prepareGroupDeletion } from '../leader/stepwise.ts';
+import { prepareGroupDeletion } from '../leader/stepwise-removal.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
 import { groupsReading, ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';
 

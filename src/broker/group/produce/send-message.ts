@@ -31,6 +31,7 @@ import { type Metadata, PERMISSION, topicNotFound } from '../metadata/metadata.t
 import { periodMsOf } from '../once/period.ts';
 import { chargeSends, type RateLimiterOptions } from '../quotas/rate-limiter.ts';
 import type { StandbyLag } from '../standby/standby-lag.ts';
+import { BlockedSends } from './blocked-sends.ts';
 import { Claims } from './claims.ts';
 import { type DelayedSends, delayedOf } from './delayed-sends.ts';
 import { EarlierStores } from './earlier-stores.ts';
@@ -42,7 +43,6 @@ import { allEnded, ProposedSends, type ProposedSendsOptions, refuse } from './pr
 import { RecentSends, worthLookingFor } from './recent-sends.ts';
 import { RepeatCheck, type RepeatCheckOptions } from './repeat-check.ts';
 import { fixedQueueOfSend, SendRights, type SendRightsOptions } from './send-rights.ts';
-import { WaitingLines } from './waiting-lines.ts';
 
 export interface SendMessageOptions
   extends RateLimiterOptions,
@@ -78,7 +78,7 @@ export class SendMessage {
   readonly #ownGroup: SendRightsOptions;
   readonly #earlier: EarlierStores;
   readonly #repeats: RepeatCheck;
-  readonly #lines = new WaitingLines();
+  readonly #lines = new BlockedSends();
   readonly #keyedAttempts = new KeyedAttempts();
   #nextQueue = 0;
 

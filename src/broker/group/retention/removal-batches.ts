@@ -1,7 +1,7 @@
 /** Divides the removal of old messages among entries, each of which changes a bounded number of queues. */
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { Cut } from '../leader/stepwise.ts';
+import type { Cut } from '../leader/stepwise-removal.ts';
 
 /** The account visits each consumer group in each queue that loses messages. This many visits cost as much as one queue. */
 const GROUPS_PER_QUEUE_COST = 8;

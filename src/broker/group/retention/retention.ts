@@ -18,7 +18,7 @@ import { firstUnarchivedOf } from '../archive/archived-end.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
 import { runInBackground } from '../leader/background.ts';
-import { needsSteps } from '../leader/stepwise.ts';
+import { needsSteps } from '../leader/stepwise-removal.ts';
 import { Pace } from './pace.ts';
 import { type Cut, RemovalBatches } from './removal-batches.ts';
 import {

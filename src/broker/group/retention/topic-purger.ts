@@ -32,7 +32,7 @@ import { type Reason, reasonFields } from '../leader/account-fields.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { raiseFloors } from '../leader/stepwise.ts';
+import { raiseFloors } from '../leader/stepwise-removal.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 import { fenced } from '../metadata/item-ids.ts';
 import { topicNotFound } from '../metadata/metadata.ts';

@@ -5,7 +5,7 @@ import type { AckOutcome, AckRequest } from '../../../common/broker-api.ts';
 import { storageName } from '../resource-names.ts';
 import { CODE, OK, overallStatus, StatusError } from '../status-codes.ts';
 import type { UnaryResponse } from '../unary.ts';
-import type { WriteMethod } from '../writing.ts';
+import type { WriteMethod } from '../write-calls.ts';
 
 export interface AckMessageResponse extends UnaryResponse {
   readonly entries: readonly {

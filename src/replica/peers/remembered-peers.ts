@@ -7,7 +7,7 @@ import type { NodeId } from '../../base/units.ts';
 import type { RememberedPeer } from '../../store/log/remembered-peer.ts';
 import type { PeerMemory } from './peer-transport.ts';
 
-export class PeerMemories {
+export class RememberedPeers {
   readonly #port: PeerMemory;
   readonly #inPassing = new Map<NodeId, RememberedPeer>();
   readonly #writing = new Map<NodeId, Promise<void>>();

@@ -14,7 +14,7 @@ export interface SendTurn {
   wake: (() => void) | null;
 }
 
-export class SendTurns {
+export class SendRetryOrder {
   #last: SendTurn | null = null;
 
   enter(): SendTurn {

@@ -22,7 +22,7 @@ export interface Admission {
   readonly again: (sends: readonly PendingSend[]) => Promise<void>;
 }
 
-export class WaitingLines {
+export class BlockedSends {
   readonly #lines = new InFlightMap<string, Party[]>();
 
   /**
