@@ -146,3 +146,11 @@ function whole(value: number): number | null {
   const rounded = Math.round(value);
   return Number.isSafeInteger(rounded) && Math.abs(value - rounded) < 1e-3 ? rounded : null;
 }
+
+const WRITTEN_UNITS_MS = Object.entries({ d: DAY_MS, h: HOUR_MS, m: MINUTE_MS, s: SECOND_MS });
+
+/** The inverse of {@link parseDuration}, in the largest unit that needs no rounding. */
+export function exactDurationText(ms: number): string {
+  const [unit, unitMs] = WRITTEN_UNITS_MS.find(([, each]) => ms % each === 0) ?? ['ms', 1];
+  return `${ms / unitMs}${unit}`;
+}

@@ -9,7 +9,7 @@ export interface Place {
   readonly asks: Readonly<Record<string, string>>;
 }
 
-export function placeOf(hash: string): Place {
+function placeOf(hash: string): Place {
   const [path = '', query = ''] = hash.replace(/^#\/?/, '').split('?');
   const [first = '', name = ''] = path.split('/');
   const isAccount = first === 'account' && name !== '';

@@ -1,7 +1,6 @@
 /** Fields that take amounts as the command line does. The browser does not submit a form while one cannot be read. */
 import type { VNode } from 'preact';
-import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../base/durations.ts';
-import { parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
+import { exactDurationText, parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
 import { TextField, type TextProps } from './fields.tsx';
 import { useWords } from './language.ts';
 
@@ -23,12 +22,9 @@ export function quantityOf(kind: Kind, text: string): number {
   return text.trim() === '' ? 0 : (PARSERS[kind](text) ?? Number.NaN);
 }
 
-const UNITS_MS = Object.entries({ d: DAY_MS, h: HOUR_MS, m: MINUTE_MS, s: SECOND_MS });
-
 /** The exact text of a duration field. */
 export function durationInput(ms = 0): string {
-  const [unit, unitMs] = UNITS_MS.find(([, each]) => ms % each === 0) ?? ['ms', 1];
-  return ms === 0 ? '' : `${ms / unitMs}${unit}`;
+  return ms === 0 ? '' : exactDurationText(ms);
 }
 
 export function QuantityField({ kind, ...field }: TextProps & { readonly kind: Kind }): VNode {

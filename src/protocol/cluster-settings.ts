@@ -60,10 +60,7 @@ const onOff = (line: Words<boolean>) => ({ ...line, form: 'switch' }) as const;
 const words = (line: Words<string> & Syntax) => ({ ...line, form: 'text' }) as const;
 
 /** One of a few words, without blanks. */
-export function choice<const Word extends string>(
-  choices: readonly Word[],
-  line: Words<NoInfer<Word>>,
-) {
+function choice<const Word extends string>(choices: readonly Word[], line: Words<NoInfer<Word>>) {
   return { ...line, form: 'choice', choices } as const;
 }
 

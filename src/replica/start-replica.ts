@@ -33,10 +33,7 @@ import type {
 import { baseIndexOf, isBehindLog, StateRebuilder } from './snapshot/state-rebuilder.ts';
 
 export type {
-  RaftTiming,
   ReplicaEvent,
-  ReplicaMetrics,
-  ReplicaOptions,
   RunningReplica,
 } from './replica-options.ts';
 

@@ -12,7 +12,7 @@ import { aBackupNode } from '../store/backup-fixture.ts';
 import { EntryChain } from '../store/log-fixture.ts';
 import type { Fixture } from './broker-fixture.ts';
 
-export const NEVER = new AbortController().signal;
+const NEVER = new AbortController().signal;
 export const SIGNING_KEY = generateKeyPairSync('ed25519').privateKey;
 const SEGMENT_SIZE_BYTES = 8 * 1024 * 1024;
 /** Small, so that a search has blocks to leave out. */

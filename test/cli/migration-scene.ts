@@ -29,7 +29,7 @@ export interface Faults {
 }
 
 /** A command that runs. */
-export class Running {
+class Running {
   readonly terminal = new MemoryTerminal(() => failed('internal', 'not used'));
   exit: number | null = null;
   /** How it has asked to connect to RocketMQ. */

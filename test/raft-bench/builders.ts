@@ -26,7 +26,7 @@ export const N4 = NodeId('n4');
 export const N5 = NodeId('n5');
 
 /** Every entry that the builders make has this payload. */
-export const PAYLOAD_SIZE_BYTES = 8;
+const PAYLOAD_SIZE_BYTES = 8;
 export const ENTRY_SIZE_BYTES = entrySizeBytes(PAYLOAD_SIZE_BYTES);
 
 export interface CoreOptions {
@@ -112,7 +112,7 @@ export function entriesOf(
 }
 
 /** Where the entry ends, if it and all before it are of the builders. */
-export function endOffsetOf(index: number): PhysicalOffset {
+function endOffsetOf(index: number): PhysicalOffset {
   return PhysicalOffset(index === 0 ? 0 : SEGMENT_HEADER_SIZE_BYTES + index * ENTRY_SIZE_BYTES);
 }
 

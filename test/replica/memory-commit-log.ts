@@ -413,7 +413,7 @@ function newBootId(): string {
 }
 
 /** Offset of the first byte behind an entry. */
-export function endOf({ desc }: StoredEntry): PhysicalOffset {
+function endOf({ desc }: StoredEntry): PhysicalOffset {
   return advance(desc.physicalOffset, desc.sizeBytes);
 }
 

@@ -10,7 +10,7 @@ import { SITE_CASES } from './canary-cases-sites.ts';
 import { profileOf } from './canary-profiles.ts';
 import { type FoundViolation, runSeed } from './run.ts';
 
-export type { Canary, Witness } from './canary.ts';
+export type { Canary } from './canary.ts';
 export { profileOf } from './canary-profiles.ts';
 
 export const CANARIES: readonly Canary[] = [

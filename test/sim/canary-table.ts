@@ -44,7 +44,7 @@ const STACK_SOURCE: CanarySource = {
 
 export const SOURCES: readonly CanarySource[] = [CORE_SOURCE, STACK_SOURCE];
 
-export function rowsOf(canary: Canary): readonly CanaryRow[] {
+function rowsOf(canary: Canary): readonly CanaryRow[] {
   return canary.witnesses.map((witness) => {
     const { violation, seed, eventCount } = hunt(canary, witness);
     if (violation === null) throw new Error(`${canary.id} is not found in ${seed} seeds`);
@@ -54,7 +54,7 @@ export function rowsOf(canary: Canary): readonly CanaryRow[] {
   });
 }
 
-export async function tableOf(sources: readonly CanarySource[]): Promise<string> {
+async function tableOf(sources: readonly CanarySource[]): Promise<string> {
   const rows: CanaryRow[] = [];
   for (const source of sources) {
     for (const id of source.ids) rows.push(...(await source.hunt(id)));

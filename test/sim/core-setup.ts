@@ -65,7 +65,7 @@ export function coreConfigOf(profile: Profile, self: NodeId): CoreConfig {
 }
 
 /** The encoding of the model is JSON; only its size and checksum matter. */
-export function describeMembership(membership: Membership): MembershipPayload {
+function describeMembership(membership: Membership): MembershipPayload {
   const payload = Buffer.from(JSON.stringify(membership));
   return { payloadSizeBytes: payload.length, payloadCrc: crc32(payload) };
 }

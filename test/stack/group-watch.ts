@@ -275,7 +275,7 @@ export class GroupWatch {
   }
 }
 
-export function decidingSets({ voters, outgoing }: Membership): readonly (readonly NodeId[])[] {
+function decidingSets({ voters, outgoing }: Membership): readonly (readonly NodeId[])[] {
   return outgoing.length === 0 ? [voters] : [voters, outgoing];
 }
 

@@ -34,7 +34,7 @@ export const NO_COUNTS: GroupCounts = {
   sentBack: 0,
   sentBackDead: 0,
 };
-export const NO_TOPIC_COUNTS: TopicCounts = {
+const NO_TOPIC_COUNTS: TopicCounts = {
   stored: 0,
   retained: 0,
   purged: 0,

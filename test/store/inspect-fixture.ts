@@ -100,7 +100,7 @@ export function appendRecords(
   chain.append({ payload, ...entry });
 }
 
-export const MEMBERSHIP = bootstrapMembership(
+const MEMBERSHIP = bootstrapMembership(
   ['n1', 'n2', 'n3'].map((id, i) => ({ nodeId: NodeId(id), raftAddress: `127.0.0.1:${i + 1}` })),
 );
 

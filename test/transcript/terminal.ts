@@ -63,7 +63,7 @@ export class Terminal {
   }
 }
 
-export class Running {
+class Running {
   readonly #child: ChildProcess;
   #output = '';
   #exit: number | null = null;

@@ -99,7 +99,7 @@ export class CopyMeter {
   }
 }
 
-export function sizeOf({ files }: Manifest): number {
+function sizeOf({ files }: Manifest): number {
   return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 

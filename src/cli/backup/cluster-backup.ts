@@ -8,7 +8,7 @@ import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { manifestIn } from './backup-directory.ts';
 
-export const CLUSTER_FILE = 'CLUSTER.json';
+const CLUSTER_FILE = 'CLUSTER.json';
 const SIZE_BYTES_MAX = 1_000_000;
 
 /** @returns null if the directory is not a backup of a cluster @throws CorruptionError */

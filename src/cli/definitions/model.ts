@@ -1,8 +1,7 @@
 /** Topics, groups, users and quotas as a definitions file has them. Values are normalized, so equal settings compare equal. */
 
 import { assert } from '../../base/assert.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../base/durations.ts';
-import { parseDuration } from '../../base/quantities.ts';
+import { exactDurationText, parseDuration } from '../../base/quantities.ts';
 import type {
   GroupDescription,
   TopicDescription,
@@ -161,12 +160,8 @@ export function backoffValue({ firstDelayMs, lastDelayMs, delaysMs }: DelayField
   return [...new Set([firstDelayMs, lastDelayMs])].map(durationValue).join('..');
 }
 
-const UNITS = Object.entries({ d: DAY_MS, h: HOUR_MS, m: MINUTE_MS, s: SECOND_MS });
-
 export function durationValue(ms: number): string {
-  if (ms === 0) return 'none';
-  const [unit, unitMs] = UNITS.find(([, each]) => ms % each === 0) ?? ['ms', 1];
-  return `${ms / unitMs}${unit}`;
+  return ms === 0 ? 'none' : exactDurationText(ms);
 }
 
 /** The inverse of {@link durationValue}. */

@@ -52,7 +52,7 @@ function tlsOf(flags: SourceFlags): RocketMqTls | null {
   return isWanted ? { caPath, certPath, keyPath, names } : null;
 }
 
-export function keysIn(variables: Readonly<Record<string, string | undefined>>): AccessKeys | null {
+function keysIn(variables: Readonly<Record<string, string | undefined>>): AccessKeys | null {
   const accessKey = variables['ROCKETMQ_ACCESS_KEY'] ?? '';
   const secretKey = variables['ROCKETMQ_SECRET_KEY'] ?? '';
   if (accessKey === '' && secretKey === '') return null;

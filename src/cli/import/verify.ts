@@ -91,7 +91,7 @@ const faultCount = (result: Verification, fault: Fault): number =>
 const isWrong = ({ standing }: PositionReport): boolean =>
   standing === 'absent' || standing === 'skips' || standing === 'foreign';
 
-export function verdictOf(result: Verification): Verdict {
+function verdictOf(result: Verification): Verdict {
   const wrong: readonly Fault[] = ['missing', 'changed', 'surplus'];
   if (wrong.some((fault) => faultCount(result, fault) > 0)) return 'different';
   if (faultCount(result, 'toCome') > 0) return 'incomplete';

@@ -11,7 +11,7 @@ const LABELS_AT = 10;
 /** `torn`: no durable data is damaged, and the next start truncates the incomplete tail. */
 export type Verdict = 'intact' | 'torn' | 'damaged';
 
-export function verdictOf({ damageCount, rotCount, startup }: Inspection): Verdict {
+function verdictOf({ damageCount, rotCount, startup }: Inspection): Verdict {
   if (damageCount === 0) return 'intact';
   const isTorn = rotCount === 0 && startup?.kind === 'opens' && startup.cut.length > 0;
   return isTorn ? 'torn' : 'damaged';

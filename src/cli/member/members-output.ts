@@ -82,7 +82,7 @@ function wrappedFacts(facts: readonly string[], columns: number): readonly strin
   return lines.flatMap((line) => wrap(line, columns));
 }
 
-export function configText(report: MembersReport): string {
+function configText(report: MembersReport): string {
   return `#${report.configIndex} (${configState(report)})`;
 }
 

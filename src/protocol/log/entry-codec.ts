@@ -67,7 +67,7 @@ export const ENTRY_HEADER_LAYOUT = [
 ] as const;
 
 /** 0 is not a valid type, so that zeros are never read as an entry. */
-export const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as const;
+const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as const;
 const TYPE_OF_CODE: (EntryType | undefined)[] = [];
 for (const type of Object.keys(ENTRY_TYPE_CODE) as EntryType[])
   TYPE_OF_CODE[ENTRY_TYPE_CODE[type]] = type;

@@ -26,7 +26,7 @@ const HEADER_FORM_SHIFT = 24;
 const HEADER_FORMS = ['json', 'binary'] as const;
 export type HeaderForm = (typeof HEADER_FORMS)[number];
 
-export type { ExtFields, FrameHeader };
+export type { ExtFields };
 
 export interface Frame extends FrameHeader {
   readonly form: HeaderForm;

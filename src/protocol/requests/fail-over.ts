@@ -83,7 +83,7 @@ const ASKED_NODE = {
   routeBy: 'askedGroup',
 } as const;
 
-export const failOverSurvey = defineRequest('failOverSurvey', 1089, {
+const failOverSurvey = defineRequest('failOverSurvey', 1089, {
   ...ASKED_NODE,
   fields: {},
   answer: answerWith('failOverStanding', 1089, 'standing', standing),
@@ -98,7 +98,7 @@ const step = {
 };
 
 /** The node enters the incarnation, and accepts nothing more from the old site. */
-export const failOverFence = defineRequest('failOverFence', 1090, {
+const failOverFence = defineRequest('failOverFence', 1090, {
   ...ASKED_NODE,
   repeat: 'never',
   fields: { ...step, actor: field(5, text), loss: field(6, message(loss)) },
@@ -106,7 +106,7 @@ export const failOverFence = defineRequest('failOverFence', 1090, {
 });
 
 /** The successor makes the survivors the voters. */
-export const failOverForce = defineRequest('failOverForce', 1091, {
+const failOverForce = defineRequest('failOverForce', 1091, {
   ...ASKED_NODE,
   repeat: 'never',
   fields: {
@@ -119,7 +119,7 @@ export const failOverForce = defineRequest('failOverForce', 1091, {
 });
 
 /** The new leader records the failover, and takes its place among the other broker groups. */
-export const failOverFinish = defineRequest('failOverFinish', 1092, {
+const failOverFinish = defineRequest('failOverFinish', 1092, {
   needs: 'operator',
   since: LEVEL_OF.sites,
   routeBy: 'askedGroup',

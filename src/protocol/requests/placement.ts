@@ -10,7 +10,7 @@ import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
 /** A span ends where the queue's next span begins. The last one is open, and its broker group owns the queue. */
-export const span = {
+const span = {
   queueId: field(1, u32),
   /** Counts the moves of the queue, from 0. */
   epoch: field(2, u32),

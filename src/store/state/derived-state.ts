@@ -10,7 +10,6 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import type { CommandResult } from './features/commands.ts';
 import type { MessageResult } from './features/messages/apply-message.ts';
 import type { KvView } from './kv/kv-store.ts';
-import type { LogStart } from './meta-row.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 import type { StateReader } from './state-reader.ts';
 import type { HandleOutcome } from './tables/consumers/formats.ts';
@@ -18,7 +17,7 @@ import type { InFlightMessages } from './tables/consumers/queue-order.ts';
 import type { CommittedEntry, StateWatcher } from './tables/values.ts';
 
 export type * from './tables/values.ts';
-export type { InFlightMessages, LogStart };
+export type { InFlightMessages };
 
 /** What applying one record did; one per record of the entry, in order. */
 export type RecordResult = MessageResult | CommandResult;

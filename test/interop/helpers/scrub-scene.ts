@@ -7,8 +7,8 @@ import { type Owner, owning } from './owner.ts';
 import { everyReplicaHolds } from './replica-audit.ts';
 import { TestCluster, waitFor } from './test-cluster.ts';
 
-export const SEGMENT_SIZE_BYTES = 256 * 1024;
-export const LANES = 8;
+const SEGMENT_SIZE_BYTES = 256 * 1024;
+const LANES = 8;
 /** A pass every second or two. */
 const FAST_SCRUB = ['--scrub-period-hours', '0.001', '--scrub-rate-bytes', '50000000'];
 export const NO_SCRUB = ['--scrub-rate-bytes', '0'];
@@ -41,7 +41,7 @@ export async function underLoad(
   return { cluster, load, topic, victim, endpoints };
 }
 
-export function segmentsOf(cluster: TestCluster, nodeId: string): readonly string[] {
+function segmentsOf(cluster: TestCluster, nodeId: string): readonly string[] {
   const data = join(cluster.node(nodeId).directory, 'data');
   return readdirSync(data)
     .sort()
@@ -70,7 +70,7 @@ function sameFirstSegment(cluster: TestCluster): void {
   for (const other of others) ok(first!.equals(other));
 }
 
-export async function passed(cluster: TestCluster, nodeId: string): Promise<void> {
+async function passed(cluster: TestCluster, nodeId: string): Promise<void> {
   await waitFor('a pass without findings', async () => {
     const metrics = await cluster.metrics(nodeId);
     const isPassed = (metrics?.get('mqraft_scrub_passes_total') ?? 0) >= 1;

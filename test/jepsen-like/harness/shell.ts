@@ -7,7 +7,7 @@ class CommandFailed extends Error {
 }
 
 /** Administrators' tools are not on every path. */
-export function toolEnvironment(): NodeJS.ProcessEnv {
+function toolEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
 }
 

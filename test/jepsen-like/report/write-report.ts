@@ -27,7 +27,7 @@ export function writeReport(folder: string): void {
   writeFileSync(join(folder, EVIDENCE_FILES.report), reportOf(evidence, verdicts));
 }
 
-export function reportOf(evidence: Evidence, verdicts: readonly Verdict[]): string {
+function reportOf(evidence: Evidence, verdicts: readonly Verdict[]): string {
   const axis = axisOf(evidence);
   const { plan } = evidence;
   const title = `${plan.workloads.join(', ')} under ${faultsOf(plan)}`;

@@ -118,6 +118,6 @@ export class LogBook {
   }
 }
 
-export function endOffsetOf(entry: EntryDesc): SnapshotDesc['endOffset'] {
+function endOffsetOf(entry: EntryDesc): SnapshotDesc['endOffset'] {
   return (entry.physicalOffset + entry.sizeBytes) as SnapshotDesc['endOffset'];
 }

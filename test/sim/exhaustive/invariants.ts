@@ -79,7 +79,7 @@ export function breachOfMemberships(past: Past, place: number, node: LocalFacts)
   return null;
 }
 
-export function isQuorum(membership: Membership, nodes: readonly NodeId[]): boolean {
+function isQuorum(membership: Membership, nodes: readonly NodeId[]): boolean {
   const { voters, outgoing } = membership;
   const sets = outgoing.length === 0 ? [voters] : [voters, outgoing];
   return sets.every((set) => 2 * set.filter((id) => nodes.includes(id)).length > set.length);

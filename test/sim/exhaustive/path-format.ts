@@ -49,7 +49,7 @@ export function describeNode(world: World, state: State, place: Place): string {
   return `${nameOf(place)} ${role} term=${term} commit=${commitIndex} ${logs} voters=${group}`;
 }
 
-export function describeMembership({ voters, outgoing }: Membership): string {
+function describeMembership({ voters, outgoing }: Membership): string {
   return outgoing.length === 0 ? voters.join('+') : `${voters.join('+')}|${outgoing.join('+')}`;
 }
 

@@ -241,7 +241,7 @@ export class World {
   }
 }
 
-export function at(state: State, place: number): number {
+function at(state: State, place: number): number {
   const value = state[place];
   assert(value !== undefined, 'a state has eleven numbers', () => ({ place }));
   return value;

@@ -14,7 +14,7 @@ import type { GroupContext } from '../context.ts';
 /** What the catalogue's services use. They are part of the context themselves. */
 export type Surroundings = Omit<GroupContext, 'catalogue'>;
 
-export const NO_HEAD: CatalogueHead = {
+const NO_HEAD: CatalogueHead = {
   home: '',
   phase: 'none',
   catalogueId: '',

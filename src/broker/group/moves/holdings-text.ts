@@ -145,7 +145,7 @@ export function minutesText(ms: number): string {
   return counted(Math.ceil(ms / MINUTE_MS), 'minute');
 }
 
-export function counted(count: number, noun: string): string {
+function counted(count: number, noun: string): string {
   if (count === 1) return `1 ${noun}`;
   return `${count} ${noun.endsWith('y') ? `${noun.slice(0, -1)}ies` : `${noun}s`}`;
 }

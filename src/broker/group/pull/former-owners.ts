@@ -77,15 +77,12 @@ export class FormerOwners {
 
   async #checkDeleted(queue: GroupQueue, at: LocalOffset, epoch: number): Promise<void> {
     if (!this.#isInDoubt(queue, at, epoch)) return;
-    const { metadata, proposer, state } = this.#context;
+    const { metadata } = this.#context;
     const { group, topic, queueId } = queue;
     const former = await this.#formerElsewhere(group, topic);
     if (!former.has(queueId)) return;
     await metadata.groupForReceive(group);
-    if (!this.#isInDoubt(queue, at, epoch)) return;
-    const queues = [{ queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset }];
-    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-    await proposer.proposeCommand(proposer.requireTerm(), command);
+    if (this.#isInDoubt(queue, at, epoch)) await resetToOwnOffset(this.#context, queue);
   }
 
   #isUnknown(queue: GroupQueue): boolean {
@@ -150,14 +147,18 @@ export function formerQueueIdsOf(
 }
 
 /** A member that comes straight here from an earlier span must be sent to the reset that is pending there. */
-export async function expectReset(
-  { proposer, state }: GroupContext,
-  queue: GroupQueue,
-): Promise<void> {
+export async function expectReset(context: GroupContext, queue: GroupQueue): Promise<void> {
+  const { state } = context;
   const { group, topic, queueId } = queue;
   const isKnown = state.group(group) !== null && state.layout(topic)?.queues[queueId] !== undefined;
-  if (!isKnown || state.pulling.reset(queue) !== null) return;
+  if (isKnown && state.pulling.reset(queue) === null) await resetToOwnOffset(context, queue);
+}
+
+function resetToOwnOffset(
+  { proposer, state }: GroupContext,
+  { group, topic, queueId }: GroupQueue,
+) {
   const queues = [{ queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset }];
   const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-  await proposer.proposeCommand(proposer.requireTerm(), command);
+  return proposer.proposeCommand(proposer.requireTerm(), command);
 }

@@ -19,6 +19,7 @@ import {
 import { dirname } from 'node:path';
 import { assert } from '../../../base/assert.ts';
 import { MIB } from '../../../base/sizes.ts';
+import { unclearedBytes } from '../../../base/slab.ts';
 import {
   type DeviceRead,
   type DirectoryLock,
@@ -126,7 +127,7 @@ export class NodeDisk implements Disk {
   }
 
   async read(path: string, position: number, sizeBytes: number): Promise<Uint8Array> {
-    const bytes = uninitialized(sizeBytes);
+    const bytes = unclearedBytes(sizeBytes);
     return attempting('read', path, async () => {
       if (this.#keepsFilesOpen) return readAll(await this.#readHandle(path), bytes, position);
       await using handle = await open(path, 'r');
@@ -141,7 +142,7 @@ export class NodeDisk implements Disk {
     reused?: Uint8Array,
   ): Promise<DeviceRead> {
     const fits = reused !== undefined && reused.length >= sizeBytes;
-    const target = fits ? reused.subarray(0, sizeBytes) : uninitialized(sizeBytes);
+    const target = fits ? reused.subarray(0, sizeBytes) : unclearedBytes(sizeBytes);
     const bytes = await attempting('read', path, () => this.#direct.read(path, position, target));
     if (bytes !== null) return { bytes, isFromDevice: true };
     return { bytes: await this.read(path, position, sizeBytes), isFromDevice: false };
@@ -291,10 +292,6 @@ export class NodeDisk implements Disk {
       if (codeOf(error) === 'UNKNOWN') throw error;
     }
   }
-}
-
-function uninitialized(sizeBytes: number): Uint8Array {
-  return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
 }
 
 function newNameOf(path: string): string {

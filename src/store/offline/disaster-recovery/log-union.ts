@@ -92,7 +92,7 @@ export class LogUnion {
 }
 
 /** The last entry that is the same in both logs; 0 if there is none. */
-export function agreedIndex(a: EntryMarks, b: EntryMarks): LogIndex {
+function agreedIndex(a: EntryMarks, b: EntryMarks): LogIndex {
   for (let at = Math.min(a.lastGood, b.lastGood); at > Math.max(a.base, b.base); at--) {
     if (areSame(a, b, LogIndex(at))) return LogIndex(at);
   }

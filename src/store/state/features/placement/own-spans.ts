@@ -36,8 +36,6 @@ export const ownSpans = defineTable({
   },
 });
 
-export type { OwnSpan };
-
 /** The queue's spans, ordered by epoch. */
 export function ownSpansOf(tables: Tables, topic: string, queueId: number): readonly OwnSpan[] {
   const topicNumber = tables.topics.get(topic)?.number ?? 0;

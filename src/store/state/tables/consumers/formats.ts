@@ -28,7 +28,7 @@ const doubts = list({
   invisibleUntilMs: field(3, u64),
 });
 
-export const deliveries = list({
+const deliveries = list({
   queueOffset: field(1, queueOffset),
   /** 1 for the first delivery. */
   attempt: field(2, u32),
@@ -46,7 +46,7 @@ const waiting = list({
   messageCount: field(3, u64),
 });
 
-export const queues = list({
+const queues = list({
   queueId: field(1, u32),
   /**
    * First offset that was not looked at, after this command: everything below that is not in flight and does not
