@@ -2,7 +2,7 @@ import type { Owner } from '../helpers/owner.ts';
 import { TestCluster, type TestClusterOptions } from '../helpers/test-cluster.ts';
 
 /** @param zones of n1, n2 and so on, such as `east-1`, which is in region `east` */
-export function locationArgs(zones: readonly string[]): (nodeId: string) => readonly string[] {
+function locationArgs(zones: readonly string[]): (nodeId: string) => readonly string[] {
   return (nodeId) => {
     const zone = zones[Number(nodeId.slice(1)) - 1] ?? '';
     return ['--zone', zone, '--region', zone.replace(/-.*/, '')];
