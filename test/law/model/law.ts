@@ -71,34 +71,60 @@ function isSettledByEqual(ledger: Ledger, reader: Reader, send: Send, fromMs: nu
 function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Interval): Fate {
   if (!reader.accepts(send)) return 'filter';
   if (send.transaction?.outcome === 'rollback') return 'rollback';
-  if (ledger.accountOf(reader, send).consumedMs.some((atMs) => atMs >= owed.fromMs))
-    return 'consumed';
-  if (isDeadSince(ledger, { reader, send }, owed.fromMs)) return 'dead';
-  const copies = withoutFinished(
-    ledger,
-    { reader, send },
-    withoutRemoved(owedCopiesOf(send), owed.fromMs),
-  );
+  const debt = { reader, send };
+  const end = endSince(ledger, debt, owed);
+  if (end !== null) return end;
   const isRecalled = send.recall !== null && send.copies.some((copy) => hasEvent(copy, 'recall'));
   if (isRecalled && keptCopiesOf(send).length === 0) return 'recall';
-  const missedMs = missedFromMs(ledger, reader, send, owed);
-  const allowed = ledger.decisions.filter(
-    (each) => each !== owed && each.untilMs >= owed.fromMs && each.fromMs <= missedMs,
+  const passed = takerOfPassed(ledger, debt, owed);
+  if (passed !== null) return passed;
+  const copies = withoutFinished(ledger, debt, withoutRemoved(owedCopiesOf(send), owed.fromMs));
+  const takers = copies.map((copy) => takerOf(ledger, debt, owed, copy));
+  const isSettled = (copy: Copy, at: number) =>
+    takers[at] !== null || isSettledApart(ledger, debt, copy);
+  return (copies.every(isSettled) && takers.find((each) => each !== null)) || 'open';
+}
+
+/** A reset or a replay may bring back only some of several copies. Each other one is owed since its own opening. */
+function isSettledApart(ledger: Ledger, debt: Debt, copy: Copy): boolean {
+  const owed = lastOpening(ledger, debt.reader, debt.send, copy);
+  const fate =
+    endSince(ledger, debt, owed) ??
+    takerOfPassed(ledger, debt, owed) ??
+    takerOf(ledger, debt, owed, copy);
+  return (
+    fate !== null || isLeftAtStart(ledger, debt.reader, debt.send, { ...owed, untilMs: Infinity })
   );
-  // The reader has passed the message on to its retry topic or its dead letters.
-  const passed = send.copies.findLast(
+}
+
+function endSince(ledger: Ledger, debt: Debt, { fromMs }: Interval): Fate | null {
+  const { consumedMs } = ledger.accountOf(debt.reader, debt.send);
+  if (consumedMs.some((atMs) => atMs >= fromMs)) return 'consumed';
+  return isDeadSince(ledger, debt, fromMs) ? 'dead' : null;
+}
+
+/** The reader may have passed the message on to its retry topic or its dead letters. */
+function takerOfPassed(ledger: Ledger, debt: Debt, owed: Interval): Fate | null {
+  const passed = debt.send.copies.findLast(
     (copy) =>
-      copy.group === reader.group && copy.storedMs >= owed.fromMs && !hasEvent(copy, 'siteLoss'),
+      copy.group === debt.reader.group &&
+      copy.storedMs >= owed.fromMs &&
+      !hasEvent(copy, 'siteLoss'),
   );
-  const takerOf = (copy: Copy) =>
-    allowed.find(
-      (each) =>
-        mayTake(ledger, each, { reader, send }, copy) &&
-        hasTaken(ledger, each, { reader, send, owed }, copy),
-    );
-  const taker = passed === undefined ? undefined : takerOf(passed);
-  const takers = copies.map(takerOf);
-  return taker?.kind ?? (takers.includes(undefined) ? 'open' : (takers[0]?.kind ?? 'open'));
+  return passed === undefined ? null : takerOf(ledger, debt, owed, passed);
+}
+
+function takerOf(ledger: Ledger, debt: Debt, owed: Interval, copy: Copy): Fate | null {
+  const missedMs = missedFromMs(ledger, debt.reader, debt.send, owed);
+  const taker = ledger.decisions.find(
+    (each) =>
+      each !== owed &&
+      each.untilMs >= owed.fromMs &&
+      each.fromMs <= missedMs &&
+      mayTake(ledger, each, debt, copy) &&
+      hasTaken(ledger, each, { ...debt, owed }, copy),
+  );
+  return taker?.kind ?? null;
 }
 
 /** Those in a queue, or else the last held one. */
@@ -117,7 +143,7 @@ function withoutRemoved(copies: readonly Copy[], untilMs: number): readonly Copy
   return left.length > 0 ? left : copies;
 }
 
-/** A replay or a reset may bring back only one of several copies. The others stay consumed or dead. */
+/** A copy that was consumed or has died stays so until the log gives it out again. */
 function withoutFinished(
   ledger: Ledger,
   { reader, send }: Debt,

@@ -1,21 +1,35 @@
 /** Since when a reader is owed a message: a reset or a replay gives it anew. */
 
-import { keptCopiesOf, removalOf } from './copies.ts';
+import { isAt, keptCopiesOf, lettersOf, removalOf } from './copies.ts';
 import type { Excuse } from './excuses.ts';
 import type { Copy, CopyEvent, Decision, Interval, Place, Reader, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 import { isDeletedBy } from './takers.ts';
 import { mayBeUndone } from './undone.ts';
 
-/** The send, or the last replay or reset that gave the message to the reader anew. */
-export function lastOpening(ledger: Ledger, reader: Reader, send: Send): Interval {
+/**
+ * The send, or the last replay or reset that gave the message to the reader anew.
+ * @param copy leaves out those that gave only other copies
+ */
+export function lastOpening(ledger: Ledger, reader: Reader, send: Send, copy?: Copy): Interval {
+  const isOfOthers = (isGiven: (each: Copy) => boolean) =>
+    copy !== undefined && !isGiven(copy) && keptCopiesOf(send).some(isGiven);
+  // The letter of a retry does not name the original.
+  const mayHaveDied = (each: Copy) =>
+    lettersOf(send, reader).some(
+      ({ bornMs, source }) => isAt(source, each) || bornMs === each.bornMs,
+    );
   const sent = { fromMs: send.firstTryMs, untilMs: send.lastTryMs };
   const resets = resetsBefore(ledger, reader, send).filter(
-    (reset) => excuseOfReset(ledger, reset, send) === null,
+    (reset) =>
+      excuseOfReset(ledger, reset, send) === null &&
+      !isOfOthers((each) => isReachedBy(reset, each) || rewindsOf(each, reset).length > 0),
   );
   const replays = ledger
     .accountOf(reader, send)
-    .replays.filter((each) => each.isDone && !mayBeUndone(ledger, each));
+    .replays.filter(
+      (each) => each.isDone && !mayBeUndone(ledger, each) && !isOfOthers(mayHaveDied),
+    );
   return [...resets, ...replays].reduce<Interval>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);
 }
 
