@@ -44,24 +44,31 @@ function mannerOf({ has, random }: Stage): EachGroupOptions {
 }
 
 async function carryOut(stage: Stage, wish: Wish, { victim, ...patience }: EachGroupOptions) {
-  const stopped: ConsumerGroup[] = [];
+  const stopped = new Set<ConsumerGroup>();
   const onWait = (wait: Wait) => follow(stage, wait, stopped);
   const work = () => stage.mover.carryOut(wish, { ...patience, onWait });
   const outcome = await (victim === undefined ? work() : withCrashes(stage, victim, work));
-  for (const group of stopped) {
-    group.isClosed = false;
-    for (const seat of group.seats) group.start(seat);
-  }
+  for (const group of stopped) reopen(group);
   if (victim !== undefined && outcome === 'done') stage.saw(CRASHES);
   if (outcome === 'cancelled') stage.saw('cancels');
   return outcome;
 }
 
-/** The operator gives up what nobody will consume, and stops whom the command names. @returns false: the topic cannot move */
-async function follow(stage: Stage, { remedy, what }: Wait, stopped: ConsumerGroup[]) {
+function reopen(group: ConsumerGroup): void {
+  group.isClosed = false;
+  for (const seat of group.seats) group.start(seat);
+}
+
+/**
+ * The operator gives up what nobody will consume, and stops or runs the consumers that the command names.
+ * @returns false: the topic cannot move
+ */
+async function follow(stage: Stage, { remedy, what }: Wait, stopped: Set<ConsumerGroup>) {
+  const behind = stage.groups.find(({ name }) => what.includes(`group ${name} to finish`));
+  if (behind !== undefined && stopped.delete(behind)) reopen(behind);
   const named = stage.groups.find(({ name }) => what.includes(`programs of ${name} to stop`));
   if (named !== undefined) {
-    if (!named.isClosed) stopped.push(named);
+    if (!named.isClosed) stopped.add(named);
     named.isClosed = true;
     for (const seat of named.seats) named.stop(seat);
   }
