@@ -164,11 +164,19 @@ test('a dead letter with a priority can be copied back to a topic that has becom
   equal(at.replica.state.topic(TOPIC)?.queueCount, 1);
 });
 
-test('a broker group in which the topic is closed stores a lost ordered message', async (t) => {
+test('a lost ordered message goes to the order home that producers have chosen since', async (t) => {
+  const scene = await afterLoss(t, 'plain', 'ordered');
+  await scene.sendAt('broker-c', { messageId: 'later', messageGroup: 'key' });
+  deepEqual(await scene.resend(), withState('resent', 'plain', 'ordered'));
+  deepEqual(await scene.idsAt('broker-c'), ['later', 'ordered']);
+  deepEqual(await scene.idsAt(LOST), ['plain']);
+});
+
+test('a broker group in which the topic is closed passes a lost ordered message on', async (t) => {
   const scene = await afterLoss(t, 'ordered');
   equal(await scene.carryOut(moveTo('broker-a')), null);
   deepEqual(await scene.resend(), ['ordered resent']);
-  deepEqual(await scene.idsAt(LOST), ['ordered']);
+  deepEqual(await scene.idsAt('broker-a'), ['ordered']);
   equal(scene.groups.named(LOST).replica.state.orderedQueueCount(TOPIC), null);
 });
 

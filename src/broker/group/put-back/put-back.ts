@@ -6,12 +6,13 @@
 
 import type { Term } from '../../../base/units.ts';
 import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { contentsOf, type QueuePlace } from '../../../protocol/message-contents.ts';
 import { fixedQueueOf, isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
-import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
@@ -109,19 +110,18 @@ export class PutBack {
   }
 
   /** The topic may lack what the first message with a message group or this priority needs. */
-  async #prepareQueue(
-    { messageGroup, priority = 0, topic }: OutgoingMessage,
-    keepsOrder: boolean,
-  ): Promise<void> {
+  async #prepareQueue(contents: OutgoingMessage, keepsOrder: boolean): Promise<void> {
     const { groupId, metadata, state } = this.#context;
+    const { messageGroup, priority = 0, topic } = contents;
     const { closed = [], home = '' } = state.layout(topic)?.placement ?? {};
     if (messageGroup !== undefined) {
       // As the order home, a closed broker group would get the new ordered messages too.
       const isClosed = closed.includes(groupId) && !isFixed(state.layout(topic));
       if (state.orderedQueueCount(topic) !== null || isClosed) return;
-      // If another broker group is the order home, or may be, the message is stored without that role.
+      // A message that cannot be passed to the order home is stored without that role.
       await metadata.beginOrder(topic).catch((error: unknown) => {
-        if (keepsOrder || !mayHaveOtherOrderHome(error)) throw error;
+        if (keepsOrder || needsOrderHome(state, contents) || !mayHaveOtherOrderHome(error))
+          throw error;
       });
       return;
     }
@@ -206,12 +206,18 @@ export function checkOldMessage(message: StoredMessage): void {
   if (problem !== null) throw new BrokerError('badRequest', `The message has ${problem}.`);
 }
 
-export function hasOtherOrderHome(error: unknown): boolean {
-  if (!(error instanceof BrokerError)) return false;
-  return error.reason?.code === 'orderedElsewhere' && error.elsewhere?.brokerGroup !== '';
+/** Outside the order home of a spread topic, a message could overtake the earlier ones of its message group. */
+export function needsOrderHome(
+  state: DerivedState,
+  { messageGroup, topic }: OutgoingMessage,
+): boolean {
+  const canPass = state.featureLevel >= LEVEL_OF.passedResends;
+  return canPass && messageGroup !== undefined && !isFixed(state.layout(topic));
 }
 
 function mayHaveOtherOrderHome(error: unknown): boolean {
-  const isUnknown = error instanceof BrokerError && error.reason?.code === 'orderHomeUnknown';
-  return isUnknown || hasOtherOrderHome(error);
+  if (!(error instanceof BrokerError)) return false;
+  const isElsewhere =
+    error.reason?.code === 'orderedElsewhere' && error.elsewhere?.brokerGroup !== '';
+  return isElsewhere || error.reason?.code === 'orderHomeUnknown';
 }

@@ -11,7 +11,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { needsKey } from '../once/old-keys.ts';
-import { fixedQueueOfOld, sendingGroupOf, sentContentsOf } from './put-back.ts';
+import { fixedQueueOfOld, needsOrderHome, sendingGroupOf, sentContentsOf } from './put-back.ts';
 
 export class StoringGroups {
   readonly #context: GroupContext;
@@ -22,8 +22,14 @@ export class StoringGroups {
     this.#context = context;
   }
 
-  /** @throws BrokerError if a broker group that may have the topic's lite topics does not answer */
-  async of(message: StoredMessage, isHeld: boolean): Promise<string> {
+  /** @throws BrokerError if a broker group that may be the topic's order home does not answer */
+  of(message: StoredMessage, isHeld: boolean): Promise<string> {
+    const isOrdered = !isHeld && needsOrderHome(this.#context.state, sentContentsOf(message));
+    return isOrdered ? this.inOrder(message) : this.#reachedBy(message, isHeld);
+  }
+
+  /** This broker group, if the message's consumers would find it here. */
+  async #reachedBy(message: StoredMessage, isHeld: boolean): Promise<string> {
     const { groupId, state } = this.#context;
     if (sendingGroupOf(message) !== null) return this.#rowOf(groupId)?.heir || groupId;
     const { liteTopic, messageGroup, topic } = sentContentsOf(message);
@@ -54,11 +60,11 @@ export class StoringGroups {
     const { fence, groupId, state } = this.#context;
     const contents = sentContentsOf(message);
     const { liteTopic, messageGroup, topic } = contents;
-    if (sendingGroupOf(message) !== null) return this.of(message, false);
+    if (sendingGroupOf(message) !== null) return this.#reachedBy(message, false);
     const hasHome = messageGroup !== undefined && !isFixed(state.layout(topic));
     const home = hasHome ? await this.#orderHomeOf(topic) : null;
     if (home !== null) return home;
-    const reached = await this.of(message, false);
+    const reached = await this.#reachedBy(message, false);
     const layout = state.layout(topic);
     if (reached !== groupId || layout === null || liteTopic !== undefined) return reached;
     if (!isFixed(layout)) {

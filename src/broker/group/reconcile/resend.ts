@@ -29,7 +29,6 @@ import { needsKey, storeNothing, storeUnlessTaken } from '../once/old-keys.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import {
   checkOldMessage,
-  hasOtherOrderHome,
   type OldMessage,
   type PutBack,
   sendingGroupOf,
@@ -231,8 +230,7 @@ class Resend {
   /** @throws the error if the whole request should be repeated */
   #refuse(at: number, error: unknown): void {
     if (!(error instanceof BrokerError)) throw error;
-    const isLasting = hasOtherOrderHome(error) || error.reason?.code === 'onceUndecided';
-    if (error.code === 'busy' && !isLasting) throw error;
+    if (error.code === 'busy' && error.reason?.code !== 'onceUndecided') throw error;
     this.#outcomes[at] = { outcome: 'refused', reason: error.message };
   }
 
