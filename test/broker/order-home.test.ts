@@ -170,19 +170,22 @@ test('sends that an old copy routes to another group reach the order home in the
   );
 });
 
-test('a dead letter that is copied to a topic does not make its group a second order home', async (t) => {
+test("a dead letter that is copied to a topic goes to that topic's order home", async (t) => {
   const { groups, a, b } = await openGroups(t);
   await groups.createSpread(1);
   await groups.createSpread(1, 'repairs');
   await a.send({ messageId: 'm1', messageGroup: 'alice' });
-  await b.send({ topic: 'repairs', messageGroup: 'bob' });
+  await b.send({ topic: 'repairs', messageId: 'm0', messageGroup: 'bob' });
   const [{ handle = '' } = {}] = await a.receive();
   await a.call({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId: 'm1' });
   const letters = { group: GROUP, offsets: [QueueOffset(0)], isRepeated: false, dryRun: false };
   await a.call({ kind: 'deadLetterReplay', ...letters, copyTo: 'repairs', runId: 'r' });
-  const copies = await a.receive({ topic: 'repairs' });
+  const copies = await b.receive({ topic: 'repairs' });
   const [next] = await a.produce({ topic: 'repairs', messageGroup: 'bob' });
-  deepEqual([copies.map(({ messageId }) => messageId), next?.brokerGroup], [['m1'], 'broker-b']);
+  deepEqual(
+    [copies.map(({ messageId }) => messageId), next?.brokerGroup],
+    [['m0', 'm1'], 'broker-b'],
+  );
 });
 
 test('an import does not make its group a second order home', async (t) => {
