@@ -72,6 +72,23 @@ export function isRecallUndone({ copies }: Send): boolean {
   );
 }
 
+/**
+ * The broker group has passed the held try on, and got it back after that time. The other one has survived and takes it
+ * no second time, so the earlier hold no longer stands for the message.
+ */
+export function hasReturnedSince(
+  { copies }: Send,
+  { bornMs, brokerGroup }: Pick<Copy, 'bornMs' | 'brokerGroup'>,
+  fromMs: number,
+): boolean {
+  const own = copies.filter((copy) => copy.role === 'original' && copy.bornMs === bornMs);
+  const awayAt = own.findIndex(
+    (copy) => copy.isHeld && copy.passedBy === brokerGroup && !hasEvent(copy, 'siteLoss'),
+  );
+  const isBack = (copy: Copy) => copy.brokerGroup === brokerGroup && copy.storedMs >= fromMs;
+  return awayAt >= 0 && own.slice(awayAt + 1).some(isBack);
+}
+
 /** Also those that were undone. */
 export function removalsOf({ events }: Copy): readonly CopyEvent[] {
   return events.filter(({ kind }) => REMOVALS.includes(kind));

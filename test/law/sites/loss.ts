@@ -7,7 +7,7 @@ import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
 import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
-import { chosenFromMs, isRecallUndone } from '../model/copies.ts';
+import { chosenFromMs, hasReturnedSince, isRecallUndone } from '../model/copies.ts';
 import { excuseOfLostRepeat } from '../model/duplicates.ts';
 import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
@@ -211,8 +211,9 @@ function trueItemsOf(
     if (item.kind !== 'message') return true;
     if (item.found.role === 'sentBack' || item.found.role === 'deadLetter') return false;
     const { message } = item.found;
-    const isKept = keptTries.has(tryOf(message));
     const itsTry = { brokerGroup: name, bornMs: message.bornTimestampMs };
+    const isKept =
+      keptTries.has(tryOf(message)) && !(send && hasReturnedSince(send, itsTry, fromMs));
     const excuse =
       isKept && send !== null ? excuseOfLostRepeat(ledger, send, itsTry, fromMs) : null;
     if (ledger.judges('a listed message was lost', excuse) && (send === null || isKept)) {
