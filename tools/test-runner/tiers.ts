@@ -49,7 +49,7 @@ export const LONG_IN_GATE: readonly string[] = [
   'dist/test/jepsen-like/smoke.long.',
 ];
 
-/** The files of `npm test` that depend most on the runtime. */
+/** The short tests that depend most on the runtime. */
 const ON_NEWEST_NODE: readonly string[] = [
   'dist/src/bin/',
   'dist/src/client/',
@@ -81,7 +81,7 @@ export function gateOf(files: readonly TestFile[]): readonly GateGroup[] {
     (file) => !isLongOnly(file) && !isInNpmTest(file) && !long.includes(file),
   );
   const onNewest = files
-    .filter((file) => isInNpmTest(file) && !isOnSimulatedTime(file))
+    .filter((file) => !isLongOnly(file) && !isOnSimulatedTime(file))
     .filter(({ path }) => ON_NEWEST_NODE.some((prefix) => path.startsWith(prefix)));
   const failover = files.filter(({ path }) => path === REAL_FAILOVER);
   const isInMemory = (file: TestFile) => !startsClusters(file);
