@@ -47,3 +47,18 @@ test('a put-back reaches two broker groups only if it is repeated while its topi
   deepEqual(verdictOf(true, true), []);
   deepEqual([verdictOf(false, true), verdictOf(true, false)], [['twice'], ['twice']]);
 });
+
+test('a held message may arrive twice only if a broker group on its way has lost it', () => {
+  const verdictOf = (isRelayLost: boolean) => {
+    const { copies, story } = storedIn('broker-c', 'broker-b', 'broker-a', 'broker-a');
+    for (const [at, copy] of copies.entries())
+      Object.assign(
+        copy,
+        { bornMs: copies[0]!.bornMs, isHeld: at < 2 },
+        at > 0 && { passedBy: 'broker-c' },
+      );
+    if (isRelayLost) story.happen(copies[1]!, 'siteLoss');
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
+});

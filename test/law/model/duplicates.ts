@@ -241,7 +241,7 @@ function excuseOf(
     [atMs, ...lostMs].some((ms) => removalOf(each, ms) !== undefined);
   if ([copy, first].some(isRemoved)) return 'firstCopyRemoved';
   if (ledger.leavingOf(send, copy, atMs) !== undefined) return 'firstCopyLeftBehind';
-  if (isPassingLost(ledger, copy)) return 'passingUndone';
+  if (isPassingLost(ledger, copy) || isRelayLost(send, copy)) return 'passingUndone';
   // The time until the check counts from the arrival of the try, also if it commits much later.
   if (
     send.transaction !== null &&
@@ -282,6 +282,19 @@ export function isPassingLost({ siteLosses }: Ledger, copy: Copy): boolean {
       // A lost node's request may still wait for the receiver's leader.
       storedMs <= untilMs + ANSWER_MS_MAX,
   );
+}
+
+/** The copy came through a third broker group, which has lost that it had taken the message. */
+function isRelayLost({ copies }: Send, copy: Copy): boolean {
+  const isRelay = ({ bornMs, brokerGroup, isHeld, passedBy }: Copy) =>
+    isHeld &&
+    passedBy !== undefined &&
+    passedBy === copy.passedBy &&
+    bornMs === copy.bornMs &&
+    brokerGroup !== copy.brokerGroup;
+  return copies
+    .slice(0, copies.indexOf(copy))
+    .some((each) => isRelay(each) && hasEvent(each, 'siteLoss'));
 }
 
 /** A node that is cut off still passes classic sends on, and nobody can ask it whether its answer has arrived. */
