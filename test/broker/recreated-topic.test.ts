@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { formerQueues } from '../../src/store/state/features/consumers/former-queues.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
@@ -55,6 +56,52 @@ for (const messageModel of ['CLUSTERING', 'BROADCASTING'] as const) {
     }
   }
 }
+
+for (const oldCount of [3, 9]) {
+  for (const first of ['pull', 'save']) {
+    test(`a start at ${oldCount} in the old topic skips nothing new, with a ${first} first`, async (t) => {
+      const { create, join, lag, remove, sendMany } = await open(t);
+      await sendMany('old', oldCount);
+      const member = await join();
+      // It has asked where to start, and has not pulled yet.
+      member.offset = oldCount;
+      await remove();
+      await create();
+      await sendMany('new', 5);
+      await member.heartbeat();
+      if (first === 'save') await member.save();
+      equal(await lag(), 5);
+      deepEqual(await member.consume(), FIVE);
+    });
+  }
+}
+
+test('a start in a second queue of the old topic is void after a save in the first', async (t) => {
+  const { create, join, remove, sendMany } = await open(t);
+  await create(2);
+  await sendMany('old', 4);
+  const [first, second] = [await join(), await join({ queueId: 1 })];
+  second.offset = 2;
+  await remove();
+  await create(2);
+  await sendMany('new', 10);
+  deepEqual([(await first.consume()).length, (await second.consume()).length], [5, 5]);
+});
+
+test('a member that paused while pop consumers took over gets the whole new topic', async (t) => {
+  const { create, join, remove, replica, sendMany } = await open(t);
+  const member = await join();
+  await member.consume();
+  await sendMany('old', 3);
+  await member.consume();
+  const pop = { group: GROUP, topic: TOPIC, queueIds: [0], isPulled: false, atMs: 1 };
+  const records = encodeCommandRecord({ kind: 'pullSwitch', ...pop });
+  await replica.propose({ records, messageRecordAt: [] });
+  await remove();
+  await create();
+  await sendMany('new', 5);
+  deepEqual(await member.consume(), FIVE);
+});
 
 test('each broadcasting member begins the new topic at its first message', async (t) => {
   const { create, join, remove, sendMany } = await open(t);

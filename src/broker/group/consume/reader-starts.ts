@@ -105,6 +105,12 @@ export function hasTrait(state: DerivedState, group: string, topic: string, trai
   return ((state.rows(readers).get({ group, topic, clientId: '' })?.traits ?? 0) & trait) !== 0;
 }
 
+/** Whether the clustering group began to read an earlier topic of this name. */
+export function isOlderThanTopic(state: DerivedState, group: string, topic: string): boolean {
+  const row = state.rows(readers).get({ group, topic, clientId: '' });
+  return row !== null && row.topicNumber !== state.topicNumber(topic);
+}
+
 /** The broadcasting members, running or not. */
 export function broadcastersOf(state: DerivedState, group: string, topic: string) {
   const rows = [...state.rows(readers).rows({ group, topic })];

@@ -15,9 +15,10 @@ import { formerQueues } from '../../../store/state/features/consumers/former-que
 import { BrokerError } from '../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../common/limits/cluster.ts';
 import { checkGroupName, checkTopicName, TOOLS_GROUP } from '../../common/names.ts';
+import { isOlderThanTopic } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
-import { firstLeftOf } from './pull-scan.ts';
+import { firstLeftOf, firstReadableFrom } from './pull-scan.ts';
 import { RestoredOffsets } from './restored-offsets.ts';
 import { rewindUnknownGroup } from './reused-offsets.ts';
 
@@ -39,6 +40,7 @@ export class FormerOwners {
   async check(queue: GroupQueue, at: LocalOffset, epoch = 0): Promise<void> {
     await this.#restored.rewind();
     await this.#checkEarlierSpans(queue, epoch);
+    if (this.#mayBeFromDeleted(queue, at)) await resetToOwnOffset(this.#context, queue);
     await this.#checkDeleted(queue, at, epoch);
     await rewindUnknownGroup(this.#context, queue, at);
     await this.#followPopConsumers(queue);
@@ -83,6 +85,19 @@ export class FormerOwners {
     if (!former.has(queueId)) return;
     await metadata.groupForReceive(group);
     if (this.#isInDoubt(queue, at, epoch)) await resetToOwnOffset(this.#context, queue);
+  }
+
+  /**
+   * A queue that was not pulled at the deletion is no former queue, but a member may have had a position in it: it had only
+   * asked where to start, or pop consumers had taken over. Its consumer group is owed the whole new topic.
+   */
+  #mayBeFromDeleted(queue: GroupQueue, at: LocalOffset): boolean {
+    const { state } = this.#context;
+    const { group, topic, queueId } = queue;
+    if (!this.#isUnknown(queue) || queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
+    if (!isOlderThanTopic(state, group, topic)) return false;
+    const { consumerOffset } = state.progress(group, topic, queueId);
+    return at > firstReadableFrom(state, queue, consumerOffset);
   }
 
   #isUnknown(queue: GroupQueue): boolean {

@@ -10,6 +10,7 @@ import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { brokerGroups } from '../placement/broker-groups.ts';
 import { pulledQueues } from './pulled-queues.ts';
+import { readers, TRAIT } from './readers.ts';
 
 /** LOG. Rows kept per group: most deleted topics never come back. The rows of the oldest topics are removed first. */
 const PER_GROUP_MAX = 4_096;
@@ -54,8 +55,8 @@ export function keepFormerQueues(tables: Tables, deleted: Topic, groups?: readon
 
 /**
  * With several broker groups, the next topic may have a queue here that members have pulled in another broker group. Their
- * consumer groups are known here as subscribers (broker/group/spans/subscription-sync.ts). Groups that only receive here
- * are left out.
+ * consumer groups are known here as subscribers (broker/group/spans/subscription-sync.ts). Groups that have only received
+ * here are left out.
  */
 function pulledElsewhere(
   tables: Tables,
@@ -67,7 +68,9 @@ function pulledElsewhere(
   const mayPull = (group: string): boolean => {
     if (tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting !== false) return false;
     const [pulled] = tables.of(pulledQueues).rows({ topicNumber: number, group });
-    return pulled !== undefined || !tables.consumerOffsets.hasOffsetIn(group, number);
+    if (pulled !== undefined || !tables.consumerOffsets.hasOffsetIn(group, number)) return true;
+    const { traits = 0 } = tables.of(readers).get({ group, topic, clientId: '' }) ?? {};
+    return tables.admin.featureLevel >= LEVEL_OF.pullFence && (traits & TRAIT.formerPull) !== 0;
   };
   return (groups ?? tables.subscribers.groupsOf(topic))
     .filter(mayPull)

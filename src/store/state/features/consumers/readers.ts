@@ -41,7 +41,10 @@ export const readers = defineTable({
   valueColumns: {
     sinceMs: u64Column,
     traits: u32Column,
-    /** The two sets of queues count only while the topic has this number. */
+    /**
+     * The two sets of queues count only while the topic has this number. A clustering group has neither, and from feature
+     * level 5 keeps the number of the topic in which it began.
+     */
     topicNumber: u32Column,
     /** The queues in which a broadcasting member has an offset: those of this broker group, and fixed ones. */
     ownQueues: textColumn,
@@ -89,11 +92,12 @@ export const readerPut = defineCommand(readerPutFormat, {
       const before = known?.topicNumber === topicNumber ? known[name] : '';
       return digitsOf(queueBitsOf(before) | queueBitsOf(put[name]));
     };
+    const keepsNumber = clientId === '' && tables.admin.featureLevel >= LEVEL_OF.pullFence;
     rows.put({
       group,
       topic,
       clientId,
-      topicNumber,
+      topicNumber: keepsNumber ? (known?.topicNumber ?? topicNumber) : topicNumber,
       sinceMs: Math.min(put.sinceMs, known?.sinceMs ?? put.sinceMs),
       traits: (put.traits | (known?.traits ?? 0)) >>> 0,
       ownQueues: merged('ownQueues'),
