@@ -1,5 +1,5 @@
 /** Tries each command that stores old messages again, with every kind of message and every form of topic. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset, Term } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
@@ -192,4 +192,25 @@ test('a late retry of a passed-on request stores only what the former owner lack
   await b.gateway.answer({ ...call, group: b.groupId }, NEVER);
   const countOf = (id: string) => [...b.replica.state.findByKey(TOPIC, id, 2)].length;
   deepEqual([countOf('m1'), countOf('m2')], [0, 1]);
+});
+
+test('a repeated request waits while the former owner, which may have a copy, is silent', async (t) => {
+  const { groups, a, b } = await openGroups(t);
+  await groups.createFixed([a]);
+  const stored = storedMessageOf(
+    outgoing({ messageId: 'm1' }),
+    'replay',
+    unqueuedAt(0),
+    '10.0.0.1:1',
+  );
+  const how = { isOwnTopic: true, mayBeStored: true, isDryRun: false, passedBy: [] };
+  const records = [encodeMessageRecord(stored)];
+  const request = { kind: 'putBack', topic: TOPIC, ...how, records } as const;
+  await a.call(request);
+  await groups.move(0, b);
+  a.isSilent = true;
+  await rejects(b.serve(request, 'putBack'), /broker-a does not answer/);
+  a.isSilent = false;
+  deepEqual((await b.serve(request, 'putBack')).known, [0]);
+  equal(b.replica.state.queueRange(TOPIC, 0).next, 0);
 });

@@ -5,6 +5,7 @@
  * held while another broker group is asked to store, since two may pass messages to each other.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { CorruptionError } from '../../../base/errors.ts';
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
@@ -182,17 +183,26 @@ function mayBeElsewhere(request: PutBackRequest, isRetry: boolean): boolean {
   return isRetry && !request.isDryRun;
 }
 
-/** The positions of the messages that other broker groups have. In doubt a message is stored twice. */
+/**
+ * The positions of the messages that other broker groups have. In a spread topic, a message in doubt is stored twice.
+ * @throws BrokerError if an owner of the fixed topic is silent, or may have stored a copy since its answer
+ */
 async function askOthers(context: GroupContext, request: PutBackRequest): Promise<number[]> {
   const question = { ...request, isDryRun: true, passedBy: [context.groupId] };
+  const spansNow = () => context.state.layout(request.topic)?.placement.spans ?? [];
+  const spans = spansNow();
   const parts = await mapBounded(otherBrokerGroups(context), GROUPS_AT_ONCE_MAX, async (name) => {
     try {
       return (await context.brokerGroups().ask(name, question, LIMITS.questionMs)).known;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      return [];
+      const hasNone = error.code === 'unsupported' || error.code === 'topicNotFound';
+      if (hasNone || spans.every(({ brokerGroup }) => brokerGroup !== name)) return [];
+      throw error;
     }
   });
+  if (!isDeepStrictEqual(spansNow(), spans))
+    throw new BrokerError('busy', 'The topic is changing.');
   return parts.flatMap((known) => [...known]);
 }
 
