@@ -222,6 +222,44 @@ test('the messages of another topic of that consumer are spared too', async () =
   deepEqual(ids(consumed), GOOD.toSorted());
 });
 
+const REMOVALS = {
+  purged: async ({ serve }: Fixture, topic: string) => {
+    const { plans } = await serve({ kind: 'topicPurgePlan', topic }, 'topicPurgePlanned');
+    const { beforeOffset } = plans[0]!;
+    await serve({ kind: 'topicPurge', topic, beforeOffset, withDelayed: false }, 'topicPurged');
+  },
+  deleted: ({ serve }: Fixture, topic: string) =>
+    serve({ kind: 'topicDelete', topic }, 'topicDeleted'),
+  skipped: ({ serve }: Fixture, topic: string) =>
+    serve(
+      {
+        kind: 'resetOffset',
+        group: GROUP,
+        topic,
+        queueId: null,
+        to: { kind: 'latest' },
+        dryRun: false,
+      },
+      'offsetReset',
+    ),
+};
+
+for (const [name, remove] of Object.entries(REMOVALS)) {
+  test(`a neighbour is spared if the poison is ${name} before the death is known`, async () => {
+    const fixture = await open(1);
+    await fixture.send({ messageId: POISON, topic: 'refunds' });
+    await fixture.send({ messageId: 'good' });
+    const poll = { ...PUSH, clientId: 'shop' };
+    await fixture.receive({ ...poll, topic: 'refunds' });
+    await fixture.receive(poll);
+    await remove(fixture, 'refunds');
+    await gone(fixture, 'shop');
+    await fixture.clock.advanceSettling(AUTO_RENEW.releaseDelayMs);
+    deepEqual(ids(await fixture.receive({ ...PUSH, clientId: 'next' })), ['good']);
+    deepEqual(await deaths(fixture), []);
+  });
+}
+
 /** Each of the clients gets a and b, and dies. */
 async function afterDeaths(...clientIds: readonly string[]): Promise<Fixture> {
   const fixture = await open(4);

@@ -19,7 +19,7 @@
 
 import { LruCache } from '../../../base/lru-cache.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
-import type { GroupConfig, InFlight } from '../../../store/state/derived-state.ts';
+import type { GroupConfig, InFlight, RecordResult } from '../../../store/state/derived-state.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import type { Doubt } from '../../../store/state/tables/values.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../common/limits/consume.ts';
@@ -61,9 +61,14 @@ export class Suspects {
   /** Deliveries that their client is known to have had alone. */
   readonly #alone = new LruCache<string, true>(SUSPECTS.rememberedMax);
   readonly #remains = new LruCache<string, Remains>(SUSPECTS.rememberedMax);
+  /** Monotonic time at which deliveries may last have ended without their clients. */
+  #removedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: GroupContext) {
     this.#context = context;
+    context.replica.onApplied((_entry, results) => {
+      if (results.some(mayEndDeliveries)) this.#removedAtMs = context.clock.monotonicMs();
+    });
   }
 
   noteAlone(delivery: DeliveryName | InFlight, isAlone: boolean): void {
@@ -181,7 +186,9 @@ export class Suspects {
     const remains = this.#remainsWith(delivery);
     // An earlier leader may have given the others to another client.
     if (termOf(delivery.deliveryId) !== this.#context.replica.leadership()?.term) return false;
-    if (remains.deliveryKey !== null && !remains.isCounted && count() > 1)
+    // The count lacks what was removed since the client's last contact, which may be what killed it.
+    const isWhole = this.#removedAtMs < (remains.heardAtMs ?? 0);
+    if (remains.deliveryKey !== null && !remains.isCounted && (!isWhole || count() > 1))
       remains.deliveryKey = null;
     remains.isCounted = true;
     return remains.deliveryKey !== null;
@@ -199,4 +206,11 @@ export class Suspects {
     if (remains.deliveryKey !== deliveryKey) remains.deliveryKey = null;
     return remains;
   }
+}
+
+function mayEndDeliveries(result: RecordResult): boolean {
+  if (result.kind === 'topicPurged') return result.messageCount > 0;
+  if (result.kind === 'logStartAdvanced') return result.advanced;
+  if (result.kind === 'offsetSaved') return result.isReset === true;
+  return result.kind === 'topicDeleted' || result.kind === 'groupDeleted';
 }

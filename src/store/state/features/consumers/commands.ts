@@ -132,6 +132,7 @@ const offsetSaveFormat = commandFormat('offsetSave', 7, {
 
 export interface OffsetSavedResult {
   readonly kind: 'offsetSaved';
+  readonly isReset?: true;
 }
 
 export const offsetSave = defineCommand(offsetSaveFormat, {
@@ -150,7 +151,7 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     if (account !== null) countMoved(tables, key, account, moved, occasion);
     if (cause === 'reset') raisePullEpoch(tables, key);
     if (cause === 'reset' || moved.rewoundCount > 0) endLetterRun(tables, group);
-    return { kind: 'offsetSaved' };
+    return { kind: 'offsetSaved', ...(cause === 'reset' && { isReset: true }) };
   },
   digest: (words) => words.u32(11),
 });
