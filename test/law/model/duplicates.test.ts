@@ -62,3 +62,17 @@ test('a held message may arrive twice only if a broker group on its way has lost
   };
   deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
 });
+
+test('two tries of a lost log are both resent only if one had overtaken the other there', () => {
+  const verdictOf = (isOvertaken: boolean) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-a');
+    const lost = isOvertaken ? copies.toReversed() : copies;
+    for (const [at, copy] of lost.entries()) Object.assign(copy, { storedMs: 2_000 + at });
+    for (const copy of lost) story.happen(copy, 'siteLoss');
+    for (const [at, copy] of lost.entries())
+      send.copies.push({ ...copy, events: [], storedMs: 9_000 + at });
+    send.lastTryMs = 10_000;
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
+});

@@ -144,10 +144,12 @@ function isOvertakenTry(send: Send, { first }: Stored): boolean {
   const { copies, lastTryMs, okMs, triedMs } = send;
   const isEarlier = ({ bornMs }: Copy) => triedMs.get(bornMs)! < lastTryMs;
   if (!isClassic(send) || !isEarlier(first)) return false;
+  // A try that `site reconcile` has stored again was overtaken, or not, in the lost log.
+  const arrivedMs = copies.find(({ bornMs }) => bornMs === first.bornMs)!.storedMs;
   const hasOvertaken = ({ bornMs, role, storedMs }: Copy) =>
-    role === 'original' && bornMs > first.bornMs && storedMs < first.storedMs;
-  const isResent = copies.some((copy) => lostMsOf(copy) <= first.storedMs);
-  if (!isResent && copies.some(hasOvertaken)) return true;
+    role === 'original' && bornMs > first.bornMs && storedMs < arrivedMs;
+  const isAfterLoss = copies.some((copy) => lostMsOf(copy) <= arrivedMs);
+  if (!isAfterLoss && copies.some(hasOvertaken)) return true;
   if (okMs === null) return false;
   const isClaimed = first !== copies[0] && copies.every(isEarlier);
   return first.storedMs >= (isClaimed ? lastTryMs : okMs);
