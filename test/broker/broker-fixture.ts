@@ -115,7 +115,9 @@ export async function openBroker(
   const accessEvents: AccessEvent[] = [];
   const copy = new StateCopy();
   const access = new AccessGate({
-    mode: options.accessMode ?? 'off',
+    get mode() {
+      return options.accessMode ?? 'off';
+    },
     state: copy,
     clock,
     keys: CLUSTER_KEYS,

@@ -2,13 +2,14 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
+import type { AccessMode } from '../../src/broker/common/broker-api.ts';
 import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { CODE } from '../../src/broker/front/grpc/status-codes.ts';
 import { REQUEST_CODE as REQUEST, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { signedHeaders } from '../../src/protocol/security/signature.ts';
 import { openBothPorts } from './both-ports.ts';
 import { GROUP, receiveRequest, TOPIC } from './broker-fixture.ts';
-import type { ClassicClient } from './classic-client.ts';
+import { type ClassicClient, openClassic } from './classic-client.ts';
 import { ALICE, grant, type Right, USER } from './tenant-scene.ts';
 
 const READING: readonly Right[] = [
@@ -72,4 +73,34 @@ test('a classic consumer leaves its group, so that the others get its queues', a
   deepEqual(await members(), [USER.user, 'bob']);
   await scene.serve(REMOVAL, 'userDeleted');
   deepEqual(await members(), ['bob']);
+});
+
+test('a producer from before access control gets replies by the rights of its last heartbeat', async (t) => {
+  const options: { accessMode: AccessMode } = { accessMode: 'off' };
+  const scene = await openClassic(t, options);
+  await grant(scene, [['topic', TOPIC, 'pub']]);
+  await grant(scene, READING, 'bob');
+  const requesters = [USER.user, 'bob', ''];
+  for (const user of requesters) {
+    const body = JSON.stringify({
+      clientID: `asker ${user}`,
+      producerDataSet: [{ groupName: 'p' }],
+    });
+    await signed(await scene.connect(), user, REQUEST.heartbeat, {}, body);
+  }
+  options.accessMode = 'enforce';
+  const replier = await scene.connect();
+  const codes = [];
+  for (const user of requesters) {
+    const fields = {
+      a: 'p',
+      b: TOPIC,
+      e: 0,
+      f: 0,
+      g: 1,
+      i: `REPLY_TO_CLIENT\x01asker ${user}\x02`,
+    };
+    codes.push((await signed(replier, USER.user, REQUEST.sendReplyV2, fields)).code);
+  }
+  deepEqual(codes, [RESPONSE_CODE.success, RESPONSE_CODE.systemError, RESPONSE_CODE.systemError]);
 });

@@ -245,7 +245,12 @@ export function isSend({ code }: Frame): boolean {
 export const dispatch: Handler = (request, peer, environment) => {
   const handler = HANDLERS.get(request.code);
   if (handler === undefined) throw new Refusal(CODE.notSupported, refusalOf(request.code));
-  if (!needsGate(request, environment)) return handler(request, peer, unguarded(peer, environment));
+  if (!needsGate(request, environment)) {
+    // The cluster may require access control before the next heartbeat, which is 30 s away.
+    if (request.code === REQUEST.heartbeat)
+      peer.principal = principalOf(request, peer, environment.access);
+    return handler(request, peer, unguarded(peer, environment));
+  }
   const principal = authorized(request, peer, environment.access);
   if (!(principal instanceof Promise))
     return handler(request, peer, behindGate(principal, request, peer, environment));

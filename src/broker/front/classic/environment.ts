@@ -54,7 +54,7 @@ export function mayPublish(
   topic: string,
   kind: string,
 ): boolean {
-  if (principal === undefined) return access.mode !== 'enforce';
+  if (principal === undefined || !access.isOn) return access.mode !== 'enforce';
   return access.allows(principal, [onTopic(topic, 'pub')], { kind });
 }
 

@@ -12,7 +12,7 @@ export interface Peer {
   readonly certificate?: CertificateIdentity | null;
   /** The last heartbeat; null before the first. */
   heartbeat: Heartbeat | null;
-  /** The signer of the last heartbeat. Absent if there was none, or the node has no access control. */
+  /** The signer of the last heartbeat. Absent if there was none. */
   principal?: Principal;
   /** Ends the watch on that user's rights. */
   unwatch?: () => void;
