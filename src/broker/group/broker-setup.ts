@@ -114,8 +114,17 @@ export function openContext(
   const brokerGroups = options.brokerGroups ?? (() => NO_BROKER_GROUPS);
   const election = new OrderElection({ groupId: own.groupId, state, brokerGroups });
   const creating = { settings, election, keepDefault: new KeepDefault(state, settings) };
-  const metadata = new Metadata({ state, proposer, time, gate, capacity, uses, ...creating });
   const locks = new MessageLocks();
+  const metadata = new Metadata({
+    state,
+    proposer,
+    time,
+    gate,
+    capacity,
+    uses,
+    locks,
+    ...creating,
+  });
   const fence = new QueueFence({ state, proposer, ...own });
   const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {

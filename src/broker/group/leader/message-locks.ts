@@ -115,3 +115,8 @@ export function holdKey({
 export function resetKey(group: string, topic: string): string {
   return `reset of ${group} in ${topic}`;
 }
+
+/** The lock that keeps a topic from getting lite topics while it is deleted. They would outlive it. */
+export function liteHomeKey(topic: string): string {
+  return `lite topics of ${topic}`;
+}

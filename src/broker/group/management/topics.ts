@@ -23,6 +23,7 @@ import { CATALOGUE } from '../catalogue/limits.ts';
 import { activeMembers } from '../catalogue/topic-shares.ts';
 import type { GroupContext } from '../context.ts';
 import { timeAndActor } from '../leader/account-fields.ts';
+import { liteHomeKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { prepareTopicDeletion } from '../leader/stepwise-removal.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
@@ -216,9 +217,15 @@ export class Topics {
    * Deletes the topic and its lite topics.
    * @returns whether the topic existed
    */
-  async delete(topic: string, actor?: string): Promise<boolean> {
+  delete(topic: string, actor?: string): Promise<boolean> {
+    return this.#context.locks.withLock(liteHomeKey(topic), async () => {
+      await this.#deleteOne(liteHomeOf(topic), actor);
+      return this.#deleteOne(topic, actor);
+    });
+  }
+
+  async #deleteOne(topic: string, actor: string | undefined): Promise<boolean> {
     const { state, proposer, appender, wakePulls } = this.#context;
-    if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic), actor);
     if (state.topic(topic) === null) return false;
     return appender.exclusively(topic, async () => {
       const term = proposer.requireTerm();

@@ -21,6 +21,7 @@ import {
 import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
 import type { DiskSpaceGate } from '../leader/disk-space-gate.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
+import { liteHomeKey, type MessageLocks } from '../leader/message-locks.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
 import type { Capacity } from './capacity.ts';
 import type { GroupUses } from './group-uses.ts';
@@ -40,6 +41,7 @@ export interface MetadataOptions {
   readonly gate: DiskSpaceGate;
   readonly capacity: Capacity;
   readonly uses: GroupUses;
+  readonly locks: MessageLocks;
   readonly settings: Settings;
   readonly keepDefault: KeepDefault;
   readonly election: OrderElection;
@@ -54,6 +56,7 @@ export class Metadata {
   readonly #gate: DiskSpaceGate;
   readonly #capacity: Capacity;
   readonly #uses: GroupUses;
+  readonly #locks: MessageLocks;
   readonly #settings: Settings;
   /** Creations in progress, keyed by a letter for their kind and the name. */
   readonly #creating = new Map<string, Promise<void>>();
@@ -68,6 +71,7 @@ export class Metadata {
     this.#gate = options.gate;
     this.#capacity = options.capacity;
     this.#uses = options.uses;
+    this.#locks = options.locks;
     this.#settings = options.settings;
   }
 
@@ -102,14 +106,17 @@ export class Metadata {
   /**
    * Creates the home at the first use of a lite topic. It has one queue, which all its lite topics share.
    * @returns the name of the home
-   * @throws BrokerError if another broker group has the topic's ordered messages
+   * @throws BrokerError topicNotFound; busy if another broker group has the topic's ordered messages
    */
   async liteHome(topic: string): Promise<string> {
     const home = liteHomeOf(topic);
     if (this.#state.topic(home) !== null) return home;
-    await this.#createOnce(`t${home}`, (term) =>
-      this.election.stand(topic, () => this.putTopic(term, home, 1), true),
-    );
+    const put = (term: Term) =>
+      this.#locks.withLock(liteHomeKey(topic), async () => {
+        if (this.#state.topic(topic) === null) throw topicNotFound(topic);
+        return this.putTopic(term, home, 1);
+      });
+    await this.#createOnce(`t${home}`, (term) => this.election.stand(topic, () => put(term), true));
     return this.#createdTopic(home).topic;
   }
 
