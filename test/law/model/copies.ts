@@ -7,6 +7,7 @@ import {
   ANSWER_MS_MAX,
   type Copy,
   type CopyEvent,
+  type Decision,
   type Delivery,
   type Place,
   type Reader,
@@ -109,10 +110,14 @@ export function movesOf({ events }: Copy, { group }: Reader): readonly CopyEvent
 
 /**
  * The removals, and the moves of the reader's group past the copy, that keep the copy from the reader at that time. One that
- * was undone counts only if a member was moved over the copy while it was in force: members keep their positions.
+ * was undone counts only if a member was moved over the copy while it was in force, since members keep their positions; or
+ * if a reset has then answered with a later offset, to which the surviving broker groups still move them.
  */
 export function takingsOf(
-  { advances }: { readonly advances: readonly Advance[] },
+  {
+    advances,
+    decisions,
+  }: { readonly advances: readonly Advance[]; readonly decisions: readonly Decision[] },
   { reader, send }: { readonly reader: Reader; readonly send: Send },
   copy: Copy,
   untilMs = Infinity,
@@ -125,11 +130,22 @@ export function takingsOf(
     each.queueId === copy.queueId &&
     each.fromOffset <= copy.queueOffset &&
     copy.queueOffset < each.toOffset;
+  const isResetOver = (each: Decision) =>
+    each.kind === 'reset' &&
+    each.group === reader.group &&
+    each.topic === topic &&
+    each.to.some(
+      ({ brokerGroup = copy.brokerGroup, queueId, queueOffset }) =>
+        brokerGroup === copy.brokerGroup &&
+        queueId === copy.queueId &&
+        copy.queueOffset < queueOffset,
+    );
+  const passes = () => [...advances.filter(isOver), ...decisions.filter(isResetOver)];
   const isPassed = ({ atMs, undoneMs = Infinity }: CopyEvent) =>
     atMs <= untilMs &&
     !copy.isHeld &&
     copy.role !== 'letter' &&
-    advances.some((each) => isOver(each) && atMs <= each.untilMs && each.fromMs <= undoneMs);
+    passes().some((each) => atMs <= each.untilMs && each.fromMs <= undoneMs);
   const moves = movesOf(copy, reader).filter(({ kind }) => kind !== 'rewind');
   return [...removalsOf(copy), ...moves].filter(
     (each) => isInForce(each, untilMs) || isPassed(each),

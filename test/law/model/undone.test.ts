@@ -138,3 +138,26 @@ test('an acknowledgement that was sent after the failover is final, also of an e
   };
   deepEqual([2_400, 2_600].map(verdictOf), [[], ['again']]);
 });
+
+test('an undone purge still takes a message if a reset has passed it meanwhile', () => {
+  const verdictOf = (when: Interval, queueOffset: number) => {
+    const purge = { kind: 'purge', topic: TOPIC, withDelayed: false } as const;
+    const story = new Story([{ ...purge, fromMs: 11_000, untilMs: 12_000 }]);
+    const copy = story.store(story.begin(), 0);
+    copy.events.push({ kind: 'purge', group: null, atMs: 11_500, undoneMs: LOSS.untilMs });
+    const to = [{ queueId: 0, queueOffset }];
+    story.ledger.decisions.push({
+      kind: 'reset',
+      group,
+      topic: TOPIC,
+      beforeMs: -Infinity,
+      to,
+      ...when,
+    });
+    return messagesOf(story);
+  };
+  deepEqual(
+    [verdictOf(ACROSS, 1), verdictOf(ACROSS, 0), verdictOf(BEFORE, 1), verdictOf(AFTER, 1)],
+    ['', 'unaccounted', 'unaccounted', 'unaccounted'],
+  );
+});
