@@ -20,6 +20,7 @@
 import { LruCache } from '../../../base/lru-cache.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { GroupConfig, InFlight, RecordResult } from '../../../store/state/derived-state.ts';
+import { pullEpochs } from '../../../store/state/features/consumers/pull-epochs.ts';
 import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
 import type { Doubt } from '../../../store/state/tables/values.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../common/limits/consume.ts';
@@ -66,8 +67,13 @@ export class Suspects {
 
   constructor(context: GroupContext) {
     this.#context = context;
+    // The result of a reset is that of any saved offset, but only a reset raises an epoch.
+    const epochsVersion = () => context.state.tables.of(pullEpochs).version;
+    let seenVersion = epochsVersion();
     context.replica.onApplied((_entry, results) => {
-      if (results.some(mayEndDeliveries)) this.#removedAtMs = context.clock.monotonicMs();
+      if (epochsVersion() === seenVersion && !results.some(mayEndDeliveries)) return;
+      seenVersion = epochsVersion();
+      this.#removedAtMs = context.clock.monotonicMs();
     });
   }
 
@@ -211,6 +217,5 @@ export class Suspects {
 function mayEndDeliveries(result: RecordResult): boolean {
   if (result.kind === 'topicPurged') return result.messageCount > 0;
   if (result.kind === 'logStartAdvanced') return result.advanced;
-  if (result.kind === 'offsetSaved') return result.isReset === true;
   return result.kind === 'topicDeleted' || result.kind === 'groupDeleted';
 }

@@ -132,7 +132,6 @@ const offsetSaveFormat = commandFormat('offsetSave', 7, {
 
 export interface OffsetSavedResult {
   readonly kind: 'offsetSaved';
-  readonly isReset?: true;
 }
 
 export const offsetSave = defineCommand(offsetSaveFormat, {
@@ -151,7 +150,7 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     if (account !== null) countMoved(tables, key, account, moved, occasion);
     if (cause === 'reset') raisePullEpoch(tables, key);
     if (cause === 'reset' || moved.rewoundCount > 0) endLetterRun(tables, group);
-    return { kind: 'offsetSaved', ...(cause === 'reset' && { isReset: true }) };
+    return { kind: 'offsetSaved' };
   },
   digest: (words) => words.u32(11),
 });
