@@ -339,3 +339,22 @@ test('sends that do not wait for each other keep their order through moves, dela
   );
   await fc.assert(property, { numRuns: 30 });
 });
+
+test('a send that waits while its queue is adopted does not overtake one that was refused', async (t) => {
+  const { groups, a, b, c } = await openGroups(t);
+  await groups.createFixed([a, b]);
+  const sendTo = (queueId: number, messageId: string, body: string) => {
+    const messages = [outgoing({ messageId, body: Buffer.from(body) })];
+    return c.call({ kind: 'send', messages, clientId: 'p1', queueId });
+  };
+  await sendTo(1, 'known', 'in the other queue');
+  const move = groups.planMove(0, b);
+  await move.seal();
+  // The leader reads the message with that id, to compare them.
+  b.replica.beforeRead = () => {
+    b.replica.beforeRead = null;
+    return move.adopt();
+  };
+  await finished(groups, Promise.all([sendTo(0, 'first', 'one'), sendTo(0, 'known', 'two')]));
+  deepEqual(await wholeQueue(groups), ['first', 'known']);
+});

@@ -156,6 +156,11 @@ export interface PendingSend {
   fixedId: string | undefined;
   /** The queue epoch in which earlier owners were asked about this send; null if they were not asked. */
   askedInEpoch: number | null;
+  /**
+   * Where new messages belonged when the send first came to be admitted. That holds even if the queue opens here while
+   * the send waits: the sends before it were refused, and it would overtake them.
+   */
+  elsewhere: BrokerError | null;
   refusal: BrokerError | null;
 }
 
@@ -183,6 +188,7 @@ export function pendingSendOf(request: Send): PendingSend {
     mayCreateTopic: true,
     fixedId: undefined,
     askedInEpoch: null,
+    elsewhere: null,
     refusal: null,
   };
 }

@@ -56,6 +56,7 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
       mayCreateTopic: drafted !== undefined,
       fixedId: undefined,
       askedInEpoch: null,
+      elsewhere: null,
       refusal: null,
     };
     try {

@@ -165,7 +165,8 @@ export class SendMessage {
     for (const send of sends) {
       try {
         const layout = this.#options.state.layout(send.topic);
-        const refusal = rights.refusalOf(send, layout);
+        const refusal = send.elsewhere ?? rights.refusalOf(send, layout);
+        if (refusal?.elsewhere !== undefined) send.elsewhere = refusal;
         const keyed = this.#keyedOf(send.topic, keyedByTopic, refusal);
         if (keyed !== null) {
           const searches = keyed.waitsOf(send);
