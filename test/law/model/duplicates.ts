@@ -270,7 +270,15 @@ export function excuseOfLostRepeat(
   const next = copies.find((each) => each.storedMs >= keptUntilMs && hasEvent(each, 'siteLoss'));
   if (kept === undefined || next === undefined) return null;
   if (removalOf(kept, next.storedMs) !== undefined) return 'firstCopyRemoved';
-  return isPassingLost(ledger, kept) ? 'passingUndone' : null;
+  // The lost log alone does not show whether a message that has come back from another broker group is its last copy.
+  const isAway = (each: Copy) =>
+    each.isHeld &&
+    each.bornMs === bornMs &&
+    each.passedBy === brokerGroup &&
+    each.storedMs >= keptUntilMs;
+  const awayMs = send.copies.find(isAway)?.storedMs ?? Infinity;
+  const hasComeBack = copies.some(({ storedMs }) => storedMs >= awayMs);
+  return isPassingLost(ledger, kept) || hasComeBack ? 'passingUndone' : null;
 }
 
 /** The broker group that held the message has lost the entries in which it passed it on, so it holds it again. */

@@ -161,3 +161,22 @@ test('an undone purge still takes a message if a reset has passed it meanwhile',
     ['', 'unaccounted', 'unaccounted', 'unaccounted'],
   );
 });
+
+test('a kept hold may be listed only if its message has left and come back in the lost part', () => {
+  const excuseOf = (hasLeft: boolean) => {
+    const story = new Story([], true);
+    const send = story.begin();
+    const held = Object.assign(story.store(send, 0), { isHeld: true });
+    const { bornMs, brokerGroup } = held;
+    const keptUntilMs = story.ledger.nowMs() + 1;
+    if (hasLeft)
+      Object.assign(story.store(send, 0, 'broker-b'), {
+        isHeld: true,
+        bornMs,
+        passedBy: brokerGroup,
+      });
+    story.happen(Object.assign(story.store(send, 0), { bornMs }), 'siteLoss');
+    return excuseOfLostRepeat(story.ledger, send, held, keptUntilMs);
+  };
+  deepEqual([excuseOf(true), excuseOf(false)], ['passingUndone', null]);
+});
