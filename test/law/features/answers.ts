@@ -58,13 +58,16 @@ function isCalmSince({ ledger }: Stage, fromMs: number): boolean {
   return troubles.every(({ untilMs }) => untilMs < fromMs);
 }
 
-/** The requester is connected to one node of the first broker group, and its reply is sent to any node. */
+/** The requester is connected to one node of the first broker group, and its reply is sent to any node that serves. */
 export const REPLIES: Feature = {
   name: 'replies',
   perMinute: 2,
   act: async (stage) => {
     const { cluster, ledger, random, timeline } = stage;
-    const [at, to] = [cluster.groups[0]!, cluster.pick()].map(({ nodes }) =>
+    const asked = cluster.pick();
+    // No route names a broker group that has only just started, and it serves nobody yet.
+    if (asked.options.log.state.topicCount() === 0) return false;
+    const [at, to] = [cluster.groups[0]!, asked].map(({ nodes }) =>
       nodes.size === 0 ? null : random.pick([...nodes.keys()]),
     );
     const [requester, replier] = REPLY_HOSTS.map(
