@@ -391,6 +391,15 @@ for (const kind of ['fixed', 'spread'] as const) {
   });
 }
 
+test('a running member skips nothing of a new topic in another group that has been purged once', async (t) => {
+  const { a, pull, recreate, store } = await openRecreated(t, 'fixed');
+  await recreate();
+  const cut = { topic: TOPIC, beforeOffset: a.replica.status().endOffset, withDelayed: false };
+  await a.serve({ kind: 'topicPurge', ...cut }, 'topicPurged');
+  await store(a, 'N3', 'N4');
+  equal(await pull(4), 'moved 3');
+});
+
 test('the earlier owner need not have heard of the deletion, and other consumer groups start where they like', async (t) => {
   const { a, pull, recreate } = await openRecreated(t, 'fixed');
   await recreate([a]);

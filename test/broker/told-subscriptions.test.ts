@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { itemIdOf } from '../../src/broker/group/metadata/item-ids.ts';
+import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
@@ -89,6 +90,43 @@ test('a member that pulls is sent to the start of a new topic whose queue has an
   for (const messageId of ['new-1', 'new-2']) await send(a, { messageId });
   deepEqual([await pull(1), await pull(0)], ['moved 0', 'found 2']);
 });
+
+for (const [before, after] of [
+  [0, 5],
+  [2, 3],
+  [3, 2],
+  [3, 0],
+  [5, 0],
+] as const) {
+  test(`an offset in a deleted topic that was never pulled is void, with ${before} messages before a move and ${after} after it`, async (t) => {
+    const { a, ask, carryOut, consume, create, run, send } = await open(t);
+    const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+    const sendMany = async (count: number) => {
+      for (let sent = 0; sent < count; sent++) await send(a);
+    };
+    await create(1);
+    await ask({ kind: 'subscribe', group: GROUP, topics: [TOPIC] }, a);
+    await sendMany(3);
+    equal(await consume(a), 3);
+    let at = (await ask({ kind: 'offsetGet', ...queue }, a)).queueOffset!;
+    equal(at, 3);
+    await ask({ kind: 'topicDelete', topic: TOPIC });
+    await run();
+    await create(1);
+    await sendMany(before);
+    equal(await carryOut(moveTo('broker-b')), null);
+    await sendMany(after);
+    const pulledOffsets: number[] = [];
+    for (let pulls = 0; pulls < 5; pulls++) {
+      const limits = { filter: { tags: [] }, countMax: 8, waitMs: 0 };
+      const pull = { kind: 'pull', ...queue, ...limits, member: 'm', queueOffset: at } as const;
+      const { nextOffset, records } = await ask(pull, a);
+      pulledOffsets.push(...decodeMessageRecords(records).map(({ queueOffset }) => queueOffset));
+      at = nextOffset;
+    }
+    deepEqual(pulledOffsets, [...Array(before + after).keys()]);
+  });
+}
 
 test('a copy that misses the deletion of a consumer group still withdraws its releases', async (t) => {
   const { a, ask, b, carryOut, consume, create, groups, run, send } = await open(t);

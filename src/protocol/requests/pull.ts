@@ -255,6 +255,8 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
     sinceMs: field(2, optional(u64)),
     /** For `beginsAt`: the member must go back to an earlier span, because that has reused offsets. */
     isRewound: field(3, optional(flag)),
+    /** The consumer group began in a deleted topic of this name, so a member may have a position in any queue. */
+    isOlder: field(4, optional(flag)),
   }),
   routeBy: 'namedGroup',
 });

@@ -2,7 +2,7 @@
  * A deleted topic leaves its former queues (former-queues.ts) in the broker groups that stored them. A new topic of that
  * name may have those queues in other groups, where running members would go on at their old offsets.
  *
- * So before a consumer group first passes messages of a queue that is still complete, the other broker groups are asked.
+ * So before a consumer group first passes messages of a queue, the other broker groups are asked.
  * While one is silent, such a pull is refused. A consumer that starts at the first message is not affected.
  */
 
@@ -15,18 +15,24 @@ import { formerQueues } from '../../../store/state/features/consumers/former-que
 import { BrokerError } from '../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../common/limits/cluster.ts';
 import { checkGroupName, checkTopicName, TOOLS_GROUP } from '../../common/names.ts';
-import { isOlderThanTopic } from '../consume/reader-starts.ts';
+import { isOlderThanTopic, sinceMsOf } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { firstLeftOf, firstReadableFrom } from './pull-scan.ts';
 import { RestoredOffsets } from './restored-offsets.ts';
 import { rewindUnknownGroup } from './reused-offsets.ts';
 
+/** What a broker group knows of a consumer group in deleted topics of one name. */
+interface FormerQueues {
+  readonly queueIds: readonly number[];
+  readonly isOlder?: boolean | undefined;
+}
+
 export class FormerOwners {
   readonly #context: GroupContext;
   readonly #restored: RestoredOffsets;
   /** Open queries by consumer group and topic, because the members of a group ask about all their queues at once. */
-  readonly #asking = new InFlightMap<string, Promise<ReadonlySet<number>>>();
+  readonly #asking = new InFlightMap<string, Promise<readonly FormerQueues[]>>();
 
   constructor(context: GroupContext) {
     this.#context = context;
@@ -82,7 +88,7 @@ export class FormerOwners {
     const { metadata } = this.#context;
     const { group, topic, queueId } = queue;
     const former = await this.#formerElsewhere(group, topic);
-    if (!former.has(queueId)) return;
+    if (!former.some(({ isOlder, queueIds }) => isOlder || queueIds.includes(queueId))) return;
     await metadata.groupForReceive(group);
     if (this.#isInDoubt(queue, at, epoch)) await resetToOwnOffset(this.#context, queue);
   }
@@ -93,11 +99,7 @@ export class FormerOwners {
    */
   #mayBeFromDeleted(queue: GroupQueue, at: LocalOffset): boolean {
     const { state } = this.#context;
-    const { group, topic, queueId } = queue;
-    if (!this.#isUnknown(queue) || queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
-    if (!isOlderThanTopic(state, group, topic)) return false;
-    const { consumerOffset } = state.progress(group, topic, queueId);
-    return at > firstReadableFrom(state, queue, consumerOffset);
+    return this.#passesMessages(queue, at, 0) && isOlderThanTopic(state, queue.group, queue.topic);
   }
 
   #isUnknown(queue: GroupQueue): boolean {
@@ -107,16 +109,19 @@ export class FormerOwners {
   }
 
   #isInDoubt(queue: GroupQueue, at: LocalOffset, epoch: number): boolean {
-    const { brokerGroups, state } = this.#context;
-    const { group, topic, queueId } = queue;
-    if (!this.#isUnknown(queue)) return false;
-    if (brokerGroups().groups.length < 2) return false;
-    if (queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
-    const isComplete = state.queueRange(topic, queueId).min === 0;
-    return isComplete && (epoch > 0 || at > state.progress(group, topic, queueId).consumerOffset);
+    return this.#passesMessages(queue, at, epoch) && this.#context.brokerGroups().groups.length > 1;
   }
 
-  #formerElsewhere(group: string, topic: string): Promise<ReadonlySet<number>> {
+  /** Whether the consumer group's first position in this queue is past messages that it has not consumed. */
+  #passesMessages(queue: GroupQueue, at: LocalOffset, epoch: number): boolean {
+    const { state } = this.#context;
+    const { group, topic, queueId } = queue;
+    if (!this.#isUnknown(queue) || queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
+    const { consumerOffset } = state.progress(group, topic, queueId);
+    return epoch > 0 || at > firstReadableFrom(state, queue, consumerOffset);
+  }
+
+  #formerElsewhere(group: string, topic: string): Promise<readonly FormerQueues[]> {
     const key = `${group} ${topic}`;
     const asking =
       this.#asking.get(key) ?? this.#askAll(group, topic).finally(() => this.#asking.delete(key));
@@ -124,11 +129,10 @@ export class FormerOwners {
     return asking;
   }
 
-  async #askAll(group: string, topic: string): Promise<ReadonlySet<number>> {
+  #askAll(group: string, topic: string): Promise<readonly FormerQueues[]> {
     const { brokerGroups, groupId } = this.#context;
     const others = brokerGroups().groups.filter((each) => each !== groupId);
-    const answers = await Promise.all(others.map((each) => this.#ask(each, { group, topic })));
-    return new Set(answers.flatMap(({ queueIds }) => [...queueIds]));
+    return Promise.all(others.map((each) => this.#ask(each, { group, topic })));
   }
 
   async #ask(brokerGroup: string, question: Omit<FormerQueuesRequest, 'kind' | 'topicId'>) {
@@ -149,16 +153,18 @@ export class FormerOwners {
 }
 
 /** This broker group may not have applied the deletion yet: it then has the topic under another id. */
-export function formerQueueIdsOf(
+export function formerQueuesOf(
   state: DerivedState,
   { group, topic, topicId }: FormerQueuesRequest,
-): readonly number[] {
+): FormerQueues {
   checkGroupName(group);
   checkTopicName(topic);
   const ownId = state.layout(topic)?.placement.topicId ?? '';
   const isOutdated = ownId !== '' && topicId !== '' && ownId !== topicId;
   const kept = [...state.rows(formerQueues).rows({ group, topic })].map(({ queueId }) => queueId);
-  return isOutdated ? [...kept, ...state.pulling.queues(group, topic)] : kept;
+  if (!isOutdated) return { queueIds: kept, isOlder: isOlderThanTopic(state, group, topic) };
+  const isOlder = sinceMsOf(state, { group, topic, clientId: '' }) !== null;
+  return { queueIds: [...kept, ...state.pulling.queues(group, topic)], isOlder };
 }
 
 /** A member that comes straight here from an earlier span must be sent to the reset that is pending there. */

@@ -20,7 +20,7 @@ import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { ClusterStarts } from './cluster-starts.ts';
 import { takesCopy } from './copy-source.ts';
-import { expectReset, formerQueueIdsOf } from './former-owners.ts';
+import { expectReset, formerQueuesOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { watchInheritance } from './inherited-locks.ts';
@@ -187,7 +187,7 @@ export class Pulling {
   async #pastOf(request: FormerQueuesRequest): Promise<AnswerTo<FormerQueuesRequest>> {
     const { state } = this.#context;
     const { clientId, group, topic } = request;
-    const queueIds = formerQueueIdsOf(state, request);
+    const { isOlder, queueIds } = formerQueuesOf(state, request);
     if (clientId) checkClientId(clientId);
     const sinceMs = clientId === undefined ? null : sinceMsOf(state, { group, topic, clientId });
     const isRewound = await rewindPassedSpans(this.#context, request);
@@ -196,6 +196,7 @@ export class Pulling {
       queueIds,
       ...(sinceMs !== null && { sinceMs }),
       ...(isRewound && { isRewound }),
+      ...(isOlder && { isOlder }),
     };
   }
 
