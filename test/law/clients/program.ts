@@ -31,6 +31,8 @@ export class Program {
   readonly abandoned = new Set<string>();
   /** The deliveries that it has asked to make dead letters, and has no final answer about. */
   readonly givingUp = new Set<Delivery>();
+  /** Wall times at which it lost a connection and lived on. A broker cannot tell that from its death. */
+  readonly cutsAtMs: number[] = [];
   readonly #links = new Set<Link>();
   /** While it is suspended: the timers that are due. */
   #overdue: (() => void)[] | null = null;
@@ -102,6 +104,7 @@ export class Program {
     this.#links.add(link);
     link.onCut(() => {
       this.#links.delete(link);
+      if (this.isAlive) this.cutsAtMs.push(this.world.timeline.wallMs());
       this.troubled();
     });
     link.beforeAnswer = () => this.#befall(link);

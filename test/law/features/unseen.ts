@@ -39,7 +39,8 @@ const LETHAL_MESSAGES: Feature = {
   },
 };
 
-function spareNeighbours(stage: Stage, killer: Delivery, { clientId, givingUp }: Program): void {
+function spareNeighbours(stage: Stage, killer: Delivery, program: Program): void {
+  const { clientId, givingUp } = program;
   const { cluster, ledger, timeline } = stage;
   for (const { log, name } of cluster.groups.map(({ options }) => options)) {
     const isOf = ({ place, send }: Delivery, { inFlight, queueId, topic }: HeldMessage) =>
@@ -48,12 +49,13 @@ function spareNeighbours(stage: Stage, killer: Delivery, { clientId, givingUp }:
       queueId === place.queueId &&
       log.state.shownQueue(topic, queueId).shown(inFlight.queueOffset) === place.queueOffset;
     const held = deliveriesTo(log.state, clientId);
-    const excuse = held.some((each) => isOf(killer, each)) ? null : 'killedFromElsewhere';
+    const killed = held.some((each) => isOf(killer, each)) ? null : 'killedFromElsewhere';
     for (const each of held) {
       const { deliveryId, invisibleUntilMs } = each.inFlight;
       // Otherwise the application has given it back, or has let it time out by the leader's clock.
       const isOpen = !isGivenBack(deliveryId) && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
       const hasFailed = [killer, ...givingUp].some((delivery) => isOf(delivery, each));
+      const excuse = killed ?? (wasAloneAtCut(program, each, held) ? 'aloneAtCut' : null);
       if (!isOpen || hasFailed || !ledger.judges('a neighbour is spared', excuse)) continue;
       stage.saw('neighbours of a lethal message');
       onDeath(log, deliveryKeyOf(each.inFlight), () => {
@@ -62,6 +64,15 @@ function spareNeighbours(stage: Stage, killer: Delivery, { clientId, givingUp }:
       });
     }
   }
+}
+
+function wasAloneAtCut(program: Program, one: HeldMessage, held: readonly HeldMessage[]): boolean {
+  const sinceMs = ({ inFlight }: HeldMessage) => inFlight.firstDeliveredAtMs;
+  return program.cutsAtMs.some(
+    (cutMs) =>
+      sinceMs(one) <= cutMs + SKEW_MS_MAX &&
+      held.every((other) => other === one || sinceMs(other) >= cutMs - SKEW_MS_MAX),
+  );
 }
 
 function onDeath(log: MemoryReplica, deliveryKey: string, tell: () => void): void {

@@ -117,6 +117,11 @@ export const EXCUSES = {
     when: 'its broker group had not delivered the message that killed its consumer',
     row: 'that it had alone from its broker group',
   },
+  aloneAtCut: {
+    when: 'its consumer had nothing else when it lost a connection',
+    row: 'that it had alone from its broker group',
+    detail: 'even if the consumer lives on',
+  },
 
   // Decisions
   decisionLost: { when: 'a failover may have lost the record of it', row: FAILOVER },
