@@ -5,6 +5,7 @@
  * Invariant: the sends of a queue reach its leader in the order in which they came here, whatever their kind or size. They
  * wait in one lane, which has one call on its way at a time, and what is refused goes back to its front. Calls overlap only
  * while this node's own broker group has long stored the queue: they arrive in order, and after a seal all are refused.
+ * A send leaves its lane only after a call that nothing overlapped, since an earlier send could still come back.
  */
 import type { Clock } from '../../io/clock.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
@@ -95,7 +96,7 @@ export class SendBatcher {
       fixedId: undefined,
       hopCount: 0,
       refusal: null,
-      isDeclined: false,
+      hasReturned: false,
     });
   }
 
@@ -155,8 +156,10 @@ export class SendBatcher {
     }
     const queue = typeof lane.key === 'number' ? layout?.queues[lane.key] : undefined;
     if (lane.hint !== null && lane.hint.epoch <= (queue?.epoch ?? -1)) lane.hint = null;
-    const target = this.#targetOf(lane, layout);
-    if (lane.openCount > 0 && !(target.mayOverlap && lane.mayOverlap)) return;
+    if (lane.openCount > 0 && !lane.mayOverlap) return;
+    const usual = this.#targetOf(lane, layout);
+    const target = lane.waiting.some(hasReturned) ? { ...usual, mayOverlap: false } : usual;
+    if (lane.openCount > 0 && !target.mayOverlap) return;
     lane.mayOverlap = target.mayOverlap;
     const waiting = this.#takeHopeful(lane, target.isFixed && queue === undefined);
     const epoch = lane.hint?.epoch ?? queue?.epoch ?? 0;
@@ -258,7 +261,7 @@ export class SendBatcher {
       if (!(error instanceof Error)) throw error;
       results = sends.map(() => error);
     }
-    for (const share of call.shares) this.#settle(share, results);
+    for (const share of call.shares) this.#settle(share, call.mayOverlap, results);
   }
 
   #contextOf({ isFixed: isOfQueues }: Call, sends: readonly QueuedSend[]): CallContext {
@@ -272,7 +275,11 @@ export class SendBatcher {
   }
 
   /** @param results null: declined */
-  #settle({ lane, epoch, sends }: Share, results: readonly (SendResult | null)[]): void {
+  #settle(
+    { lane, epoch, sends }: Share,
+    mayOverlap: boolean,
+    results: readonly (SendResult | null)[],
+  ): void {
     const isOfQueue = typeof lane.key === 'number';
     let newer: Owner | null = null;
     let isRefused = false;
@@ -289,9 +296,10 @@ export class SendBatcher {
         continue;
       }
       lane.mayOverlap = false;
-      queued.isDeclined = true;
+      queued.hasReturned = true;
       queued.refusal = refusal;
-      if (elsewhere !== undefined && !isOfQueue) this.#follow(lane, queued, elsewhere);
+      if (elsewhere !== undefined && !isOfQueue && !mayOverlap)
+        this.#follow(lane, queued, elsewhere);
       else this.#join(lane, queued);
       isRefused ||= refusal !== null;
       if (elsewhere?.brokerGroup && elsewhere.epoch > epoch) newer = elsewhere;
@@ -357,6 +365,10 @@ function queueOf(layout: TopicLayout, { drafts, drafted, plainId }: EncodedSend)
     messageGroup,
     messageId: drafts.subarray(from, to),
   });
+}
+
+function hasReturned(queued: QueuedSend): boolean {
+  return queued.hasReturned;
 }
 
 function isSameTarget(a: Target, b: Target): boolean {

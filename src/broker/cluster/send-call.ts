@@ -52,11 +52,8 @@ export async function callWith(
   }
 }
 
-export function fitsShortForm(
-  { send: { plainId }, isDeclined }: QueuedSend,
-  featureLevel: number,
-): boolean {
-  if (plainId === null || isDeclined) return false;
+export function fitsShortForm({ send: { plainId } }: QueuedSend, featureLevel: number): boolean {
+  if (plainId === null) return false;
   return featureLevel >= LEVEL_OF.shortSends || (plainId.isClassic && plainId.isAscii);
 }
 

@@ -14,8 +14,8 @@ export interface QueuedSend {
   hopCount: number;
   /** Why the last try did not end the send. */
   refusal: BrokerError | null;
-  /** A leader has declined the send, so the next call must use the form that gives a reason. */
-  isDeclined: boolean;
+  /** The send was refused or declined, so no call may overlap its next one. */
+  hasReturned: boolean;
 }
 
 /** Where the sends of a spread topic go: to a group with the topic, to its order home, or to `@GROUP` after a refusal. */

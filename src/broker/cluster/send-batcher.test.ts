@@ -1,0 +1,83 @@
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { outgoing, TOPIC } from '../../../test/broker/broker-fixture.ts';
+import { ManualClock, settled } from '../../../test/memory/manual-clock.ts';
+import { viewOf } from '../../base/bytes.ts';
+import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
+import { DECLINED, DRAFT_RECEIPT, NO_RECEIPTS } from '../../protocol/message-draft.ts';
+import { refusedOutcome } from '../../protocol/requests/produce.ts';
+import { topicClosed } from '../../protocol/stored-elsewhere.ts';
+import type { SendDraftsRequest } from '../common/broker-api.ts';
+import { NEVER } from '../common/call-scope.ts';
+import { draftsOf, plainIdIn } from '../common/drafts.ts';
+import { SendBatcher } from './send-batcher.ts';
+import type { AskGroup } from './send-call.ts';
+
+const RECEIPT = {
+  messageId: 'm',
+  queueId: 0,
+  queueOffset: QueueOffset(0),
+  physicalOffset: PhysicalOffset(0),
+  duplicate: false,
+};
+
+function idsIn({ drafts }: SendDraftsRequest): readonly string[] {
+  const text = Buffer.from(drafts).toString('latin1');
+  return text.match(/<\d+>/g) ?? [];
+}
+
+function answerOfClosed(request: SendDraftsRequest) {
+  const ids = idsIn(request);
+  if (request.sends.length > 0) {
+    const outcomes = ids.map(() => refusedOutcome(topicClosed(TOPIC, 'open')));
+    return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
+  }
+  const receipts = new Uint8Array(ids.length * DRAFT_RECEIPT.sizeBytes);
+  for (const at of ids.keys()) viewOf(receipts).setUint32(at * DRAFT_RECEIPT.sizeBytes, DECLINED);
+  return { kind: 'draftsSent', receipts, outcomes: [] };
+}
+
+test('sends keep their order when their broker group has closed the topic, and this node has not heard of it', async () => {
+  const aStep = fc.oneof(fc.record({ isPlain: fc.boolean() }), fc.record({ answered: fc.nat() }));
+  const property = fc.asyncProperty(fc.array(aStep, { maxLength: 12 }), async (steps) => {
+    const [sent, stored]: [string[], string[]] = [[], []];
+    const unanswered: (() => void)[] = [];
+    const ask = async (brokerGroup: string, request: SendDraftsRequest) => {
+      if (brokerGroup === 'open') stored.push(...idsIn(request));
+      await new Promise<void>((resolve) => unanswered.push(resolve));
+      if (brokerGroup === 'closed') return answerOfClosed(request);
+      const outcomes = idsIn(request).map(() => ({ receipts: [RECEIPT], message: '', number: 0 }));
+      return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
+    };
+    const batcher = new SendBatcher({
+      groupId: 'closed',
+      clock: new ManualClock(),
+      soon: queueMicrotask,
+      layout: () => null,
+      hasOrderHomes: () => true,
+      storesHere: () => true,
+      locate: async () => 'closed',
+      featureLevel: () => LEVEL_OF.shortSends,
+      ask: ask as AskGroup,
+      onRefusal: () => {},
+    });
+    const send = (isPlain: boolean): void => {
+      const messageId = `<${sent.length}>`;
+      const { drafts, sends } = draftsOf({ kind: 'send', messages: [outgoing({ messageId })] })!;
+      const context = { deadlineAtMonotonicMs: Number.MAX_SAFE_INTEGER, signal: NEVER };
+      const encoded = { topic: TOPIC, drafts, drafted: sends[0]!, quotaUser: undefined, context };
+      sent.push(messageId);
+      batcher.add({ ...encoded, plainId: isPlain ? plainIdIn(drafts) : null, onResult: () => {} });
+    };
+    for (const step of steps) {
+      if ('isPlain' in step) send(step.isPlain);
+      else unanswered.splice(step.answered % (unanswered.length || 1), 1)[0]?.();
+      await settled();
+    }
+    for (; unanswered.length > 0; await settled()) unanswered.pop()?.();
+    deepEqual(stored, sent);
+  });
+  await fc.assert(property);
+});
