@@ -580,6 +580,22 @@ test('a dead letter that was given up may go only by its purge', () => {
   deepEqual([verdictOf(true), verdictOf(false)], [[], ['letterLost']]);
 });
 
+test('a retired broker group takes only replayed letters with it, even if it listed them later', () => {
+  const verdictOf = (isReplayed: boolean) => {
+    const story = new Story();
+    const send = story.begin();
+    story.bury(send, story.store(send, 0));
+    const diedMs = send.copies.at(-1)!.storedMs;
+    const letter = { brokerGroup: 'broker-a', letterOffset: 0, diedMs };
+    const seen = story.ledger.letterSeen(READER, send, letter);
+    Object.assign(seen, { isReplayed, lastSeenMs: diedMs + 50 });
+    const retirement = { kind: 'leftBehind', topic: null, brokerGroups: ['broker-a'] } as const;
+    story.ledger.decisions.push({ ...retirement, fromMs: diedMs, untilMs: diedMs + 10 });
+    return story.verdictOf((ledger) => judgeMessages(ledger, ALWAYS.untilMs));
+  };
+  deepEqual([verdictOf(true), verdictOf(false)], [[], ['letterLost']]);
+});
+
 test('a check that excuses all of many messages is idle, and the table says why', () => {
   const tally: Tally = {};
   count(tally, 'one copy', 'purge', 90);

@@ -52,10 +52,12 @@ function takerOfLetter(
     (each.kind === 'expiry' &&
       each.topic === null &&
       mayTake(ledger, each, { reader, send }, copy));
+  // A broker group that has retired lists its letters until it is stopped.
+  const isRetirement = (each: Decision) => each.kind === 'leftBehind' && each.topic === null;
   const owed = { fromMs: diedMs, untilMs: diedMs };
   const taker = ledger.decisions.find(
     (each) =>
-      each.untilMs >= lastSeenMs &&
+      (each.untilMs >= lastSeenMs || isRetirement(each)) &&
       mayTakeLetter(each) &&
       hasTaken(ledger, each, { reader, send, owed }, copy),
   );
