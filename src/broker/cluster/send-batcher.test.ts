@@ -65,7 +65,7 @@ test('sends keep their order when their broker group has closed the topic, and t
     });
     const send = (isPlain: boolean): void => {
       const messageId = `<${sent.length}>`;
-      const { drafts, sends } = draftsOf({ kind: 'send', messages: [outgoing({ messageId })] })!;
+      const { drafts, sends } = draftsOf({ messages: [outgoing({ messageId })] })!;
       const context = { deadlineAtMonotonicMs: Number.MAX_SAFE_INTEGER, signal: NEVER };
       const encoded = { topic: TOPIC, drafts, drafted: sends[0]!, quotaUser: undefined, context };
       sent.push(messageId);
