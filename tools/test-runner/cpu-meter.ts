@@ -1,7 +1,4 @@
-/**
- * Notes how much CPU time the tests since the last note took. A job imports this module before its first file and after
- * each one, with another query each time. Tests at the top level of a process run in the order of their imports.
- */
+/** Loads the test files of a job, and notes how much CPU time the tests of each take. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { METER_TEST } from './tally-reporter.ts';
@@ -21,5 +18,24 @@ function cpuMs(): number {
   return ownMs + TICK_MS * (Number(fromField3[13]) + Number(fromField3[14]));
 }
 
-const path = new URL(import.meta.url).searchParams.get('to') ?? '';
-test(METER_TEST, () => appendFileSync(path, `${cpuMs()}\n`));
+/**
+ * Tests at the top level of a process run in the order in which they are declared. So the files are imported one by one:
+ * a static import of a file with a top-level `await` would declare its tests after those of all others.
+ */
+export async function loadMetered(urls: readonly string[], meterPath: string): Promise<void> {
+  const note = () => appendFileSync(meterPath, `${cpuMs()}\n`);
+  let onLoaded = () => {};
+  const loaded = new Promise<void>((resolve) => {
+    onLoaded = resolve;
+  });
+  // No test runs beside the loading, which could make it miss a deadline.
+  test(METER_TEST, () => loaded.then(note));
+  try {
+    for (const url of urls) {
+      await import(url);
+      test(METER_TEST, note);
+    }
+  } finally {
+    onLoaded();
+  }
+}

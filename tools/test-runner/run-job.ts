@@ -61,11 +61,11 @@ export async function runJob(job: Job): Promise<JobResult> {
 /** Node starts a process for each file that it is given, so a job gets one module that imports its files. */
 function entryOf({ files }: Job, folder: string, meterPath: string): string {
   const entry = join(folder, 'joined.js');
-  const meter = (at: number) => `${CPU_METER}?at=${at}&to=${encodeURIComponent(meterPath)}`;
-  const urls = files.flatMap(({ path }, at) => [pathToFileURL(resolve(path)).href, meter(at + 1)]);
+  const urls = files.map(({ path }) => pathToFileURL(resolve(path)).href);
   writeFileSync(
     entry,
-    [meter(0), ...urls].map((url) => `import ${JSON.stringify(url)};\n`).join(''),
+    `import { loadMetered } from ${JSON.stringify(CPU_METER)};\n` +
+      `await loadMetered(${JSON.stringify(urls)}, ${JSON.stringify(meterPath)});\n`,
   );
   return entry;
 }
