@@ -118,7 +118,9 @@ export const OFFSET_IDS: Feature = {
     const isGone =
       [...lastOfTries.values()].some(
         (copy) => wasRemovedSince(copy, askedMs) || hasEnded(stage, copy),
-      ) || originals.some((copy) => hasEvent(copy, 'siteLoss'));
+      ) ||
+      // The broker group that gave the id may apply a deletion before the one that has the message.
+      originals.some((copy) => hasEvent(copy, 'siteLoss') || hasEvent(copy, 'topicDeletion'));
     const failed = answers.includes(null) ? 'lookUpFailed' : null;
     if (!ledger.judges('an offset id finds its message', isGone ? 'goneBeforeLookUp' : failed))
       return false;
