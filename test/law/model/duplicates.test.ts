@@ -49,18 +49,19 @@ test('a put-back reaches two broker groups only if it is repeated while its topi
 });
 
 test('a held message may arrive twice only if a broker group on its way has lost it', () => {
-  const verdictOf = (isRelayLost: boolean) => {
-    const { copies, story } = storedIn('broker-c', 'broker-b', 'broker-a', 'broker-a');
+  const verdictOf = (isRelayLost: boolean, owner: string) => {
+    const { copies, story } = storedIn('broker-c', 'broker-b', owner, owner);
     for (const [at, copy] of copies.entries())
       Object.assign(
         copy,
         { bornMs: copies[0]!.bornMs, isHeld: at < 2 },
-        at > 0 && { passedBy: 'broker-c' },
+        copy.brokerGroup !== 'broker-c' && { passedBy: 'broker-c' },
       );
     if (isRelayLost) story.happen(copies[1]!, 'siteLoss');
     return story.verdictOf(judgeDuplicates);
   };
-  deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
+  for (const owner of ['broker-a', 'broker-c'])
+    deepEqual([verdictOf(false, owner), verdictOf(true, owner)], [['twice'], []], owner);
 });
 
 test('two tries of a lost log are both resent only if one had overtaken the other there', () => {

@@ -294,12 +294,12 @@ export function isPassingLost({ siteLosses }: Ledger, copy: Copy): boolean {
   );
 }
 
-/** The copy came through a third broker group, which has lost that it had taken the message. */
+/** The copy came through another broker group, which has lost that it had taken the message. */
 function isRelayLost({ copies }: Send, copy: Copy): boolean {
   const isRelay = ({ bornMs, brokerGroup, isHeld, passedBy }: Copy) =>
     isHeld &&
-    passedBy !== undefined &&
-    passedBy === copy.passedBy &&
+    // A message that has come back names no other broker group.
+    passedBy === (copy.passedBy ?? copy.brokerGroup) &&
     bornMs === copy.bornMs &&
     brokerGroup !== copy.brokerGroup;
   return copies
