@@ -165,6 +165,28 @@ for (const form of ['spread', 'fixed'] as const) {
   });
 }
 
+test('a first pull that waits for its turn during a reset skips nothing', async (t) => {
+  const { a, groups, memberOf, old, store } = await openQueue(t);
+  await groups.createSpread(4);
+  for (const queueId of [1, 2, 3]) await store(a, 3, queueId);
+  await old.pull(0);
+  const resetTo = (to: ResetTarget) =>
+    a.call({ kind: 'resetOffset', ...QUEUE, queueId: null, to, dryRun: false });
+  await resetTo({ kind: 'latest' });
+  a.replica.commitMode = 'held';
+  // First pulls take turns, so the last begins after the reset has been applied.
+  const pulls = [1, 2, 3].map((queueId) => memberOf({ member: 'old' }, queueId).pull(3));
+  const ended = Promise.allSettled(pulls);
+  await settled();
+  const reset = resetTo(EARLIEST);
+  await settled();
+  for (; a.replica.openCount > 0; await settled()) a.replica.commitOpen(1);
+  a.replica.commitMode = 'auto';
+  await Promise.all([ended, reset]);
+  for (const queueId of [1, 2, 3])
+    equal(await memberOf({ member: 'old' }, queueId).pull(3), 'moved 0', `queue ${queueId}`);
+});
+
 test('a member is known by its connection until its heartbeat, and by its id from then on', async (t) => {
   const { get, memberOf } = await withStaleMember(await openQueue(t));
   const unnamed = memberOf({ connection: 'first' });

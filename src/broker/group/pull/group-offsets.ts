@@ -15,6 +15,7 @@ import { resetKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { type GroupQueue, queueOf } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
+import { isCurrent, type Judged } from './member-fence.ts';
 import { firstLeftOf, hasOffset, resetOf } from './pull-scan.ts';
 
 type LocalSave = WithLocalOffsets<OffsetPutRequest>;
@@ -39,11 +40,11 @@ export class GroupOffsets {
    * Saves a member's offset, unless the epoch has been raised since the fence accepted it. A reset that is on its way into
    * the log goes first, so no save in the log is older than the reset before it.
    */
-  async putInEpoch(request: LocalSave, epoch: number): Promise<void> {
+  async putInEpoch(request: LocalSave, judged: Judged): Promise<void> {
     const { locks, state } = this.#context;
     const key = resetKey(request.group, request.topic);
     if (locks.isLocked(key)) (await locks.lock(key))();
-    if (state.pulling.epoch(request).epoch === epoch) await this.put(request);
+    if (isCurrent(state, request, judged)) await this.put(request);
   }
 
   /**

@@ -91,12 +91,21 @@ export class MemberFence {
 }
 
 export interface Judged {
+  readonly topicNumber: number;
   readonly epoch: number;
   readonly reset: LocalOffset | null;
 }
 
-export function judgedIn({ pulling }: DerivedState, queue: GroupQueue): Judged {
-  return { epoch: pulling.epoch(queue).epoch, reset: pulling.reset(queue) };
+export function judgedIn(state: DerivedState, queue: GroupQueue): Judged {
+  const { pulling } = state;
+  const topicNumber = state.topicNumber(queue.topic);
+  return { topicNumber, epoch: pulling.epoch(queue).epoch, reset: pulling.reset(queue) };
+}
+
+/** Whether a verdict still holds after an await. */
+export function isCurrent(state: DerivedState, queue: GroupQueue, judged: Judged): boolean {
+  const { epoch, topicNumber } = judgedIn(state, queue);
+  return epoch === judged.epoch && topicNumber === judged.topicNumber;
 }
 
 /** Whether the member may not pass the consumer group's offset in this broker group. */

@@ -173,7 +173,8 @@ export class PullMessages {
     // A redirected member takes the queue too. Otherwise pop consumers would advance that offset, and a new consumer
     // group would again find no offset, start at 0 and be redirected.
     const start = QueueOffset(verdict.kind === 'move' ? verdict.to : Math.max(from, min));
-    const back = request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start);
+    const back =
+      request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start, judged);
     const to = back ?? start;
     if (verdict.kind === 'enter') {
       await fence.enter(request, judged);

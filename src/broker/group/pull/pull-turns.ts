@@ -23,6 +23,7 @@ import { runInBackground } from '../leader/background.ts';
 import { resetKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import type { GroupQueue } from '../messages/queues.ts';
+import { isCurrent, type Judged } from './member-fence.ts';
 import { firstLeftOf, hasOffset } from './pull-scan.ts';
 
 /**
@@ -61,12 +62,14 @@ export class PullTurns {
   /**
    * Takes the queue away from pop consumers.
    * @param from where the first pull starts
+   * @param judged the state in which `from` was found valid
    * @returns where the pull must start instead; null if it may start at `from`
+   * @throws BrokerError busy
    */
-  async begin(queue: GroupQueue, from: LocalOffset): Promise<LocalOffset | null> {
+  async begin(queue: GroupQueue, from: LocalOffset, judged: Judged): Promise<LocalOffset | null> {
     const { state } = this.#context;
     if (state.pulling.isPulled(queue)) return null;
-    return this.whileReceiving(queue.group, () => this.#begin(queue, from));
+    return this.whileReceiving(queue.group, () => this.#begin(queue, from, judged));
   }
 
   /** Runs `act` while no member can start to pull. */
@@ -74,7 +77,7 @@ export class PullTurns {
     return this.#context.locks.withLock(`turns of ${group}`, act);
   }
 
-  async #begin(queue: GroupQueue, from: LocalOffset): Promise<LocalOffset | null> {
+  async #begin(queue: GroupQueue, from: LocalOffset, judged: Judged): Promise<LocalOffset | null> {
     const { locks, proposer, state, time } = this.#context;
     const { group, topic, queueId } = queue;
     const pulled = state.pulling.queues(group, topic);
@@ -83,7 +86,7 @@ export class PullTurns {
     if (firstLeft < from) return QueueOffset(firstLeft);
     const isKnown = hasOffset(state, queue);
     // The member's start would overwrite the reset.
-    if (!isKnown && locks.isLocked(resetKey(group, topic)))
+    if (!isKnown && (locks.isLocked(resetKey(group, topic)) || !isCurrent(state, queue, judged)))
       throw new BrokerError(
         'busy',
         `Consumer group "${group}" is being reset in "${topic}". Try again.`,

@@ -176,9 +176,9 @@ export class Pulling {
     await fence.noteSave(request);
     // A member with slow listeners stops pulling its retries, but goes on saving their offset.
     if (groupOfRetryTopic(topic) === group) this.turns.note(request);
-    const [{ epoch }, verdict] = [judgedIn(state, request), fence.judgeSave(request, queueOffset)];
+    const [judged, verdict] = [judgedIn(state, request), fence.judgeSave(request, queueOffset)];
     if (verdict.kind !== 'ignore')
-      await this.offsets.putInEpoch({ ...request, queueOffset }, epoch);
+      await this.offsets.putInEpoch({ ...request, queueOffset }, judged);
     await subscribers.savesOffset(request);
     const isFenced = verdict.kind === 'ignore' && verdict.by === 'epoch';
     return { kind: 'offsetKept', ...(isFenced && { isFenced }) };

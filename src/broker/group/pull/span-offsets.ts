@@ -68,12 +68,12 @@ export async function putAtSpans(
     }
     turns.note(request);
     // The member has never pulled here, so it has not consumed what pop consumers have left.
-    if ((await turns.begin(request, queueOffset)) !== null) return kept;
+    if ((await turns.begin(request, queueOffset, judged)) !== null) return kept;
   } else if (queueOffset === min) {
     // A member that was sent here from before the span asks for this offset next, and a plain save would write nothing.
     await expectMembers(context, turns, request);
   }
-  await offsets.putInEpoch(local, judged.epoch);
+  await offsets.putInEpoch(local, judged);
   await subscribers.savesOffset(request);
   return kept;
 }
@@ -109,5 +109,5 @@ export async function expectMembers(
   const { group, topic, queueId } = queue;
   const isKnown = state.group(group) !== null && state.layout(topic)?.queues[queueId] !== undefined;
   if (!isKnown || hasOffset(state, queue)) return;
-  await turns.begin(queue, state.queueRange(topic, queueId).min);
+  await turns.begin(queue, state.queueRange(topic, queueId).min, judgedIn(state, queue));
 }
