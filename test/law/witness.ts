@@ -139,6 +139,9 @@ export class Witness {
       const physicalOffset = PhysicalOffset(entry.payloadOffset + record.at);
       const copy = this.#copyOf(brokerGroup, log, message);
       const holdId = copy.isHeld ? log.state.holds.nameOf(topic, physicalOffset) : null;
+      const before = records[at - 1];
+      if (before?.kind === 'command' && before.command.kind === 'holdOutbound')
+        copy.isOutbound = true;
       const { index } = entry;
       send.copies.push(copy);
       all.push({

@@ -270,14 +270,11 @@ export function excuseOfLostRepeat(
   const next = copies.find((each) => each.storedMs >= keptUntilMs && hasEvent(each, 'siteLoss'));
   if (kept === undefined || next === undefined) return null;
   if (removalOf(kept, next.storedMs) !== undefined) return 'firstCopyRemoved';
-  // The lost log alone does not show whether a message that has come back from another broker group is its last copy.
-  const isAway = (each: Copy) =>
-    each.isHeld &&
-    each.bornMs === bornMs &&
-    each.passedBy === brokerGroup &&
-    each.storedMs >= keptUntilMs;
-  const awayMs = send.copies.find(isAway)?.storedMs ?? Infinity;
-  const hasComeBack = copies.some(({ storedMs }) => storedMs >= awayMs);
+  // The lost log alone does not show whether a message that was passed on and has come back is its last copy.
+  const outboundAt = copies.findIndex(({ isOutbound }) => isOutbound);
+  const hasComeBack =
+    outboundAt >= 0 &&
+    copies.slice(outboundAt + 1).some((each) => each.storedMs >= keptUntilMs && !each.isOutbound);
   return isPassingLost(ledger, kept) || hasComeBack ? 'passingUndone' : null;
 }
 

@@ -74,6 +74,8 @@ export interface Copy extends Place {
   readonly isHeld: boolean;
   /** The broker group that held it and passed it on. Consumers see that one as its store host. */
   readonly passedBy?: string;
+  /** It is held to be passed to the owner of its queue, which by then may be its own broker group. */
+  isOutbound?: true;
   /** A restored broker group still has it as an outbound hold, and passes it on in a new stream. */
   isOutboundAgain?: true;
   /** A client had created its topic in this broker group alone, so the others tell it of no consumer. */

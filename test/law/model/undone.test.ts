@@ -167,14 +167,9 @@ test('a kept hold may be listed only if its message has left and come back in th
     const story = new Story([], true);
     const send = story.begin();
     const held = Object.assign(story.store(send, 0), { isHeld: true });
-    const { bornMs, brokerGroup } = held;
+    const { bornMs } = held;
     const keptUntilMs = story.ledger.nowMs() + 1;
-    if (hasLeft)
-      Object.assign(story.store(send, 0, 'broker-b'), {
-        isHeld: true,
-        bornMs,
-        passedBy: brokerGroup,
-      });
+    if (hasLeft) Object.assign(story.store(send, 0), { isHeld: true, isOutbound: true, bornMs });
     story.happen(Object.assign(story.store(send, 0), { bornMs }), 'siteLoss');
     return excuseOfLostRepeat(story.ledger, send, held, keptUntilMs);
   };
