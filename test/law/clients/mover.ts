@@ -97,15 +97,18 @@ export class Mover {
   async #watch(name: string, wish: Wish, conduct: Conduct): Promise<Outcome> {
     const { ledger, timeline } = this.#world;
     const cancelAtMs = ledger.nowMs() + (conduct.patienceMs ?? Infinity);
-    let [isCancelled, isWanted] = [false, true];
+    let [isCancelled, isWanted, cancelledMs] = [false, true, 0];
     for (let pauseMs = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.last)) {
       const leftMs = isCancelled ? pauseMs : cancelAtMs - ledger.nowMs();
       const lookedMs = ledger.nowMs();
       await timeline.sleep(Math.min(pauseMs, leftMs));
-      if (!isCancelled && (!isWanted || ledger.nowMs() >= cancelAtMs)) {
+      // A restore or a failover may have undone the cancellation.
+      const isOpen = !isCancelled || ledger.siteLosses.some(({ untilMs }) => untilMs > cancelledMs);
+      if (isOpen && (!isWanted || ledger.nowMs() >= cancelAtMs)) {
+        cancelledMs = ledger.nowMs();
         ledger.tell(null, `${name} is cancelled`);
         const cancel = { kind: 'moveCancel', ...wish, actor: 'ann' } as const;
-        isCancelled = (await this.#operator.ask(cancel)) !== null;
+        isCancelled = (await this.#operator.ask(cancel)) !== null || isCancelled;
       }
       // The moves of a cancelled retirement still have to settle.
       const asked =
