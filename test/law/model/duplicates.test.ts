@@ -77,3 +77,19 @@ test('two tries of a lost log are both resent only if one had overtaken the othe
   };
   deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
 });
+
+test('an uncommitted try of a lost log is resent too only if the try before it had been removed', () => {
+  const verdictOf = (isPurged: boolean) => {
+    const { copies, send, story } = storedIn('broker-a');
+    send.port = 'grpc';
+    const lost = copies[0]!;
+    if (isPurged) story.happen(lost, 'purge');
+    story.happen(lost, 'siteLoss');
+    const bornTimesMs = [lost.bornMs, lost.bornMs + 1];
+    for (const [at, bornMs] of bornTimesMs.entries())
+      send.copies.push({ ...lost, bornMs, events: [], queueOffset: 1 + at, storedMs: 9_000 });
+    Object.assign(send, { uncommittedBornMs: bornTimesMs.slice(1), lastTryMs: 10_000 });
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
+});

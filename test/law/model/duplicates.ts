@@ -190,7 +190,16 @@ function lostSparesOf(ledger: Ledger, send: Send, copies: readonly Copy[]): read
     const isLostBefore = removalOf(earlier.copy, storedMs)?.kind === 'siteLoss';
     return !isLostBefore && excuseOf(ledger, send, earlier, storedMs) !== null;
   };
-  return tries.filter((each, at) => tries.slice(at + 1).some((later) => mayFollow(later, each)));
+  // The witness sees only committed entries. An uncommitted try was stored just before the loss at the latest.
+  const hasUnseen = ({ bornMs }: Copy) =>
+    send.uncommittedBornMs?.some((ms) => ms > bornMs && !lost.some((each) => each.bornMs === ms));
+  const precedesUnseen = (earlier: Stored) =>
+    hasUnseen(earlier.copy) === true &&
+    excuseOf(ledger, send, earlier, lostMsOf(earlier.copy) - 1) !== null;
+  return tries.filter(
+    (each, at) =>
+      precedesUnseen(each) || tries.slice(at + 1).some((later) => mayFollow(later, each)),
+  );
 }
 
 /** Each spare excuses one copy: that of its own try, if there is one. Broker groups are reconciled in any order. */

@@ -47,6 +47,8 @@ export interface Send extends Contents {
   hasMetFixedTopic?: true;
   /** An operator has repeated the request that puts it back, so its tries share one born time. */
   isPutBackAgain?: true;
+  /** The born times of tries that `site reconcile` found in entries that the lost leader had not committed. */
+  uncommittedBornMs?: readonly number[];
   /** The nodes that were asked. */
   readonly nodes: Set<string>;
   readonly failures: Failure[];

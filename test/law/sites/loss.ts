@@ -151,6 +151,9 @@ export function noteResent(ledger: Ledger, name: string, item: AssessedMessage):
   const lost = send.copies.find(({ bornMs }) => bornMs === item.found.message.bornTimestampMs);
   if (item.state === 'withdrawn' && send.recall !== null)
     lost?.events.push({ kind: 'recall', group: null, atMs: ledger.nowMs() });
+  const { bornTimestampMs } = item.found.message;
+  if (!item.isCommitted)
+    send.uncommittedBornMs = [...(send.uncommittedBornMs ?? []), bornTimestampMs];
   // A repeated request finds the note that the first one has left.
   const isOmitted = item.state === 'present' || item.state === 'resentBefore';
   if (isOmitted && mayPassForRetried(ledger, send)) send.lostBy = 'droppedRepeat';
