@@ -4,7 +4,7 @@
  */
 import type { StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import type { Loss } from '../../../src/protocol/requests/account.ts';
-import { keptCopiesOf, lettersOf, movesOf, removalOf } from '../model/copies.ts';
+import { keptCopiesOf, lettersOf, movesOf, removalOf, takingsOf } from '../model/copies.ts';
 import type { Excuse } from '../model/excuses.ts';
 import type { Copy, Reader, Send } from '../model/facts.ts';
 import { heardFromMs } from '../model/known.ts';
@@ -117,5 +117,8 @@ function excuseOf(ledger: Ledger, { fromMs, reader }: Undo, send: Send, copy: Co
   if (heardFromMs(ledger, { reader, send }, copy, untilMs) >= fromMs) return 'pollUntold';
   if (ledger.leavingOf(send, copy) !== undefined) return 'leftBehind';
   if (isBeforeStart(ledger, reader, send, { fromMs: 0, untilMs })) return 'start';
+  // A removal that a failover has undone still keeps the copy from a member that was moved over it.
+  const takings = takingsOf(ledger, { reader, send }, copy, fromMs);
+  if (takings.some(({ undoneMs }) => undoneMs !== undefined)) return 'takenUnfinished';
   return movesOf(copy, reader).some(({ kind }) => kind !== 'rewind') ? 'takenUnfinished' : null;
 }
