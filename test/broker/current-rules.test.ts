@@ -128,6 +128,26 @@ suite('a follower that lags', () => {
     equal(isTrusted(), true);
   });
 
+  test('takes no proof from the status of a leader that it has mistaken for an old one', async (t) => {
+    const scene = await openScene('enforce', undefined, undefined, STALE_MS);
+    const { clock, follower, leader, pass, replica, state } = scene;
+    const { freshness } = leader.broker;
+    const answerTo = freshness.answerTo.bind(freshness);
+    t.mock.method(freshness, 'answerTo', (request: PositionRequest) => ({
+      ...answerTo(request),
+      catalogueAgeMs: 2 ** 40,
+    }));
+    await pass(STALE_MS);
+    // An empty state is at feature level 1, as that of a node that joins.
+    state.switchTo((await MemoryReplica.open()).state);
+    await pass(FRESHNESS.confirmPeriodMs);
+    state.switchTo(replica.state);
+    await pass(FRESHNESS.confirmPeriodMs);
+    const { catalogueUntilMs, untilMs } = follower.freshness;
+    const areCurrent = [untilMs, catalogueUntilMs].map((ms) => ms > clock.monotonicMs());
+    deepEqual(areCurrent, [true, false]);
+  });
+
   test('decides for as long as only messages are missing, and is not caught up', async () => {
     const { ask, follower, leader, pass } = await openScene();
     equal(follower.freshness.contact.isCaughtUp, true);

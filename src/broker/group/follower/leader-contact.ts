@@ -35,6 +35,12 @@ export interface ContactObserver {
   readonly onOutcome: (answered: Question | null) => void;
 }
 
+interface Target {
+  readonly index: number;
+  /** It is from the leader's status, which counts as a proof only below feature level 3. */
+  readonly isFromStatus: boolean;
+}
+
 /** Half a minute of retries. A node that is further behind gains nothing from an older position. */
 const UNREACHED_MAX = 64;
 
@@ -54,9 +60,7 @@ export class LeaderContact {
   /** Deliveries not yet reported to the leader, by consumer group and topic. */
   readonly #delivered = new Map<string, Delivered>();
   /** Positions that are not applied yet, oldest first. */
-  #unreached: (Question & { readonly index: number })[] = [];
-  /** The last position that is known only from the leader's status. */
-  #unproved: { readonly askedAtMs: number; readonly index: number } | null = null;
+  #unreached: (Question & Target)[] = [];
   #confirmedIndex = 0;
   #caughtUpAtMs = Number.NEGATIVE_INFINITY;
   /** `again`: the next question follows this one at once. */
@@ -81,7 +85,7 @@ export class LeaderContact {
       if (changes === null) this.#onReplaced();
     });
     replica.onApplied(({ index }) => {
-      if (this.#unreached.length > 0 || this.#unproved !== null) this.#noteReached();
+      if (this.#unreached.length > 0) this.#noteReached();
       for (const [wake, wanted] of this.#catchingUp) if (wanted <= index) wake();
       if (featureLevel === replica.state.featureLevel) return;
       featureLevel = replica.state.featureLevel;
@@ -130,14 +134,16 @@ export class LeaderContact {
   async confirm(): Promise<boolean> {
     const { clock, replica } = this.#context;
     const question = { number: ++this.questionCount, askedAtMs: clock.monotonicMs() };
-    const index = await this.#position(question);
-    if (index !== null) {
-      this.#unreached = [...this.#unreached.slice(1 - UNREACHED_MAX), { ...question, index }];
+    const target = await this.#position(question);
+    if (target !== null) {
+      this.#unreached = [...this.#unreached.slice(1 - UNREACHED_MAX), { ...question, ...target }];
       this.#noteReached();
-      if (replica.state.appliedIndex < index) await this.#untilApplied(index);
+      if (this.#isProof(target) && replica.state.appliedIndex < target.index)
+        await this.#untilApplied(target.index);
     }
-    this.#observer.onOutcome(index === null ? null : question);
-    return index !== null && replica.state.appliedIndex >= index;
+    const isAnswered = target !== null && this.#isProof(target);
+    this.#observer.onOutcome(isAnswered ? question : null);
+    return isAnswered && replica.state.appliedIndex >= target.index;
   }
 
   /** Tells the leader this node's applied index without waiting for the next period. */
@@ -164,56 +170,56 @@ export class LeaderContact {
   }
 
   /** A report that gets no answer is not repeated: it may have been counted. */
-  async #position(question: Question): Promise<number | null> {
+  async #position(question: Question): Promise<Target | null> {
     const { clock, counters, replica } = this.#context;
     if (replica.leader() === null) return null;
     const delivered = [...this.#delivered.values()];
     this.#delivered.clear();
-    if (replica.leader() !== this.#nodeId) {
-      const position = await this.#askLeader(question.askedAtMs, delivered);
-      if (position !== null) this.#observer.onPosition(question, position);
-      return position?.appliedIndex ?? null;
-    }
+    if (replica.leader() !== this.#nodeId) return this.#askLeader(question, delivered);
     counters.traffic.deliverAll(delivered, clock.monotonicMs());
     const outcome = await replica.readBarrier();
     if (outcome.kind !== 'ok') return null;
     this.#observer.onPosition(question, 'own');
-    return outcome.index;
+    return { index: outcome.index, isFromStatus: false };
   }
 
   /**
    * Below feature level 3, a leader reports its position only in its status. No majority confirms the status, so it can be
    * outdated by as long as a leader takes to notice that it is cut off.
    */
-  async #askLeader(askedAtMs: number, delivered: readonly Delivered[]): Promise<Position | null> {
+  async #askLeader(question: Question, delivered: readonly Delivered[]): Promise<Target | null> {
     const { state } = this.#context;
     const own = { delivered, nodeId: this.#nodeId, appliedIndex: state.appliedIndex };
-    const isOld = state.featureLevel < LEVEL_OF.followerReads;
     const request = { kind: 'readPosition', ...own, ...this.#observer.report() } as const;
-    const position = isOld ? null : await this.ask(request);
-    if (position !== null) return position;
+    const position = state.featureLevel < LEVEL_OF.followerReads ? null : await this.ask(request);
+    if (position !== null) {
+      this.#observer.onPosition(question, position);
+      return { index: position.appliedIndex, isFromStatus: false };
+    }
     const status = (await this.ask({ kind: 'status' }))?.status;
     if (status?.role !== 'leader') return null;
-    if (state.appliedIndex >= status.commitIndex) this.levelAtMs = askedAtMs;
-    // Readiness needs no proof, and must not depend on the leader accepting administration from this address.
-    if (status.serving && !isOld) this.#unproved = { askedAtMs, index: status.commitIndex };
-    this.#noteReached();
-    return isOld && status.serving ? { appliedIndex: status.commitIndex } : null;
+    if (state.appliedIndex >= status.commitIndex) this.levelAtMs = question.askedAtMs;
+    return status.serving ? { index: status.commitIndex, isFromStatus: true } : null;
+  }
+
+  /** Final only when the target is applied: a node that replays the log is at an old level, whatever its leader's is. */
+  #isProof({ isFromStatus }: Target): boolean {
+    return !isFromStatus || this.#context.state.featureLevel < LEVEL_OF.followerReads;
   }
 
   #noteReached(): void {
     const { clock, state } = this.#context;
     const nowMs = clock.monotonicMs();
-    if (this.#unproved !== null && this.#unproved.index <= state.appliedIndex) {
-      if (nowMs - this.#unproved.askedAtMs <= FRESHNESS.caughtUpMsMax) this.#caughtUpAtMs = nowMs;
-      this.#unproved = null;
-    }
-    this.#unreached = this.#unreached.filter(({ askedAtMs, index, number }) => {
+    this.#unreached = this.#unreached.filter((target) => {
+      const { askedAtMs, index, isFromStatus, number } = target;
       if (index > state.appliedIndex) return true;
+      // Readiness needs no proof, and must not depend on the leader accepting administration from this address.
+      if (nowMs - askedAtMs <= FRESHNESS.caughtUpMsMax) this.#caughtUpAtMs = nowMs;
+      if (!this.#isProof(target)) return false;
+      if (isFromStatus) this.#observer.onPosition(target, { appliedIndex: index });
       this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs);
       this.confirmedNumber = Math.max(this.confirmedNumber, number);
       this.#confirmedIndex = Math.max(this.#confirmedIndex, index);
-      if (nowMs - askedAtMs <= FRESHNESS.caughtUpMsMax) this.#caughtUpAtMs = nowMs;
       return false;
     });
   }
