@@ -79,6 +79,20 @@ test('a missing tool fails; after a mend, what failed runs again, with the same 
   notDeepEqual(checkout.ran(), [...seeds, PREPARE]);
 });
 
+test('a clone goes on from the kept results, with the seeds that failed', (t) => {
+  const checkout = aCheckout(t, { [A]: notes(A), [B]: notes(B) });
+  const first = checkout.commit();
+  checkout.write('dist/fails', 'replicas');
+  checkout.shell(`${CHECK} a.long seeds/replicas-01`);
+  const seeds = checkout.ran().filter((line) => line.includes('sim:law'));
+  equal(checkout.shell(`${CHECK} --keep && rm -r release-check`).status, 0);
+  checkout.write('src/new.ts', '');
+  checkout.commit();
+  equal(checkout.shell(`${CHECK} --remaining .long seeds/replicas-01`).status, 1);
+  deepEqual(checkout.ran(), [...seeds, PREPARE, `${B} long own`]);
+  ok(checkout.read('release-check/report.md').includes(`- ${first}: ${A}.test.ts\n`));
+});
+
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test(`${signal} ends the processes of its tests, and the next run does only what is left`, async (t) => {
     const checkout = aCheckout(t, { [A]: notes(A), [B]: STARTS_BROKER });

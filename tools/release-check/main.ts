@@ -5,6 +5,7 @@
  *   WORD...        only parts whose name contains a word
  *   --remaining    instead, the parts that have never run or whose last run failed, on whatever commit
  *   --plan         runs nothing, and lists those parts with their last results
+ *   --keep         runs nothing, and copies the results into the repository
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,19 +20,24 @@ import { findTestFiles, isLongTest, type TestFile } from '../test-runner/test-fi
 import { addToolchainsToPath } from '../test-runner/toolchains.ts';
 import { commandParts } from './parts.ts';
 import { type Report, reportOf } from './report.ts';
-import { addResult, FOLDER, lastByPart, readResults } from './results.ts';
+import { addResult, FOLDER, KEPT_PATH, keepResults, lastByPart, readResults } from './results.ts';
 
 const EXIT_CODES = { passed: 0, failed: 1, refused: 2, open: 3 };
 const REPORT_PATH = join(FOLDER, 'report.md');
 
 const { values, positionals: words } = parseArgs({
   allowPositionals: true,
-  options: { remaining: { type: 'boolean' }, plan: { type: 'boolean' } },
+  options: { remaining: { type: 'boolean' }, plan: { type: 'boolean' }, keep: { type: 'boolean' } },
 });
 const commit = git('rev-parse', 'HEAD').trim();
 await inProcessGroup(main);
 
 async function main(): Promise<number> {
+  if (values.keep) {
+    keepResults();
+    console.log(`Commit ${KEPT_PATH}. A clone goes on with: npm run release-check -- --remaining`);
+    return 0;
+  }
   addToolchainsToPath();
   const last = lastByPart(readResults());
   const [files, commands] = [findTestFiles(), commandParts(hashOfSources(), last)];
