@@ -11,8 +11,8 @@ import { type Command, commandOutcome, commandTask, type Task } from '../test-ru
 import { FOLDER, type Result } from './results.ts';
 
 const SEED_COUNTS: Readonly<Record<Backend, number>> = { ideal: 1_000, replicas: 200 };
-/** A few minutes, which is all that a stop loses. */
-const SEEDS_PER_PART: Readonly<Record<Backend, number>> = { ideal: 20, replicas: 20 };
+/** A few minutes, which is all that a stop loses. Smaller parts would spend much of their time warming up. */
+const SEEDS_PER_PART: Readonly<Record<Backend, number>> = { ideal: 50, replicas: 20 };
 const GRID = { seed: 1, seconds: 25, isTogether: true };
 const UPGRADE_SECONDS = 60;
 const FAULT_RUNS = join(FOLDER, 'fault-runs');
