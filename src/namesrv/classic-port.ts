@@ -38,7 +38,7 @@ const ORDER_NAMESPACE = 'ORDER_TOPIC_CONFIG';
 
 const WRITE_PERMISSION =
   'Routes follow the brokers. To move clients off a node: mq-raft drain NODE.';
-const SETTINGS = 'A name server has only the options of its start: mq-raft-namesrv --help.';
+const SETTINGS = 'A name server is configured only at startup: mq-raft-namesrv --help.';
 /** Why a request of a tool does not apply, by its code. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
   [205, WRITE_PERMISSION],

@@ -77,7 +77,10 @@ test('a delayed message that was passed on between two backups is restored once'
 
   const restored = [await restore(a, backUp(a)), await restore(b, ofReceiver)];
   await run();
-  match(await rejoin(restored[0]!), /Held messages that are passed on again: 1\./);
+  match(
+    await rejoin(restored[0]!),
+    /Delayed or transactional messages that are forwarded again: 1\./,
+  );
   await rejoin(restored[1]!);
   await run(10_000);
   deepEqual(await wholeQueue(groups), ['before', 'between']);

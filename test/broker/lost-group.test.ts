@@ -236,7 +236,7 @@ test('nothing is declared while another group is silent, unknown, retired or bel
   await rejects(beginLoss(['broker-b']), /has a leader/);
   kill(b);
   c.isSilent = true;
-  await rejects(beginLoss(['broker-b']), /Every broker group that is left must answer. broker-c/);
+  await rejects(beginLoss(['broker-b']), /Every remaining broker group must answer. broker-c/);
   equal(a.replica.state.listedGroup('broker-b')?.heir, '');
   const { waits } = await ask({ kind: 'movePlan', ...retire('broker-b') }, a);
   match(waits[0]?.remedy ?? '', /mq-raft cluster declare-lost broker-b/);

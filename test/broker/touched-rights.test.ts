@@ -143,8 +143,8 @@ test('dead letters go elsewhere only for a user who may read them and write ther
     'group=billing deadLetterTopic=payroll',
   );
   await grant(scene, [['topic', 'payroll', 'pub']]);
-  await rejects(set('payroll'), FORBIDDEN(/may not sub on group "billing"/));
-  await rejects(replay('payroll'), FORBIDDEN(/may not sub on group "billing"/));
+  await rejects(set('payroll'), FORBIDDEN(/may not sub on consumer group "billing"/));
+  await rejects(replay('payroll'), FORBIDDEN(/may not sub on consumer group "billing"/));
   await grant(scene, [['group', 'billing', 'sub']]);
   await rejects(set('%DLQ%hr'), FORBIDDEN(/topic "%DLQ%hr"/));
   await replay('payroll');

@@ -285,7 +285,7 @@ class Link {
     }
     if (outcome.kind === 'superseded') {
       this.#options.onSuperseded?.(
-        `The group has failed over without node ${registration.nodeId}: incarnation ${outcome.incarnation} serves, says name server ${this.#nameServer.address}`,
+        `The broker group has failed over without node ${registration.nodeId}: incarnation ${outcome.incarnation} serves, says name server ${this.#nameServer.address}`,
       );
       return REGISTER_RETRY_DELAY_MS;
     }

@@ -43,7 +43,7 @@ function checkProperties(properties: Readonly<Record<string, string>>): void {
 function checkTag(tag: string | null): void {
   if (tag === null) return;
   if (tag.trim() === '') {
-    throw new BrokerError('illegalTag', 'The tag is blank. Leave it out, or give it a name.');
+    throw new BrokerError('illegalTag', 'The tag is blank. Omit it, or give it a value.');
   }
   if (tag.includes('|') || hasControlCharacter(tag)) {
     throw new BrokerError(

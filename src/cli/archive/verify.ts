@@ -84,8 +84,8 @@ function endsOfReport(
     );
   if (data.publicKey === head.publicKey) return data.ends;
   throw usageError(
-    `${printable(path)} is about an archive with another signing key`,
-    'if it is about this one, the archive is forged',
+    `${printable(path)} describes an archive with a different signing key`,
+    'if the report is from this archive, the archive is forged',
   );
 }
 

@@ -134,7 +134,7 @@ export function progressText(wish: Wish, { topicCount, waits }: MoveProgress): s
 
 export function doneText({ action, topic, to, brokerGroup }: Wish, successor: string): string {
   if (action === 'move') return `${topic} is at ${to.join(', ')}`;
-  if (action === 'rebalance') return 'the load is as even as moves can make it';
+  if (action === 'rebalance') return 'no move would improve the balance';
   return `${brokerGroup} has retired${successor === '' ? '' : `; ${successor} answers to its name`}`;
 }
 

@@ -97,7 +97,7 @@ export function phaseText(state: GroupState): string {
 export type Behind = number | 'unknown' | 'unconfirmed';
 
 export function countsText(copiedCount: number, behind: Behind): string {
-  const words = { unknown: 'unknown how many are to come', unconfirmed: 'looking for more' };
+  const words = { unknown: 'the remaining count is unknown', unconfirmed: 'looking for more' };
   const rest = typeof behind === 'number' ? `${behind} to come` : words[behind];
   return `${plural(copiedCount, 'message')} imported, ${rest}`;
 }
@@ -159,7 +159,7 @@ function producersStep(state: MigrationState): string {
   if (waiting.length > 0)
     return `leave RocketMQ running: ${waiting.join(', ')} ${isOne(state) ? 'is' : 'are'} waiting there${checksAdvice(state)}`;
   if (unknown.length > 0)
-    return `leave RocketMQ running: all that can be seen is imported, but this is unknown: ${unknown.join('; ')}`;
+    return `leave RocketMQ running: all visible messages are imported, but this is unknown: ${unknown.join('; ')}`;
   if (omittedTopics.length > 0)
     return `the chosen topics are imported; leave RocketMQ running for ${namesText(omittedTopics)}`;
   if (producerGroups.length > 0)
@@ -181,7 +181,7 @@ function checksAdvice({
 }: MigrationState): string {
   if (transactionCount === 0) return '';
   if (absentGroups.length > 0)
-    return `. Start a producer of ${namesText(absentGroups)} there: RocketMQ has nobody to ask about its open transactions`;
+    return `. Start a producer of ${namesText(absentGroups)} there: RocketMQ needs one to check its open transactions`;
   const whose = transactionGroups.length === 0 ? 'each group' : namesText(transactionGroups);
   return `. Keep one producer of ${whose} running there, for RocketMQ to ask about its open transactions`;
 }

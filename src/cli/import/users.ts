@@ -62,7 +62,8 @@ function userOf(
   if (secret.length < min || secret.length > max)
     return leftOut(`its secret must have ${min} to ${max} characters`);
   // Secret files are trimmed when they are read.
-  const problem = secret === secret.trim() ? secretProblem(secret) : 'has white space at an end';
+  const problem =
+    secret === secret.trim() ? secretProblem(secret) : 'has leading or trailing whitespace';
   if (problem !== null) return leftOut(`its secret ${problem}`);
   const type = wordOf(userType ?? 'normal', ['normal', 'super']);
   if (type === null) return leftOut(`its type ${JSON.stringify(userType)} is unknown`);

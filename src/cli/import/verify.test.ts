@@ -132,6 +132,6 @@ test('a broker that the name servers have dropped makes the result incomplete', 
   scene.broker('old-b').send(TOPIC, 0);
   await scene.imported();
   scene.broker('old-b').isDown = true;
-  match((await scene.ends(8, ...VERIFY)).flat, /payments\/0 of old-b, whose broker .*INCOMPLETE/);
+  match((await scene.ends(8, ...VERIFY)).flat, /payments\/0 of old-b, on a broker .*INCOMPLETE/);
   await scene.ends(2, ...VERIFY, '--once');
 });

@@ -108,7 +108,7 @@ function gapsOf(result: Verification): readonly string[] {
   };
   const unseen = result.unseen.map(({ topic, queueId, source, isBrokerAbsent }) => {
     const why = isBrokerAbsent
-      ? 'whose broker the name servers do not know'
+      ? 'on a broker that the name servers do not list'
       : 'which RocketMQ no longer has';
     return `${topic}/${queueId} of ${source}, ${why}`;
   });

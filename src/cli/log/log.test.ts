@@ -361,14 +361,14 @@ damage 2: payload, entry 4
             offset 4464
   expected  payload CRC c572bf0a
   found     payload CRC b3587fb0
-  so        below the watermark: was durable here, so this is rot
+  so        below the watermark: was durable here, so this is disk corruption
 
 damage 3: payload, entry 5
   where     data/00000000000000000000.seg at byte 5160, 685 bytes, physical
             offset 5160
   expected  payload CRC 85536b79
   found     payload CRC 128a63b3
-  so        below the watermark: was durable here, so this is rot
+  so        below the watermark: was durable here, so this is disk corruption
 
 damage 4: one copy of a segment header
   where     data/00000000000000008192.seg at byte 2048, 1 byte, physical offset

@@ -59,7 +59,7 @@ export function addConsumeCommand(program: Command, run: Run): Command {
         'tag',
       ),
     )
-    .option('--until-empty', 'stop when there is nothing more')
+    .option('--until-empty', 'stop when no messages are left')
     .addOption(
       new Option(
         '--invisible <duration>',

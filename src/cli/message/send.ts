@@ -72,7 +72,11 @@ export function addSendCommand(program: Command, run: Run): Command {
         'files',
       ]),
     )
-    .option('--once-since <time>', 'ONCE_SINCE: when the key can first have been sent', parseSince)
+    .option(
+      '--once-since <time>',
+      'ONCE_SINCE: the earliest time at which the key may have been sent',
+      parseSince,
+    )
     .option('--tag <tag>', 'tag that consumers can filter by')
     .option('--property <name=value>', 'property, may be repeated', collected, [])
     .option('--message-group <name>', 'messages of one message group are consumed in order')

@@ -83,7 +83,7 @@ const snapshot = changeVerb(
 
 const scrub = changeVerb(
   'scrub',
-  'begin to read and check the whole log of a node in the background',
+  'start checking the whole log of a node in the background',
   'Examples:\n  mq-raft node scrub n2\n  mq-raft node status n2',
 );
 

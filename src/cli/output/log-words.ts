@@ -109,7 +109,7 @@ function meaningOf({ kind, belowWatermark }: Damage): string {
   if (WRITTEN_SO.includes(kind)) return 'its checksums are valid: it was written this way';
   if (belowWatermark === null)
     return 'outside the log: in the metadata of this node, not its entries';
-  if (belowWatermark) return 'below the watermark: was durable here, so this is rot';
+  if (belowWatermark) return 'below the watermark: was durable here, so this is disk corruption';
   return 'above the watermark: may be the torn end of a last write';
 }
 

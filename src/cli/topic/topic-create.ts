@@ -34,7 +34,7 @@ export function addTopicCreate(topic: Command, run: Run): void {
     .argument('<name>', 'name of the topic')
     .option(
       '--queues <count>',
-      `queues: the unit of order, and how many consumers work side by side (default for a new topic: ${DEFAULT_QUEUE_COUNT})`,
+      `queues: the unit of order, and how many consumers work in parallel (default for a new topic: ${DEFAULT_QUEUE_COUNT})`,
       parseCount('--queues', 1, QUEUE_COUNT_MAX),
     )
     .option(

@@ -9,9 +9,9 @@ import { SourceError } from './classic-connection.ts';
 export const IMPORT_GROUP = 'mq-raft-import';
 
 export const REMEDY = {
-  group: `create the group there: mqadmin updateSubGroup -c CLUSTER -g ${IMPORT_GROUP} -s true`,
+  group: `create the consumer group there: mqadmin updateSubGroup -c CLUSTER -g ${IMPORT_GROUP} -s true`,
   keys: 'with access control there, set ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY to those of an administrator',
-  broker: 'let the broker be read: mqadmin updateBrokerConfig -b BROKER -k brokerPermission -v 6',
+  broker: 'make the broker readable: mqadmin updateBrokerConfig -b BROKER -k brokerPermission -v 6',
   topic: (topic: string) =>
     `allow reading there (mqadmin updateTopicPerm -c CLUSTER -t ${topic} -p 6), or add --without-topic ${topic}`,
   queues: (topic: string) =>

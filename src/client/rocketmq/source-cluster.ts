@@ -126,7 +126,7 @@ export class SourceCluster {
         this.masterless = listed.filter((name) => !this.#brokers.has(name));
         this.clusterNames = Object.keys(mapIn(json, 'clusterAddrTable'));
         if (brokers.length > 0) return [...this.#brokers.keys()].sort();
-        errors.push(`${server.address} knows no broker that can be written to`);
+        errors.push(`${server.address} lists no writable broker`);
       } catch (error) {
         if (!(error instanceof SourceError)) throw error;
         errors.push(error.message);

@@ -33,5 +33,5 @@ test('an implementation that is missing or wrong is reported and not used', (t) 
     checksumsWith(t, () => assert.fail('no binary')),
     ['no binary'],
   );
-  assert.match(checksumsWith(t, () => (bytes) => zlibCrc32(bytes)).join(), /other checksums/);
+  assert.match(checksumsWith(t, () => (bytes) => zlibCrc32(bytes)).join(), /checksums that differ/);
 });

@@ -30,7 +30,7 @@ function checkedOrZlib(load: () => Crc32, onUnavailable: (why: string) => void):
   try {
     const fast = load();
     if (agreesWithZlib(fast)) return fast;
-    onUnavailable(`${PACKAGE} computes other checksums than zlib`);
+    onUnavailable(`${PACKAGE} computes checksums that differ from zlib's`);
   } catch (error) {
     // The package is optional, and it throws a plain Error on a platform for which it has no binary.
     if (!(error instanceof Error)) throw error;

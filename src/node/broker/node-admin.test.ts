@@ -5,7 +5,7 @@ import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import type { SnapshotService, TakeOutcome } from '../../replica/snapshot/snapshot-taker.ts';
 import { nodeTasks } from './node-admin.ts';
 
-const SCRUBS = { scrubNow: () => 'A pass over the whole log begins.' };
+const SCRUBS = { scrubNow: () => 'Started scrubbing the whole log.' };
 
 function serviceOf(outcome: TakeOutcome): SnapshotService {
   const chunks = async function* () {};

@@ -20,7 +20,7 @@ export function sizeOf(directory: DevDirectory, options: DevOptions, shown: stri
     new CliError({
       exit: CLI_EXIT.refused,
       what: `${shown} holds ${held}`,
-      why: `the ${parts} are fixed when it is made`,
+      why: `the ${parts} are fixed when it is created`,
       todo: `${flag}, or another --dir, or --wipe to delete what it holds`,
     });
   if (nodes === 0) return { nodeCount, groupCount, standbyCount };

@@ -189,7 +189,7 @@ function startingPage(request: IncomingMessage, url: URL, options: HttpEndpointO
       const isOpen = access.mode !== 'enforce';
       if (isOpen || access.objectionTo(principalOfRequest(access, request), needs) === null)
         return metricsPage(startingMetrics(tasks(), repair()));
-      return textPage(503, 'The node is starting, and knows no users yet. Try /readyz\n');
+      return textPage(503, 'The node is starting, and has not loaded its users yet. Try /readyz\n');
     }
     default:
       return textPage(503, 'The node is starting. Try /livez, /readyz or /metrics\n');

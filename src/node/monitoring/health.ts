@@ -104,11 +104,11 @@ function installText({ phase, index, percent }: InstallStatus): string {
     case 'receiving':
       return `${percent} % of the one at entry ${index} are here`;
     case 'waiting':
-      return `the one at entry ${index} waits for the entries that belong to it`;
+      return `the snapshot at entry ${index} is waiting for its log entries`;
     case 'building':
-      return `derived state is being made from the one at entry ${index}`;
+      return `derived state is being built from the snapshot at entry ${index}`;
     case 'missing':
-      return 'the log needs one, and no member has offered it yet';
+      return 'the log needs a snapshot, and no member has offered one yet';
     default:
       unreachable(phase);
   }

@@ -63,7 +63,7 @@ export function writeMessages(
   text.counter('mqraft_expired_messages_total', 'Messages expired by retention.', counters.expired);
   text.counter(
     'mqraft_expired_in_flight_total',
-    'Deliveries that ended because retention took the message.',
+    'Deliveries that ended because retention deleted the message.',
     counters.expiredInFlight,
   );
 }
@@ -75,7 +75,7 @@ export function writeCalls(
 ): void {
   text.counter(
     'mqraft_forwarded_calls_total',
-    'Calls passed on to the leader.',
+    'Calls forwarded to the leader.',
     counters.forwarded,
   );
   text.counter(
@@ -86,7 +86,7 @@ export function writeCalls(
   text.counter('mqraft_rejected_total', 'Calls that failed, by reason.', rejections(counters));
   text.counter(
     'mqraft_classic_dropped_total',
-    'One-way requests of classic clients that failed, by request. Their senders do not know.',
+    'One-way requests of classic clients that failed, by request. Their senders are not notified.',
     [...counters.droppedOneway].map(([request, value]) => ({ labels: { request }, value })),
   );
   const { clientCount, streamCount } = messaging.clients();
@@ -161,7 +161,7 @@ export function writeTransactions(
   );
   text.counter(
     'mqraft_transaction_checks_total',
-    'Producers that were asked how a transaction ended.',
+    'Transaction checks sent to producers.',
     transactionChecks,
   );
 }
@@ -171,7 +171,7 @@ export function writeDelayed(text: MetricsText, counters: BrokerCounters, replic
   const nextMs = holds.earliestMs(HOLD_KIND.delivery);
   text.gauge(
     'mqraft_delayed_messages',
-    'Messages that wait for their time.',
+    'Delayed messages that are not yet due.',
     holds.total(HOLD_KIND.delivery),
   );
   text.gauge(
@@ -186,7 +186,7 @@ export function writeDelayed(text: MetricsText, counters: BrokerCounters, replic
   );
   text.counter(
     'mqraft_delayed_delivered_total',
-    'Messages that this node as leader delivered at their time.',
+    'Delayed messages released by this node as leader.',
     counters.deliveredLater,
   );
   text.gauge(

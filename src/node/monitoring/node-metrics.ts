@@ -239,10 +239,10 @@ export class NodeMetrics {
     if (room !== null) {
       const { level, totalBytes, freeBytes, reserveBytes } = room;
       text.gauge('mqraft_disk_total_bytes', 'Size of the file system of the log.', totalBytes);
-      text.gauge('mqraft_disk_free_bytes', 'Free on the file system of the log.', freeBytes);
+      text.gauge('mqraft_disk_free_bytes', 'Free space on the file system of the log.', freeBytes);
       text.gauge(
         'mqraft_disk_reserve_bytes',
-        'With less than this free a leader refuses messages.',
+        'Free space below which a leader refuses messages.',
         reserveBytes,
       );
       const levels = ROOM_LEVELS.map((name) => ({
@@ -253,7 +253,7 @@ export class NodeMetrics {
     }
     text.gauge(
       'mqraft_log_waits_for_room',
-      'Whether a write waits for room for the next segment.',
+      'Whether a write is waiting for disk space for the next segment.',
       this.#replica.log.diskStats.waitsForRoom() ? 1 : 0,
     );
   }
@@ -291,7 +291,7 @@ export class NodeMetrics {
       );
       text.gauge(
         'mqraft_scrub_last_finished_timestamp_seconds',
-        'When the last pass ended; not a number before the first.',
+        'When the last pass ended; NaN before the first.',
         finishedAtMs / 1_000,
       );
       text.gauge(
@@ -353,7 +353,7 @@ export class NodeMetrics {
     text.gauge('mqraft_process_external_memory_bytes', 'Memory of buffers.', external);
     text.counter(
       'mqraft_process_log_lines_dropped_total',
-      'Lines of the log of this process that nobody read, or that could not be written.',
+      'Log lines dropped because the output was blocked or failed.',
       this.#sources.droppedLogLineCount(),
     );
     const ticks = this.#sources.tickDelays;
@@ -375,11 +375,7 @@ export class NodeMetrics {
 
 function writeRepairs(text: MetricsText, repair: IntegrityReport['repair']): void {
   const { restoredCount = 0, restoredBytes = 0, blockCount = 0 } = repair ?? {};
-  text.counter(
-    'mqraft_log_repairs_total',
-    'Places of the log repaired while running.',
-    restoredCount,
-  );
+  text.counter('mqraft_log_repairs_total', 'Log ranges repaired while running.', restoredCount);
   text.counter(
     'mqraft_log_repaired_bytes_total',
     'Bytes rewritten by those repairs.',

@@ -8,7 +8,7 @@ export function startingMetrics(tasks: readonly TaskReport[], repair: RepairStat
   writeTasks(text, tasks, true);
   if (repair === null) return text.toString();
   const { missingCount, missingBytes } = repair;
-  text.gauge('mqraft_repair_active', 'One while the log is under repair.', 1);
+  text.gauge('mqraft_repair_active', '1 while the log is under repair.', 1);
   text.gauge('mqraft_repair_missing_entries', 'Log entries that are missing.', missingCount);
   if (missingBytes !== null) {
     text.gauge('mqraft_repair_missing_bytes', 'Size of the missing entries.', missingBytes);
@@ -35,8 +35,8 @@ export function writeTasks(
   const done = samples((task) => task.done);
   const totals = samples(({ total }) => total);
   const seconds = samples(({ remainingMs }) => (remainingMs === null ? null : remainingMs / 1_000));
-  text.gauge('mqraft_starting', 'One until all ports are open.', isStarting ? 1 : 0);
+  text.gauge('mqraft_starting', '1 until all ports are open.', isStarting ? 1 : 0);
   text.gauge('mqraft_task_done', 'Work that a running task has done.', done);
-  text.gauge('mqraft_task_size', 'All the work of a running task, if known.', totals);
+  text.gauge('mqraft_task_size', 'Total work of a running task, if known.', totals);
   text.gauge('mqraft_task_remaining_seconds', 'Time left at the recent rate, if known.', seconds);
 }

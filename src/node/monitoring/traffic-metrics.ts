@@ -52,7 +52,7 @@ export function writeTraffic(
     'Messages that wait for the decision of a transaction.',
     sources.openTransactionCount,
   );
-  gauge('rocketmq_timing_messages', 'Messages that wait for their time.', sources.delayedCount);
+  gauge('rocketmq_timing_messages', 'Delayed messages that are not yet due.', sources.delayedCount);
   const { keyed, pausedGroups } = sources;
   writeRepeats(text, keyed, seriesMax);
   text.gauge(
@@ -148,7 +148,7 @@ function writeLags(
   );
   text.gauge(
     'rocketmq_consumer_inflight_messages',
-    'Messages that consumers have and did not acknowledge yet.',
+    'Messages delivered but not yet acknowledged.',
     samplesOf(({ inFlightCount }) => inFlightCount),
   );
   text.gauge(

@@ -37,7 +37,7 @@ export function createLogger(level: string, fields: Readonly<Record<string, stri
   };
   const logger = pino(options, { write });
   onGap = (lineCount) => {
-    const words = 'Lines are missing here: nobody read this log, or it could not be written';
+    const words = 'Log lines were dropped here: the output was blocked or failed';
     logger.warn({ event: 'log.lines_dropped', lineCount }, words);
   };
   process.on('exit', () => standardError.end());

@@ -44,7 +44,7 @@ export function settledOrEnd<Table extends SettingTable>(
   if (start.kind === 'refused' || problems.length > 0) {
     const lines = problems.map((each) => `  ${problemText(each)}\n`);
     const count = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
-    const help = `mq-raft config explain KEY tells more; ${variableOf(server, 'config')} may name a file`;
+    const help = `mq-raft config explain KEY shows details; ${variableOf(server, 'config')} may name a file`;
     process.stderr.write(`${server.program} cannot start, ${count}:\n${lines.join('')}${help}\n`);
     process.exit(EXIT_CODE.badConfiguration);
   }

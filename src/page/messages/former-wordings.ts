@@ -10,6 +10,11 @@ export const REWORDED: readonly (readonly [Code, message: string])[] = [
     'tooManyGroups',
     'Cannot create consumer group "{name}": the broker group has reached its limit of {countMax} consumer groups. Raise the broker setting consumer-groups-max, or delete unused ones: mq-raft group prune --unused-for 30d.',
   ],
+  [
+    'deniedOnGroup',
+    'User "{user}" may not {actions} on group "{name}". Why: mq-raft acl explain --user {user} --group {name} --action {action}',
+  ],
+  ['dayNotBegun', 'That day has not begun. Days are in UTC.'],
   ['groupSilent', 'Broker group {brokerGroup} does not answer: {why}'],
   ['groupAnswers', 'broker group {brokerGroup} answers'],
   ['raiseTopicsMax', 'raise the broker setting topics-max, or delete unused ones'],

@@ -30,7 +30,7 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
     '位点只对应一个队列，而主题“{topic}”有 {queueCount} 个。请指定队列，或给出时间。',
   noSuchQueue: '主题“{topic}”没有队列 {queueId}：队列编号为 0 至 {queueIdMax}。',
   noInheritedAccount: 'Broker 组 {brokerGroup} 没有在这里留下账目。',
-  dayNotBegun: '这一天尚未开始。日期按 UTC 计算。',
+  dayNotBegun: '这一天尚未开始。日期按集群设置 time-zone 计算。',
   dayNotKept: '这一天的数据已不再保留。对账只保留最近 {dayCount} 天。',
   accountNotBegun: '该 Broker 组尚未开始计数。其所有节点升级后才会开始。',
   lossPageNotKept: '这一页损失记录已不再保留。请从第一页开始。',

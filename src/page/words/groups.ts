@@ -32,7 +32,8 @@ export const groupsEn = {
     resume: 'Resume',
     paused: 'paused',
     partlyPaused: 'paused in some broker groups',
-    pausePlan: 'Its consumers stay connected, and get no messages until you resume the group.',
+    pausePlan:
+      'Its consumers stay connected, and get no messages until you resume the consumer group.',
     resumePlan: 'Its consumers continue where they stopped.',
     lagAge: (ago: string) =>
       `With this many consumer groups, lag is computed less often. These figures are from ${ago}; open a consumer group to see its current lag.`,

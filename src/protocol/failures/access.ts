@@ -144,7 +144,7 @@ export const ACCESS = {
   ],
   deniedOnGroup: [
     'forbidden',
-    'User "{user}" may not {actions} on group "{name}". Why: mq-raft acl explain --user {user} --group {name} --action {action}',
+    'User "{user}" may not {actions} on consumer group "{name}". Why: mq-raft acl explain --user {user} --group {name} --action {action}',
   ],
   pageHostUnknown: [
     'forbidden',

@@ -46,7 +46,7 @@ export const TOPICS = {
   ],
   groupReplaced: [
     'groupNotFound',
-    'Consumer group "{group}" was deleted and created again after it was looked up. The new group was not changed.',
+    'Consumer group "{group}" was deleted and created again after it was looked up. The new consumer group was not changed.',
   ],
   topicNotReadable: [
     'forbidden',
@@ -69,7 +69,7 @@ export const TOPICS = {
     'Topic "{topic}" has no queue {queueId}: valid ids are 0 to {queueIdMax}.',
   ],
   noInheritedAccount: ['unsupported', 'Broker group {brokerGroup} has left no account here.'],
-  dayNotBegun: ['badRequest', 'That day has not begun. Days are in UTC.'],
+  dayNotBegun: ['badRequest', 'That day has not begun. Days follow the cluster setting time-zone.'],
   dayNotKept: [
     'badRequest',
     'That day is no longer kept. The account has the last {dayCount} days.',

@@ -111,7 +111,7 @@ const chunk = wireMessage({ bytes: field(1, body), crc: field(2, fixed32) }).map
   (bytes) => ({ bytes, crc: crc32(bytes) }),
   ({ bytes, crc }) => {
     requireValid(bytes.length > 0, 'A backup chunk is empty');
-    requireValid(crc32(bytes) === crc, 'A backup chunk was damaged on its way');
+    requireValid(crc32(bytes) === crc, 'A backup chunk was corrupted in transit');
     return bytes;
   },
 );

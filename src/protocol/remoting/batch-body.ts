@@ -48,5 +48,5 @@ function messageAt(buffer: Buffer, at: number): BatchedMessage {
 }
 
 function refuseUnless(isWhole: boolean): asserts isWhole {
-  if (!isWhole) throw new CorruptionError('The sizes in the batch do not fit together');
+  if (!isWhole) throw new CorruptionError('The sizes in the batch are inconsistent');
 }

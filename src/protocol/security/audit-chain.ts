@@ -52,7 +52,7 @@ export function readRecord(text: string, before: AuditEnd | null): AuditRecord |
   const { hash, number, previous } = record;
   if (hashOf(text.slice(0, text.lastIndexOf(HASH_BEGINS))) !== hash) return 'was changed';
   if (before === null || (number === before.number + 1 && previous === before.hash)) return record;
-  return `does not follow record ${before.number}: some are missing, or were put in between`;
+  return `does not follow record ${before.number}: records are missing or were inserted`;
 }
 
 function hashOf(text: string): string {

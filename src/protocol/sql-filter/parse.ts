@@ -156,14 +156,15 @@ class Parser {
     const operands = [this.#order('>=', left, low), this.#order('<=', left, high)];
     const [lowest, highest] = [low.expression, high.expression];
     if (lowest.kind === 'literal' && highest.kind === 'literal') {
-      if (lowest.value! > highest.value!) this.#fail(high, 'a number not below the first one'); // both are numbers
+      if (lowest.value! > highest.value!)
+        this.#fail(high, 'an upper bound that is not below the lower bound'); // both are numbers
     }
     return { kind: 'and', operands };
   }
 
   #in({ expression, ...place }: Part): SqlExpression {
     if (expression.kind !== 'property') this.#fail(place, 'a property');
-    this.#expect('(', 'a list of texts in parentheses');
+    this.#expect('(', 'a list of strings in parentheses');
     const values = new Set<string>();
     do values.add(this.#textValue());
     while (this.#take(','));
@@ -184,7 +185,7 @@ class Parser {
 
   #textValue(): string {
     const token = this.#token;
-    if (token.kind !== 'text') return this.#fail(token, 'a text in single quotes');
+    if (token.kind !== 'text') return this.#fail(token, 'a string in single quotes');
     this.#next++;
     return token.value;
   }

@@ -261,8 +261,8 @@ test('a fault is shown in its place, with what belongs there', () => {
   const faults = {
     '': /character 1, "\[\]": a property, a value or "\("/,
     'amount >': /character 9, "amount >\[\]": a property, a value or "\("/,
-    "name = 'bob": /character 8, "name = \['\]bob": a text with a quote at its end/,
-    'name = "bob"': /character 8, "name = \["\]bob"": a text in single quotes/,
+    "name = 'bob": /character 8, "name = \['\]bob": a closing quote/,
+    'name = "bob"': /character 8, "name = \["\]bob"": a string in single quotes/,
     'amount != 5': /"amount \[!\]= 5": <> for "not equal"/,
     'a = 1 && b = 2': /"a = 1 \[&\]& b = 2": AND is expected/,
     "name like 'b%'": /"name \[like\] 'b%'": CONTAINS, STARTSWITH or ENDSWITH \(there is no LIKE\)/,
@@ -271,8 +271,9 @@ test('a fault is shown in its place, with what belongs there', () => {
     'a = NULL': /"a = \[NULL\]": a value \(IS NULL finds what is missing\)/,
     'NOT a = 1': /"NOT \[a\] = 1": a condition in parentheses, NOT \(...\)/,
     "a > 'x'": /"a > \['x'\]": a number or a property/,
-    'a IN (1)': /"a IN \(\[1\]\)": a text in single quotes/,
-    'a BETWEEN 5 AND 1': /"a BETWEEN 5 AND \[1\]": a number not below the first one/,
+    'a IN (1)': /"a IN \(\[1\]\)": a string in single quotes/,
+    'a BETWEEN 5 AND 1':
+      /"a BETWEEN 5 AND \[1\]": an upper bound that is not below the lower bound/,
     '(a = 1': /character 7, "\(a = 1\[\]": AND, OR or "\)"/,
   };
   for (const [sql, message] of Object.entries(faults)) throws(() => truthOf(sql), { message });

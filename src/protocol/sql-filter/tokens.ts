@@ -37,11 +37,11 @@ const SIGN = /<>|<=|>=|[=<>(),+-]/y;
 /** Hints for syntax of other SQL dialects. */
 const HINTS: Readonly<Record<string, string>> = {
   '!': '<> for "not equal"',
-  '"': "a text in single quotes, like 'this',",
+  '"': "a string in single quotes, like 'this',",
   '&': 'AND',
   '|': 'OR',
-  "'": "a text with a quote at its end, and '' for one within it,",
-  '/': 'a comment with an end, and no arithmetic',
+  "'": "a closing quote ('' is a quote within a string)",
+  '/': 'the end of the comment (arithmetic is not supported)',
 };
 
 /** @throws SqlFilterError */

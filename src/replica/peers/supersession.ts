@@ -26,7 +26,7 @@ export function refusalOfFormer(
   if (!isBefore(isRemoved ? last.term : term, number)) return null;
   return refusal(
     FORMER,
-    `The group has failed over without node ${nodeId}: incarnation ${number} continues from entry ${forkIndex}`,
+    `The broker group has failed over without node ${nodeId}: incarnation ${number} continues from entry ${forkIndex}`,
   );
 }
 

@@ -77,6 +77,9 @@ function closeLargest(connections: ReadonlySet<Connection>): boolean {
     if (!each.isClosed && each.allowance.heldBytes > (largest?.allowance.heldBytes ?? 0))
       largest = each;
   }
-  largest?.fail(ERROR.enhanceYourCalm, 'The port is out of memory, and this connection holds most');
+  largest?.fail(
+    ERROR.enhanceYourCalm,
+    'The port is out of memory, and this connection uses the most',
+  );
   return largest !== null;
 }

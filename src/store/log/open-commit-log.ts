@@ -257,9 +257,9 @@ function damageOf(owned: Owned, damage: Damage, tornBytes: number): FatalError {
   const isFinal = verdict.kind === 'refuse';
   if (isFinal || options.mayAskPeers !== true) {
     const way = isFinal
-      ? 'or let it rejoin with an empty directory'
-      : 'or start it where it can reach its peers';
-    return new FatalError('logDamaged', `${what}. Restore this node ${way}`);
+      ? 'Replace this node with one that has a new id and an empty directory'
+      : 'Start this node where it can reach its peers, or replace it';
+    return new FatalError('logDamaged', `${what}. ${way}`);
   }
   const reopen = (tornBytesNow: number) => withReasons(() => openOwned(owned, tornBytesNow));
   const parts = { ...damage, disk, lock, verdict, tornBytes, reopen };

@@ -34,6 +34,6 @@ export class DroppedRequests {
     this.#loggedAtMs.set(request, nowMs);
     const why = remark.slice(0, LIMITS.loggedLengthMax);
     const fields = { event: 'remoting.dropped', request, code, peer, total, why };
-    logger.warn(fields, 'A one-way request failed, and its sender does not know');
+    logger.warn(fields, 'A one-way request failed; its sender is not notified');
   }
 }

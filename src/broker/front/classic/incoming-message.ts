@@ -164,8 +164,5 @@ function isCompressed(sysFlag: number, body: Uint8Array): boolean {
   const type = sysFlag & SEND_FLAG.compressionType;
   const isOther = type !== 0 && type !== SEND_FLAG.zlib;
   if (!isOther || type === (compressionFlagsOf(body) & SEND_FLAG.compressionType)) return true;
-  throw new Refusal(
-    CODE.messageIllegal,
-    'The body is not compressed in the way that its flags say.',
-  );
+  throw new Refusal(CODE.messageIllegal, 'The compression of the body does not match its flags.');
 }

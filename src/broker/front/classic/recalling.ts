@@ -16,7 +16,10 @@ export const recallMessage: Handler = async ({ fields }, peer, environment) => {
   const { topic, handle: encoded } = readExt(RECALL, fields);
   const [, , , , handle] = Buffer.from(encoded, 'base64url').toString().split(' ');
   if (handle === undefined)
-    throw new Refusal(CODE.invalidParameter, 'The recall handle does not come from a send.');
+    throw new Refusal(
+      CODE.invalidParameter,
+      'The recall handle is invalid. Use the one from the send receipt.',
+    );
   const context = within(environment, peer, LIMITS.callMs);
   const { messageId } = await ask(environment.gateway, { kind: 'recall', topic, handle }, context);
   return { ...OK, fields: { msgId: messageId } };

@@ -13,7 +13,7 @@ export const sendReply: Handler = async ({ body, code, fields }, peer, environme
   const properties = parseProperties(header.properties);
   const clientId = properties?.get(MESSAGE_PROPERTY.replyToClient);
   if (properties === null || clientId === undefined) {
-    throw new Refusal(CODE.messageIllegal, 'The reply does not say which client it is for.');
+    throw new Refusal(CODE.messageIllegal, 'The reply has no target client id.');
   }
   const request: ReplyRequest = {
     kind: 'reply',

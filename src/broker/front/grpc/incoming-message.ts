@@ -154,7 +154,7 @@ function refuseUnlessDigestMatches(digest: Digest | null, body: Uint8Array): voi
   if (expected.length === 0 || expected.includes(digest.checksum.toUpperCase())) return;
   throw new StatusError(
     CODE.badRequest,
-    `The body does not match its digest ${digest.checksum}: it was damaged on its way, send it again`,
+    `The body does not match its digest ${digest.checksum}: it was corrupted in transit. Send it again`,
   );
 }
 

@@ -140,7 +140,10 @@ export function overallStatus(parts: readonly Status[]): Status {
   const first = parts[0];
   if (first === undefined) return OK;
   if (parts.every(({ code }) => code === first.code)) return first;
-  return { code: CODE.multipleResults, message: 'The entries differ: see the status of each' };
+  return {
+    code: CODE.multipleResults,
+    message: 'The entries have different results: see the status of each',
+  };
 }
 
 /** Whether the request itself is invalid, as opposed to a failure of the server. */

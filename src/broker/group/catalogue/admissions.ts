@@ -156,7 +156,7 @@ export class Admissions {
     if (!TAKEN_KINDS.includes(kind) || (kind === 'topic' && isReservedKind(name))) {
       throw new BrokerError(
         'badRequest',
-        `The catalogue cannot take "${quoted(key)}" from a group.`,
+        `The catalogue cannot take "${quoted(key)}" from a broker group.`,
       );
     }
     if (kind === 'topic') await this.enterTopic(name, scoped);

@@ -214,7 +214,7 @@ function topicStep(
   if (clash !== null) return step(STANDING.foreign, [], clash);
   const wasAnother = !isKnown && (isTheCatalogues(row) || row?.standing === STANDING.foreign);
   if (wasAnother && occasion !== 'settle') {
-    return step(STANDING.foreign, [], "it may be an earlier topic than the catalogue's");
+    return step(STANDING.foreign, [], 'it may be an earlier topic with the same name');
   }
   const isUnset = occasion !== 'first' && !isKnown && hasDefaultSettings(state, own.topic);
   // Queues never disappear.
@@ -234,7 +234,7 @@ function clashOf(
   theirs: TopicPlacement | undefined,
 ): string | null {
   if (own !== undefined && own.fixedCount > 0) {
-    if (theirs?.topicId !== own.topicId) return "it is another fixed topic than the catalogue's";
+    if (theirs?.topicId !== own.topicId) return 'it is a different fixed topic with the same name';
     const epochs = new Map(theirs.spans.map(({ queueId, epoch }) => [queueId, epoch]));
     const hasMoved = own.spans.some(({ queueId, epoch }) => epoch > (epochs.get(queueId) ?? -1));
     return hasMoved ? 'its queues have moved since the placement in the catalogue' : null;

@@ -36,7 +36,7 @@ import { LossSettler } from './loss-settler.ts';
 import { unconsumedOf } from './lost-account.ts';
 
 const STANDING = { kind: 'catalogueStanding', withDifferences: false } as const;
-const NEEDED = 'Every broker group that is left must answer';
+const NEEDED = 'Every remaining broker group must answer';
 
 export class Declarations {
   readonly tasks: readonly LeaderTask[];
@@ -179,7 +179,7 @@ function heirAmong(standings: Standings): string {
   if (heir !== undefined) return heir.name;
   throw new BrokerError(
     'forbidden',
-    'No broker group that is left has ever copied a catalogue, so none depends on the lost one. Restart their nodes to make them forget it.',
+    'No remaining broker group has ever copied a catalogue, so none depends on the lost one. Restart their nodes to make them forget it.',
   );
 }
 

@@ -54,7 +54,7 @@ export async function checkedRebalance(
   const isOdd = ({ to, queueIds }: Move) =>
     to.length !== 1 || queueIds.length > METADATA_LIMITS.queueCountMax;
   if (asked.length > MOVES.movesMax || asked.some(isOdd)) {
-    throw new BrokerError('badRequest', 'These are not the moves of a rebalance.');
+    throw new BrokerError('badRequest', 'The list of moves is not a valid rebalance.');
   }
   for (const { topic, to } of asked) {
     checkTopicName(topic);

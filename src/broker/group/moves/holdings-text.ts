@@ -16,7 +16,7 @@ export function unconsumedIn(facts: TopicFacts, brokerGroup: string): readonly W
   const broadcasts = [...new Set(holdings.flatMap(({ broadcasting }) => broadcasting))].map(
     (group) => ({
       what: `the broadcasting consumers of ${group} to read ${topic} in ${brokerGroup}`,
-      remedy: `wait, or give the messages up: ${purge}`,
+      remedy: `wait, or discard the messages: ${purge}`,
     }),
   );
   // A running broadcaster reads a fixed queue span by span, and is in `broadcasts` until it has left this broker group.
@@ -29,7 +29,7 @@ export function unconsumedIn(facts: TopicFacts, brokerGroup: string): readonly W
     .filter(({ clientId, group, isOwed }) => isOwed && !running.has(`${group} ${clientId}`))
     .map(({ clientId, group }) => ({
       what: `broadcasting consumer ${clientId} of ${group}, which may not have read ${topic} in ${brokerGroup}`,
-      remedy: `run it, or give the messages up: ${purge}`,
+      remedy: `run it, or discard the messages: ${purge}`,
     }));
   const backlog = backlogIn(facts, brokerGroup, here, purge, holdings);
   return [...backlog, ...broadcasts, ...absent];
@@ -74,7 +74,7 @@ function backlogIn(
       .filter(([, lag]) => lag > 0)
       .map(([group, lag]) => ({
         what: `consumer group ${group} to finish ${counted(lag, 'message')} of ${topic} in ${brokerGroup}`,
-        remedy: `run its consumers, or give the messages up: ${purge}`,
+        remedy: `run its consumers, or discard the messages: ${purge}`,
       }));
   }
   const count = here.unclaimedCount;
@@ -125,7 +125,7 @@ export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wa
     [
       here.keptMs,
       `the minimum retention of ${topic}, ${minutesText(here.keptMs)} more`,
-      `wait, or give the messages up: ${purge} --keep-delayed`,
+      `wait, or discard the messages: ${purge} --keep-delayed`,
     ],
     [
       here.keysKeptMs ?? 0,

@@ -77,7 +77,7 @@ function requireNothingUnseen(state: DerivedState, request: LocalSave): void {
   if (firstLeftOf(state, request, state.inFlightOf(group, topic, queueId)) >= queueOffset) return;
   throw new BrokerError(
     'forbidden',
-    `Consumer group "${group}" has unfinished messages before this offset in queue ${queueId} of "${topic}". Pull them first, or reset the group to skip them.`,
+    `Consumer group "${group}" has unfinished messages before this offset in queue ${queueId} of "${topic}". Pull them first, or reset its offset to skip them.`,
   );
 }
 

@@ -39,7 +39,7 @@ import { type LostRecord, lostRecordsOf, notLost } from './lost-records.ts';
 import { copiesElsewhere, hasForeignCopy, hasPresentCopy, resentCopyOf } from './present-copy.ts';
 
 const MAY_BE_RECALLED =
-  'A directory that is missing may have its recall. Give that too, or add --even-if-recalled.';
+  'Its recall may be in a missing directory. Add that directory, or add --even-if-recalled.';
 
 interface Lost extends LostRecord {
   readonly contents: OutgoingMessage;
@@ -179,7 +179,7 @@ class Resend {
       throw new BrokerError('forbidden', reason);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      const why = `Broker group ${brokerGroup} has to store it, and does not: ${error.message}`;
+      const why = `Broker group ${brokerGroup} failed to store it: ${error.message}`;
       const failure = new BrokerError('forbidden', why);
       if (error.code !== 'forbidden') this.#failures.set(brokerGroup, failure);
       throw failure;

@@ -178,7 +178,7 @@ export class Rejoin {
     const passed =
       this.#passedCount === 0
         ? ''
-        : ` Held messages that are passed on again: ${this.#passedCount}.`;
+        : ` Delayed or transactional messages that are forwarded again: ${this.#passedCount}.`;
     const left =
       this.#leftCount === 0
         ? ''

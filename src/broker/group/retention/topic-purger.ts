@@ -196,7 +196,7 @@ export class TopicPurger {
       if (holdIds.length === 0) return;
       await this.#endHolds(topic, holdIds, reason, notes);
     }
-    throw new BrokerError('timeout', `Topic "${topic}" is purged only in part. Repeat the purge.`);
+    throw new BrokerError('timeout', `Topic "${topic}" is only partly purged. Repeat the purge.`);
   }
 
   /** Locks in the order of due times, so two purges cannot deadlock. */

@@ -105,7 +105,7 @@ function checkReaders(subscriptions: readonly ToldSubscription[]): void {
       queueBitsOf(fixedQueues) >> BigInt(METADATA_LIMITS.queueCountMax) === 0n,
   );
   if (isValid && all.length <= READERS.perGroupMax + SUBSCRIPTION_SYNC.perCallMax) return;
-  throw new BrokerError('badRequest', 'These are too many readers, or not readers of a topic.');
+  throw new BrokerError('badRequest', 'The list of readers is too long or invalid.');
 }
 
 /** A broadcasting member for which there is no room is left out. Its first pull here is then refused. */

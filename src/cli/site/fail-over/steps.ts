@@ -44,7 +44,7 @@ export async function force(
   }
   const successorId = successorOf(survivors)?.nodeId;
   const successor = nodes.find(({ nodeId }) => nodeId === successorId);
-  if (successor === undefined) return new BrokerError('internal', 'No fenced node is the heir.');
+  if (successor === undefined) return new BrokerError('internal', 'No fenced node can take over.');
   const request = { ...step, nodeId: successor.nodeId, id: environment.newId(), survivors, loss };
   const forced = await ask(invocation, successor, { kind: 'failOverForce', ...request });
   return forced instanceof BrokerError ? forced : null;

@@ -81,7 +81,7 @@ function isMainThreadHeld(): boolean {
 function messageAbout({ kind, stuckMs }: Stall): string {
   switch (kind) {
     case 'diskCall':
-      return `Cannot write the log: one write or sync has not ended for ${stuckMs} ms`;
+      return `Cannot write the log: a write or sync has been pending for ${stuckMs} ms`;
     case 'mainHeld':
       return `Cannot continue: the event loop has been blocked by the disk for ${stuckMs} ms`;
     case 'main':

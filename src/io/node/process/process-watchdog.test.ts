@@ -70,7 +70,7 @@ test('a hung call of the disk is ended by the watchdog while the event loop hang
   const { ended } = await start(t, watched('{ diskMsMax: 1000, mainMsMax: 60000 }', then));
   const { signal, stderr } = await ended;
   equal(signal, 'SIGKILL', stderr);
-  match(stderr, /one write or sync has not ended for 1500 ms/);
+  match(stderr, /a write or sync has been pending for 1500 ms/);
 });
 
 test('an end that is announced and does not come is made to come', async (t) => {
@@ -99,7 +99,7 @@ test('process 1 of a container is ended although its thread pool hangs', inConta
   const { ended } = await start(t, script, AS_PROCESS_1);
   const { code, stderr } = await ended;
   equal(code, 137, stderr);
-  match(stderr, /one write or sync has not ended/);
+  match(stderr, /a write or sync has been pending/);
 });
 
 test('process 1 of a container can kill itself without koffi', inContainer, async (t) => {

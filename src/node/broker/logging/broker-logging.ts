@@ -105,7 +105,7 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
 
 export function logSnapshotFileEvent(logger: Logger, { path, problem }: SnapshotFileEvent): void {
   const fields = { event: 'snapshot.damaged', path, problem };
-  logger.error(fields, 'A snapshot is damaged; it was put aside');
+  logger.error(fields, 'A snapshot is damaged and was set aside');
 }
 
 /** Events of snapshots and log compaction. */

@@ -38,7 +38,7 @@ export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logg
     const { atMs, ...facts } = last;
     logger.warn(
       { event: 'store.disk_failed_before', count: failures.length, ...facts, at: new Date(atMs) },
-      'The disk of this directory has failed before; what may be lost is written again',
+      'This disk has failed before: rewriting the data that may not be durable',
     );
   }
   requireTrust(directory, failures);

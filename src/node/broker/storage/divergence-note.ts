@@ -22,7 +22,7 @@ export async function requireNoDivergence(disk: Disk, directory: string): Promis
   throw new FatalError(
     'logDamaged',
     `${what}. A restart cannot repair that: keep ${directory} for analysis, and replace this node ` +
-      `with one that has an empty directory. (This was noted in ${path}.)`,
+      `with one that has a new id and an empty directory. (This was noted in ${path}.)`,
   );
 }
 

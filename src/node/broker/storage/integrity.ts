@@ -132,7 +132,7 @@ function scrubberOf(
 
 function scrubNow(scrubber: Scrubber | null): string | null {
   if (scrubber === null) return null;
-  if (scrubber.passNow()) return 'A pass over the whole log begins.';
+  if (scrubber.passNow()) return 'Started scrubbing the whole log.';
   const { passDoneBytes, passTotalBytes } = scrubber.progress;
   return `A pass is under way: ${passDoneBytes} of ${passTotalBytes} bytes are read.`;
 }
@@ -164,7 +164,10 @@ async function condemn(
     return new FatalError('logDamaged', message);
   }
   await noteDivergence(disk, directory, what);
-  return new FatalError('logDamaged', `${what}. This node must be rebuilt with an empty directory`);
+  return new FatalError(
+    'logDamaged',
+    `${what}. Replace this node with one that has a new id and an empty directory`,
+  );
 }
 
 async function withScratch<T>(

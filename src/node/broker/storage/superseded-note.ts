@@ -22,7 +22,7 @@ export function markIfSuperseded(error: Error, directory: string): Error {
     closeSync(handle);
     return refusalOf(error.message, directory);
   } catch (cause) {
-    const why = `${error.message}. That could not be noted in its directory: do not start it again`;
+    const why = `${error.message}. This could not be recorded in its directory: do not start it again`;
     return refusalOf(why, directory, { cause });
   }
 }

@@ -248,7 +248,7 @@ for (const form of LOG_FORMS) {
       `Cannot open the log in ${TEST_DIRECTORY}: ${FIRST_SEGMENT} at byte ${physicalOffset - START} ` +
         `(physical offset ${physicalOffset}): expected entry ${N + 2}, found the entry with a damaged body ` +
         `(badPayloadCrc); this affects entry ${N + 2}, although entry ${N + 5} was recorded as durable. ` +
-        'Restore this node or start it where it can reach its peers',
+        'Start this node where it can reach its peers, or replace it',
     );
   });
 

@@ -105,7 +105,7 @@ export async function openStore(
     const what = `Cannot open the log in ${paths.directory}: ${found.problem}`;
     throw new FatalError(
       'logDamaged',
-      `${what}. Restore this node or let it rejoin with an empty directory`,
+      `${what}. Replace this node with one that has a new id and an empty directory`,
     );
   }
   const { record: base, isDamaged: isBaseDamaged } = found;
@@ -153,7 +153,7 @@ async function newStore(
       'identityRefused',
       `Cannot open the store in ${request.directory}: ${paths.superblock} is ` +
         `${isDamaged ? 'damaged in both slots' : 'missing'}, so this replica no longer knows ` +
-        'what it has voted for. Restore the file, or empty the directory and let the node rejoin',
+        'what it has voted for. Replace this node with one that has a new id and an empty directory',
     );
   }
   const superblock = await createStore(disk, paths, request);

@@ -212,7 +212,7 @@ function needless(membership: Membership, ranking: readonly Survivor[]): string[
   if (!isQuorum) return [];
   const voters = membership.voters.join(', ');
   return [
-    `${left.join(' and ')} are a majority of the voters {${voters}}: start them, nothing has to be given up`,
+    `${left.join(' and ')} are a majority of the voters {${voters}}: start them; no recovery is needed`,
   ];
 }
 

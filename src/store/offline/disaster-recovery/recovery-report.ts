@@ -53,7 +53,7 @@ export async function refuseUnfinishedRecovery(
   if (report === null || report.state === 'done') return;
   throw new FatalError(
     'identityRefused',
-    `Cannot open ${directory}: a recovery was begun here and not finished. Finish it with ${COMMANDS[report.kind]} --execute`,
+    `Cannot open ${directory}: it has an unfinished recovery. Finish it with ${COMMANDS[report.kind]} --execute`,
   );
 }
 

@@ -56,7 +56,10 @@ interface OffsetResponse extends UnaryResponse {
 
 const STATUS_OF: Readonly<Record<PullOutcome, Status>> = {
   found: OK,
-  passed: { code: CODE.messageNotFound, message: 'The filter leaves out the messages up to here' },
+  passed: {
+    code: CODE.messageNotFound,
+    message: 'No message up to this offset matches the filter',
+  },
   nothingNew: {
     code: CODE.messageNotFound,
     message: 'The queue has no message at or after this offset',

@@ -83,7 +83,7 @@ export class JoinHandler {
     }
     if (request.groupId !== '' && request.groupId !== groupId) {
       throw refusal(
-        `This is broker group ${groupId}, not ${request.groupId}: the address or the group id is wrong.`,
+        `This is broker group ${groupId}, not ${request.groupId}: the address or the setting group-id is wrong.`,
       );
     }
     if (storeUuid === '' || storeUuid.length > STORE_UUID_LENGTH_MAX) {
