@@ -40,3 +40,16 @@ test('clients create nothing in it meanwhile, so it takes the settings of the ca
   await run();
   deepEqual([d.replica.state.topicCount(), d.replica.state.group(GROUP)?.maxAttempts], [0, 2]);
 });
+
+test('it tells a sender that a topic is missing only when it has the catalogue', async (t) => {
+  const { a, ask, b, c, create, groups, run } = await aCluster(t);
+  await ask({ kind: 'settingPut', key: 'auto-create-topics', value: 'false' });
+  await create(1);
+  for (const each of [a, b, c]) each.isSilent = true;
+  const d = await groups.add(t, 'broker-d', { joinsCatalogue: true, autoCreateTopics: false });
+  await run(500);
+  await rejects(d.send({}), { code: 'busy' });
+  for (const each of [a, b, c]) each.isSilent = false;
+  await run();
+  await rejects(d.send({ topic: 'unknown' }), { code: 'topicNotFound' });
+});

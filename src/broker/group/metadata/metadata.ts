@@ -75,7 +75,7 @@ export class Metadata {
     this.#settings = options.settings;
   }
 
-  /** Runs `check` before a client's request creates the first topic or consumer group. It may throw BrokerError. */
+  /** While there is no topic or consumer group, `check` runs before a client creates one or a send misses one. It may throw BrokerError. */
   beforeFirstCreation(check: () => Promise<void>): void {
     this.#beforeFirst = check;
   }
@@ -85,7 +85,10 @@ export class Metadata {
     const known = this.#state.topic(topic);
     if (known !== null) return known;
     const mayCreate = topic === TRACE_TOPIC || this.#settings.get('auto-create-topics');
-    if (!mayCreate || isReservedKind(topic)) throw topicNotFound(topic);
+    if (!mayCreate || isReservedKind(topic)) {
+      await this.#checkIfEmpty();
+      return this.#createdTopic(topic);
+    }
     this.#gate.requireRoom();
     await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, DEFAULT_QUEUE_COUNT));
     return this.#createdTopic(topic);
@@ -249,14 +252,19 @@ export class Metadata {
     const term = this.#proposer.requireTerm();
     const running = this.#creating.get(key);
     if (running !== undefined) return running;
-    const check = this.#state.topicCount() + this.#state.groupCount() === 0 && this.#beforeFirst;
-    const creation = (check ? check().then(() => create(term)) : create(term)).then(() => {});
+    const check = this.#checkIfEmpty();
+    const creation = (check?.then(() => create(term)) ?? create(term)).then(() => {});
     this.#creating.set(key, creation);
     try {
       await creation;
     } finally {
       this.#creating.delete(key);
     }
+  }
+
+  #checkIfEmpty(): Promise<void> | undefined {
+    const isEmpty = this.#state.topicCount() + this.#state.groupCount() === 0;
+    return isEmpty ? this.#beforeFirst?.() : undefined;
   }
 
   #createdTopic(topic: string): TopicConfig {
