@@ -95,6 +95,7 @@ export class ImportedQueues {
       selection.only,
       beginning,
       selection.without,
+      this.plan.topics,
     );
     this.#report(plan);
     await this.#destination.followGroups(plan.groups);

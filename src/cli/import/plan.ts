@@ -106,6 +106,7 @@ interface Part {
  * @param brokers in order of their names
  * @param clusterNames RocketMQ keeps an unused topic for each cluster and broker name
  * @param only the topics to import; empty: all
+ * @param earlier the topics of a running import's previous plan
  */
 export function planImport(
   brokers: readonly SourceBroker[],
@@ -113,6 +114,7 @@ export function planImport(
   only: readonly string[],
   beginning: Beginning,
   without: readonly string[] = [],
+  earlier: readonly PlannedTopic[] = [],
 ): ImportPlan {
   const groups = new Map(groupsOf(brokers).map((each) => [each.group, each]));
   const replies = clusterNames.map((name) => `${name}_REPLY_TOPIC`);
@@ -124,6 +126,9 @@ export function planImport(
     groups,
     topics: new Set(brokers.flatMap(({ topics }) => topics.map(({ topic }) => topic))),
     rows: new Set(brokers.flatMap(({ offsets }) => [...offsets.keys()])),
+    earlier: new Map(
+      earlier.flatMap(({ queues, retriesOf }) => queues.map(({ topic }) => [topic, retriesOf])),
+    ),
   };
   for (const each of brokers) {
     const offsetsByTopic = new Map<string, ReadonlyMap<number, number>[]>();

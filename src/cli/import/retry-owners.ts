@@ -15,6 +15,8 @@ export interface Names {
   readonly topics: ReadonlySet<string>;
   /** `topic@group` for each topic in which a group has offsets. */
   readonly rows: ReadonlySet<string>;
+  /** By retry topic: its owner in the previous plan. A slave that has become the master may lack the offsets. */
+  readonly earlier: ReadonlyMap<string, string | null>;
 }
 
 /** The ways to read the name, longest group first. The topic of a classic group is empty. */
@@ -29,10 +31,14 @@ function readingsOf(retryTopic: string) {
  *
  * @returns the groups that can own the topic: none if its group or topic was deleted, several if nothing decides
  */
-export function ownersOf(retryTopic: string, { groups, topics, rows }: Names): readonly string[] {
+export function ownersOf(
+  retryTopic: string,
+  { earlier, groups, topics, rows }: Names,
+): readonly string[] {
   const readings = readingsOf(retryTopic).filter(({ group }) => groups.has(group));
   const choices = [
     readings.filter(({ group }) => rows.has(`${retryTopic}@${group}`)),
+    readings.filter(({ group }) => group === earlier.get(retryTopic)),
     readings.filter(({ topic }) => topic === ''),
     readings.filter(({ group, topic }) => rows.has(`${topic}@${group}`)),
     readings.filter(({ topic }) => topics.has(topic)),

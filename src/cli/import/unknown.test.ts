@@ -109,6 +109,22 @@ for (const [what, prepare] of Object.entries(RIVALS)) {
     );
     await scene.ends(0, ...VERIFY);
   });
+
+  test(`retries keep their group if a new master lacks the offsets, beside one that ${what}`, async (t) => {
+    const scene = await twoGroups(t);
+    const { here, old } = scene;
+    prepare(old);
+    const running = scene.start(['import', THERE]);
+    await scene.until(() => running.stdout.includes('next'), running);
+    old.offsets.clear();
+    old.addTopic('later', 1);
+    await scene.until(() => here.replica.state.topic('later') !== null, running);
+    const names = here.replica.state.topics().map(({ topic }) => topic);
+    deepEqual(
+      names.filter((topic) => topic.startsWith('%RETRY%pay')),
+      ['%RETRY%pay'],
+    );
+  });
 }
 
 test('a retry topic that two groups read is refused', async (t) => {

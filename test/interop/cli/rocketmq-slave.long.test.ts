@@ -121,7 +121,7 @@ async function scenario(owner: Owner, server: JavaLibraries): Promise<void> {
   await masterProcess.exited;
   await untilListed(master, false);
   for (const mode of ['--once', '--verify'])
-    match((await run(11, 'import', there, mode)).stderr, /no\s+broker\s+that\s+can\s+be\s+written/);
+    match((await run(11, 'import', there, mode)).stderr, /no\s+writable\s+broker/);
 
   await master.start();
   await untilListed(master);
