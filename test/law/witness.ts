@@ -167,7 +167,8 @@ export class Witness {
     const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
     const hostGroup = groupOfStoreHost(message.storeHost);
     const isLetter = death !== null && retried === null;
-    const isLocal = this.#ledger.hasSeveral && itemIdOf(state, 'topic', topic) === 0;
+    const isLocal =
+      this.#ledger.hasSeveral && itemIdOf(state, 'topic', topicOfLiteHome(topic) ?? topic) === 0;
     return {
       ...placeOf(message),
       role: isLetter ? 'letter' : retried === null ? 'original' : 'retry',

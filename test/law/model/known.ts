@@ -21,15 +21,18 @@ export function heardFromMs(
   atMs: number,
 ): number {
   const knownMs = knownFromMs(ledger, reader, send.topic, atMs);
-  // All lite topics of a topic are in the broker group that was polled.
-  if (!copy.isInLocalTopic || copy.role !== 'original' || send.isLite) return knownMs;
-  const own = ledger.subscriptions.find(
-    ({ brokerGroup, group, topic, untilMs }) =>
-      brokerGroup === copy.brokerGroup &&
-      group === reader.group &&
-      topic === send.topic &&
-      untilMs > atMs,
-  );
+  if (!copy.isInLocalTopic || copy.role !== 'original') return knownMs;
+  const stored = send.isLite ? `%LITE%${send.topic}` : send.topic;
+  const subscriptionIn = (name: string) =>
+    ledger.subscriptions.find(
+      ({ brokerGroup, group, topic, untilMs }) =>
+        brokerGroup === name && group === reader.group && topic === stored && untilMs > atMs,
+    );
+  // All lite topics of a topic are in the broker group that was polled, until that one is lost.
+  const isHomeLost = () =>
+    ledger.lostGroups.some(({ lostMs, name }) => lostMs <= copy.storedMs && subscriptionIn(name));
+  if (send.isLite && !isHomeLost()) return knownMs;
+  const own = subscriptionIn(copy.brokerGroup);
   return Math.max(knownMs, own?.fromMs ?? Infinity);
 }
 
