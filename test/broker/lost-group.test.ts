@@ -7,6 +7,7 @@ import { itemOf } from '../../src/broker/group/catalogue/items.ts';
 import { LOST_GROUPS } from '../../src/broker/group/lost/limits.ts';
 import { QUEUE_OFFSETS_PER_INCARNATION as JUMP } from '../../src/protocol/fork-offsets.ts';
 import { dayOf } from '../../src/protocol/requests/account.ts';
+import { liteHomeOf } from '../../src/protocol/reserved-topics.ts';
 import { catalogueHeadOf } from '../../src/store/state/features/catalogue/tables.ts';
 import { knownCounts } from '../../src/store/state/features/placement/lost-groups.ts';
 import { aGroupRoute, MemoryNameServer } from '../cli/memory-cluster.ts';
@@ -501,3 +502,37 @@ test('a group that has failed over retires only after its loss is sent again, or
   await run();
   for (const name of ['broker-b', 'broker-c']) ok((await progress(retire(name))).isDone);
 });
+
+for (const [deleted, lags] of [
+  [null, [1]],
+  ['topic', []],
+  ['consumer group', []],
+] as const) {
+  test(`a stopped consumer group of lost lite topics has the lags [${lags}]; deleted: ${deleted}`, async (t) => {
+    const { a, ask, groups, lose, run, send } = await openScene(t);
+    const createBoth = async (at: BrokerGroup) => {
+      await ask({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, at);
+      await ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, at);
+      await run(1_000);
+    };
+    await createBoth(a);
+    const names = { group: GROUP, topic: TOPIC, clientId: 'ann', liteTopics: ['chat'] };
+    await ask({ kind: 'liteSync', ...names, action: 'add', from: null });
+    await run(1_000);
+    const home = () =>
+      groups.all.find(
+        ({ isSilent, replica }) => !isSilent && replica.state.topic(liteHomeOf(TOPIC)),
+      )!;
+    const heir = groups.named(await lose(home()));
+    if (deleted === 'topic') await ask({ kind: 'topicDelete', topic: TOPIC }, heir);
+    else if (deleted !== null)
+      await ask({ kind: 'groupDelete', group: GROUP, withOffsets: true, withTopics: true }, heir);
+    await createBoth(heir);
+    await send(heir, { liteTopic: 'chat' });
+    const { group } = await home().serve({ kind: 'groupDescribe', group: GROUP }, 'group');
+    deepEqual(
+      group.queues.map(({ lag }) => lag),
+      lags,
+    );
+  });
+}

@@ -43,7 +43,7 @@ test('clients create nothing in it meanwhile, so it takes the settings of the ca
 
 test('it tells a sender that a topic is missing only when it has the catalogue', async (t) => {
   const { a, ask, b, c, create, groups, run } = await aCluster(t);
-  await ask({ kind: 'settingPut', key: 'auto-create-topics', value: 'false' });
+  await ask({ kind: 'settingPut', key: 'auto-create-topics', value: 'false', isDryRun: false });
   await create(1);
   for (const each of [a, b, c]) each.isSilent = true;
   const d = await groups.add(t, 'broker-d', { joinsCatalogue: true, autoCreateTopics: false });

@@ -6,6 +6,7 @@
 import { viewOf } from '../../src/base/bytes.ts';
 import { messageIndexFieldsAt } from '../../src/protocol/message/message-index-fields.ts';
 import type { GroupCounts, TopicCounts } from '../../src/protocol/requests/account.ts';
+import { liteHomeOf, topicOfLiteHome } from '../../src/protocol/reserved-topics.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
@@ -53,6 +54,8 @@ class Books {
   readonly counts: Mutable<TopicCounts> = { ...NO_TOPIC_COUNTS };
   readonly groups = new Map<string, Mutable<GroupCounts>>();
   readonly broadcasting = new Set<string>();
+  /** The groups that read its lite topics in another broker group. */
+  readonly liteReaders = new Set<string>();
 }
 
 const NO_WINDOW = { countMin: 1, countMax: 1, ageMsMax: 1 };
@@ -143,6 +146,7 @@ export class AccountModel {
     });
     const result = this.#model.command(command, place);
     this.#note(command, result);
+    this.#noteLiteReaders(command);
     for (const { name, topic, lists, retained } of befores) {
       const { counts } = this.#booksOf(topic);
       counts[EXPIRIES.includes(causeOf(command)) ? 'expired' : 'purged'] +=
@@ -202,6 +206,19 @@ export class AccountModel {
       if (command.outcome === 'recalled') counts.recalled += count;
       if (['purged', 'reset'].includes(command.outcome)) counts.discarded += count;
     }
+  }
+
+  #noteLiteReaders(command: Command): void {
+    const { groups, topics } = this.#model;
+    if (command.kind === 'groupDelete')
+      for (const { liteReaders } of this.#books.values()) liteReaders.delete(command.group);
+    if (command.kind !== 'liteReaderPut' && command.kind !== 'topicPut') return;
+    const name = topicOfLiteHome(command.topic) ?? command.topic;
+    const [parent, home] = [topics.get(name), topics.get(liteHomeOf(name))];
+    if (parent === undefined) return;
+    const { liteReaders } = this.#booksOf(parent);
+    if ('group' in command && groups.has(command.group)) liteReaders.add(command.group);
+    if (home !== undefined) for (const group of liteReaders) this.#open(home, group);
   }
 
   #open(topic: ModelTopic, group: string): Mutable<GroupCounts> {

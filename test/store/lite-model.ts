@@ -52,6 +52,8 @@ export class LiteModel {
         const taken = command.isExclusive ? this.#take(command) : [];
         return { kind: 'liteSubscribed', changeCount: goneCount + newCount, taken };
       }
+      case 'liteReaderPut':
+        return { kind: command.kind };
       case 'liteForget': {
         const forgotten = command.liteTopics.filter(({ liteTopic }) => {
           const orderKey = this.orderKeys.get(liteTopic);

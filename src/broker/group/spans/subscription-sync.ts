@@ -10,16 +10,18 @@ import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { PeriodicTask } from '../../../io/periodic-task.ts';
 import type { ToldReader, ToldSubscription } from '../../../protocol/requests/span-order.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
+import { liteReaders } from '../../../store/state/features/lite/lite-readers.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { SUBSCRIPTION_SYNC as LIMITS } from '../../common/limits/cluster.ts';
 import { READERS } from '../../common/limits/pull.ts';
+import { liteHomeOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { readersToTell } from '../consume/reader-starts.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { groupsReading } from '../metadata/group-topics.ts';
 import { itemIdOf } from '../metadata/item-ids.ts';
-import { reads } from './subscriptions.ts';
+import { reads, sharedIdOf } from './subscriptions.ts';
 
 interface Debt {
   readonly topic: string;
@@ -57,7 +59,11 @@ export class SubscriptionSync implements LeaderTask {
         if (change.kind === 'topic') this.#note(({ topics }) => topics?.add(change.name));
       }
     });
+    let { featureLevel } = state;
     replica.onApplied((_entry, results) => {
+      // A higher level can have more to tell.
+      if (featureLevel !== state.featureLevel) this.#noteAll();
+      featureLevel = state.featureLevel;
       // A broker group that begins to leave knows the subscriptions already.
       if (results.some((each) => each.kind === 'brokerGroupPut' && !each.isLeaving))
         this.#noteAll();
@@ -97,10 +103,14 @@ export class SubscriptionSync implements LeaderTask {
     const others = [...state.rows(brokerGroups).rows()].flatMap(({ brokerGroup, heir }) =>
       heir === '' && brokerGroup !== groupId ? brokerGroup : [],
     );
+    const owe = (topic: string, group: string) =>
+      debts.set(`${topic} ${group}`, { topic, group, to: null });
     if (others.length > 0) {
       await forEachInSlices(clock, topics ?? state.topics().map(({ topic }) => topic), (topic) => {
-        for (const group of groupsReading(state, topic))
-          debts.set(`${topic} ${group}`, { topic, group, to: null });
+        const home = liteHomeOf(topic);
+        for (const each of [topic, home])
+          for (const group of groupsReading(state, each)) owe(each, group);
+        for (const { group } of state.rows(liteReaders).rows({ topic })) owe(home, group);
       });
       const [all, silent] = [[...debts.values()], new Set<string>()];
       while (all.length > 0 && this.#run === run) {
@@ -138,7 +148,7 @@ export class SubscriptionSync implements LeaderTask {
     const { state } = this.#context;
     const live = page.flatMap((debt) => {
       const { group, topic } = debt;
-      const topicId = itemIdOf(state, 'topic', topic);
+      const topicId = sharedIdOf(state, topic);
       if (topicId === 0 || !reads(state, group, topic)) return [];
       const ids = { topicId, groupId: itemIdOf(state, 'group', group) };
       // Members that pull keep their offsets across a deletion, and the next topic may be in any broker group.

@@ -7,11 +7,12 @@ import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { ToldSubscription } from '../../../protocol/requests/span-order.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { queueBitsOf, readers, TRAIT } from '../../../store/state/features/consumers/readers.ts';
+import { liteReaders } from '../../../store/state/features/lite/lite-readers.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { ORDER_GATE as LIMITS, SUBSCRIPTION_SYNC } from '../../common/limits/cluster.ts';
 import { METADATA_LIMITS, NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { READERS } from '../../common/limits/pull.ts';
-import { checkGroupName, checkTopicName } from '../../common/names.ts';
+import { checkGroupName, checkTopicName, topicOfLiteHome } from '../../common/names.ts';
 import { readerCommands } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
@@ -47,9 +48,19 @@ export async function shareSubscriptions(
 /** Whether the group consumes the topic, including by broadcast. */
 export function reads(state: DerivedState, group: string, topic: string): boolean {
   if (state.group(group) === null) return false;
+  const parent = topicOfLiteHome(topic);
+  if (parent !== null && state.rows(liteReaders).get({ topic: parent, group }) !== null)
+    return true;
   return (
     state.pulling.isBroadcasting(group, topic) !== null || state.topicsOf(group).includes(topic)
   );
+}
+
+/** The id by which broker groups tell each other of a topic's consumers; 0 if they do not. Lite topics use their parent's. */
+export function sharedIdOf(state: DerivedState, topic: string): number {
+  const parent = topicOfLiteHome(topic);
+  if (parent !== null && state.featureLevel < LEVEL_OF.lostGroups) return 0;
+  return itemIdOf(state, 'topic', parent ?? topic);
 }
 
 /**
@@ -68,7 +79,7 @@ export async function recordSubscriptions(
   }
   for (const { group, topic } of subscriptions) {
     checkGroupName(group);
-    checkTopicName(topic);
+    checkTopicName(topicOfLiteHome(topic) ?? topic);
   }
   checkReaders(subscriptions);
   const term = proposer.requireTerm();
@@ -86,9 +97,12 @@ export async function recordSubscriptions(
   const verdicts = lacking.length === 0 ? first : subscriptions.map(verdictOf);
   const records = subscriptions
     .filter((_, at) => verdicts[at] === 'new')
-    .map(({ group, isBroadcasting, topic }) =>
-      commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting }),
-    );
+    .map(({ group, isBroadcasting, topic }) => {
+      const parent = topicOfLiteHome(topic);
+      return parent === null
+        ? commandRecord({ kind: 'subscriptionPut', group, topic, isBroadcasting })
+        : commandRecord({ kind: 'liteReaderPut', group, topic: parent });
+    });
   if (records.length > 0) await proposer.propose(term, records);
   const accepted = subscriptions.filter(
     (_, at) => verdicts[at] === 'new' || verdicts[at] === 'known',
@@ -129,11 +143,13 @@ function verdictOn(
   { groupId: here, state }: GroupContext,
   { group, groupId, isBroadcasting, isOnlyIfUsed, topic, topicId }: ToldSubscription,
 ): 'new' | 'known' | 'needless' | 'differs' | 'needsGroup' {
-  if (topicId === 0 || itemIdOf(state, 'topic', topic) !== topicId) return 'differs';
+  if (topicId === 0 || sharedIdOf(state, topic) !== topicId) return 'differs';
   if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the catalogue's copy creates a listed consumer group. Otherwise a late call would bring a deleted one back.
   if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
   if (state.group(group) === null) return 'needsGroup';
+  if (topicOfLiteHome(topic) !== null)
+    return isBroadcasting || reads(state, group, topic) ? 'known' : 'new';
   const known = state.pulling.isBroadcasting(group, topic);
   if (known === null) return 'new';
   // Offsets that outlived a deletion look like those of a clustering group, and may have been told as such.

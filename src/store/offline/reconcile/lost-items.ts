@@ -85,6 +85,7 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'groupUse',
   'subscriptionPut',
   'readerPut',
+  'liteReaderPut',
   'broadcastRewind',
   'epochEnter',
   'topicLeave',

@@ -52,6 +52,7 @@ import { importAdvance } from './imports/import-progress.ts';
 import { keepDefaultPut, originalNote, topicKeepPut } from './keeping/commands.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
+import { liteReaderPut } from './lite/lite-readers.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
 import { nameInherit } from './placement/inherited-names.ts';
@@ -104,6 +105,7 @@ const DECLARATIONS = [
   popModePut,
   subscriptionPut,
   readerPut,
+  liteReaderPut,
   broadcastRewind,
   epochEnter,
   groupPolicyPut,

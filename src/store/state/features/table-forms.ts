@@ -57,6 +57,7 @@ import { groupIds } from './ids/local-ids.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { deadOriginals, keepingTopics } from './keeping/tables.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
+import { liteReaders } from './lite/lite-readers.ts';
 import { onceTimes } from './messages/once-times.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
 import { histories } from './placement/histories.ts';
@@ -356,6 +357,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   exportProgress,
   queueFloors,
   letterRuns,
+  liteReaders,
   groupIds,
   archiveMark,
   archiveKeyFile,

@@ -22,6 +22,7 @@ import { defineCommand } from '../define-command.ts';
 import { assignGroupId, releaseGroupId } from '../ids/local-ids.ts';
 import { abandonTopicsOf } from '../keeping/needs.ts';
 import { exclusiveGroups } from '../lite/lite-choices.ts';
+import { forgetLiteReader } from '../lite/lite-readers.ts';
 import { spanReleases } from '../placement/span-releases.ts';
 
 export interface GroupPutResult {
@@ -111,6 +112,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     if (existed) abandonTopicsOf(tables, group, place.offset);
     tables.of(exclusiveGroups).delete({ group });
     tables.subscribers.deleteGroup(group);
+    forgetLiteReader(tables, group);
     endLetterRun(tables, group);
     if (withOffsets) tables.of(formerQueues).clear({ group });
     for (const { topicNumber } of [...tables.of(readers).rows({ group })])

@@ -13,6 +13,7 @@ import { accountTimeField, actorField } from '../account/reason.ts';
 import { closeTopicAccounts, occasionOf } from '../account/unconsumed-removals.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { defineCommand } from '../define-command.ts';
+import { liteReaders, subscribeLiteReaders } from '../lite/lite-readers.ts';
 
 /**
  * Queues that a topic has for priorities: one for each that was ever sent, added with its first message. So a priority is
@@ -55,6 +56,7 @@ export const topicPut = defineCommand(topicPutFormat, {
     if (created) {
       tables.calendar.pass(command.atMs);
       tables.topicAccounts.open(topicNumber);
+      subscribeLiteReaders(tables, command.topic);
     }
     return { kind: 'topicPut', created };
   },
@@ -86,6 +88,7 @@ export const topicDelete = defineCommand(topicDeleteFormat, {
     if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
     closeTopicAccounts(tables, topic, occasionOf(tables, command, 'topicDeleted', place));
     tables.subscribers.deleteTopic(command.topic);
+    tables.of(liteReaders).clear({ topic: command.topic });
     tables.topics.delete(topic, place.offset);
     tables.queues.drop(topic.number);
     tables.holds.drop(topic.number);
