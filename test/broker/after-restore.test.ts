@@ -135,5 +135,5 @@ test('a broker group that is restored alone gets the held messages again that we
   const report = await rejoin(restored);
   await run();
   deepEqual(await wholeQueue(groups), ['before', ...since]);
-  match(report, new RegExp(`passed on again: ${since.length}\\.`));
+  match(report, new RegExp(`forwarded again: ${since.length}\\.`));
 });
