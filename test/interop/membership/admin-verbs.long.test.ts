@@ -189,6 +189,10 @@ const COMMANDS: Readonly<Record<string, readonly (readonly [string, ...number[]]
     ['broker-a --yes', 4],
     ['broker-z --yes', 3],
   ],
+  'cluster declare-lost': [
+    ['broker-a --dry-run', 2],
+    ['broker-z --dry-run', 3],
+  ],
   'cluster require': [['', 0]],
   'cluster settings': [
     ['', 0],
