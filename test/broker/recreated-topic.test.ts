@@ -211,3 +211,33 @@ test('a group of level 2 deletes a topic, and writes nothing of level 3', async 
   equal((await remove()).existed, true);
   deepEqual([...replica.state.rows(formerQueues).rows()], []);
 });
+
+for (const hasBegun of [false, true]) {
+  const which = hasBegun ? 'first pull after a reconnection' : 'first pull';
+  test(`a broadcasting member skips nothing if its ${which} is repeated in the next topic`, async (t) => {
+    let meanwhile: (() => Promise<void>) | null = null;
+    const { clock, create, join, remove, sendMany } = await open(t, {
+      around: (gateway) => ({
+        ...gateway,
+        call: async (request, context) => {
+          const answer = await gateway.call(request, context);
+          if (request.kind !== 'pull' || meanwhile === null) return answer;
+          await meanwhile();
+          meanwhile = null;
+          return gateway.call(request, context);
+        },
+      }),
+    });
+    await sendMany('old', 2);
+    if (hasBegun) await (await join({ messageModel: 'BROADCASTING' })).consume();
+    const member = await join({ messageModel: 'BROADCASTING' });
+    member.offset = 2;
+    meanwhile = async () => {
+      await remove();
+      await clock.advanceSettling(1_000);
+      await create();
+      await sendMany('new', 5);
+    };
+    deepEqual([...(await member.consume()), ...(await member.consume())], FIVE);
+  });
+}

@@ -71,6 +71,8 @@ export const pull = defineRequest('pull', 60, {
     checksChain: field(20, optional(flag)),
     /** With `epoch`: the fixed topic by whose spans the pull was routed. Older versions ignore it. */
     topicId: field(21, optional(text)),
+    /** With `broadcaster`: the `topicNumber` of the `offsetGet` that checked this offset. Older versions ignore it. */
+    checkedTopicNumber: field(22, optional(u32)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
@@ -125,7 +127,7 @@ export const offsetGet = defineRequest('offsetGet', 61, {
   fields: {
     ...queue,
     ...named,
-    /** Client id of a member that broadcasts. Such a member uses only `owedFromMs`. */
+    /** Client id of a member that broadcasts. Such a member has no `queueOffset`. */
     broadcaster: field(5, optional(text)),
     /** `owedFromMs` has to be that of the whole cluster. The request is refused while a broker group is silent. */
     asksAllGroups: field(6, optional(flag)),
@@ -136,6 +138,8 @@ export const offsetGet = defineRequest('offsetGet', 61, {
     owedFromMs: field(2, optional(u64)),
     /** Another broker group may know an earlier time, and that would change the start. */
     mayBeOwedMore: field(3, optional(flag)),
+    /** Set for a `broadcaster`, as in the answer to a pull. */
+    topicNumber: field(4, optional(u32)),
   }),
   routeBy: 'askedGroup',
   byQueue: ({ topic }, isFixed) => isFixed(topic),

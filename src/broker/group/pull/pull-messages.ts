@@ -31,6 +31,7 @@ import {
 import type { PullTurns } from './pull-turns.ts';
 import type { QueueReader } from './queue-reader.ts';
 import { rewindBroadcaster } from './reused-offsets.ts';
+import { requireCheckedTopic } from './topic-numbers.ts';
 
 export class PullMessages {
   readonly #context: GroupContext;
@@ -144,6 +145,7 @@ export class PullMessages {
       );
     if (broadcaster === undefined || isFirst !== true) return;
     checkClientId(broadcaster);
+    requireCheckedTopic(state, request);
     const queueBits = 1n << BigInt(queueId);
     await subscribers.noteReader({ group, topic, clientId: broadcaster, queueBits });
   }
@@ -199,6 +201,7 @@ export class PullMessages {
   ): LocalPulled {
     const { clock, counters, replica } = this.#context;
     const { broadcaster, group, topic, queueId } = request;
+    requireCheckedTopic(replica.state, request);
     const { min, next } = replica.state.queueRange(topic, queueId);
     const bytes = joinBytes(records);
     if (records.length > 0) {

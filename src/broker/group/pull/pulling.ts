@@ -36,6 +36,7 @@ import { rewindPassedSpans, rewindPassingBroadcaster } from './reused-offsets.ts
 import { SendBack } from './send-back.ts';
 import { expectMembers, putAtSpans } from './span-offsets.ts';
 import { pullAtSpan } from './span-pulls.ts';
+import { shownTopicNumber } from './topic-numbers.ts';
 import { UnreadRetries } from './unread-retries.ts';
 
 type Kind =
@@ -207,7 +208,10 @@ export class Pulling {
     const local = this.offsets.get(request);
     const queueOffset =
       local === null ? null : shownOffsetOf(state, { ...request, queueOffset: local });
-    const saved = { kind: 'offsetOfGroup', queueOffset } as const;
+    const numbered = request.broadcaster !== undefined && {
+      topicNumber: shownTopicNumber(state, request.topic),
+    };
+    const saved = { kind: 'offsetOfGroup', queueOffset, ...numbered } as const;
     // In a fixed queue the chain of spans decides whether this offset counts.
     const isFinal = request.broadcaster === undefined && !isFixed(state.layout(request.topic));
     if (local !== null && isFinal) return saved;

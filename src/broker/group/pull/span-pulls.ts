@@ -5,7 +5,6 @@
  */
 
 import { readU64, viewOf, writeU64 } from '../../../base/bytes.ts';
-import { crc32 } from '../../../base/crc32.ts';
 import { type Local, QueueOffset, type ShownOffset } from '../../../base/units.ts';
 import {
   PHYSICAL_OFFSET_AT,
@@ -20,6 +19,7 @@ import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { queueOf } from '../messages/queues.ts';
 import { type LocalPull, type LocalPulled, mustResolveReset } from './pull-scan.ts';
+import { shownTopicNumber } from './topic-numbers.ts';
 
 type Pulled = AnswerTo<PullRequest>;
 type Context = Pick<GroupContext, 'state' | 'awaitsRejoin'>;
@@ -76,8 +76,7 @@ async function pullFixed<Other extends null>(
   const before = detourOf(context, asked);
   if (before !== null) return before;
   const from = state.shownQueue(topic, queueId).localIn(span, queueOffset);
-  // Each broker group has its own number for the topic, so a broadcasting member is given one that all of them know.
-  const sharedNumber = crc32(Buffer.from(layout.placement.topicId));
+  const sharedNumber = shownTopicNumber(state, topic);
   const numbered = request.topicNumber === sharedNumber && {
     topicNumber: state.topicNumber(topic),
   };

@@ -138,7 +138,7 @@ async function pullAsBroadcaster(
   }
   const pulled = await ask(
     gateway,
-    { ...request, ...(owed !== null && { isFirst: true }) },
+    { ...request, checkedTopicNumber: known?.topicNumber, ...(owed !== null && { isFirst: true }) },
     context,
   );
   if (pulled.topicNumber !== undefined)
