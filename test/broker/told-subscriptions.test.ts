@@ -175,6 +175,20 @@ test('a broadcasting group that was told as a clustering one loses its lag, and 
   equal(await lagAt(b), 1);
 });
 
+test('a broadcasting group that turns to clustering gets a lag where it has not polled', async (t) => {
+  const { a, c, consume, create, lagAt, run, send } = await open(t);
+  await create(1, false);
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(0) };
+  const pull = { kind: 'pull', ...queue, filter: { tags: [] }, countMax: 1, waitMs: 0 } as const;
+  await c.call({ ...pull, broadcaster: 'member', isFirst: true });
+  await send(c);
+  await run(1_000);
+  equal(await lagAt(c), null);
+  await consume(a);
+  await run(1_000);
+  equal(await lagAt(c), 1);
+});
+
 test('a reader from before the deletion of its group does not keep a broadcasting group clustering', async (t) => {
   const { a, ask, b, c, consume, create, lagAt, run, send } = await open(t);
   await create(1, false);

@@ -64,7 +64,7 @@ export function sharedIdOf(state: DerivedState, topic: string): number {
 }
 
 /**
- * Takes what another broker group has told (subscription-sync.ts). What this group knows itself stays.
+ * Takes what another broker group has told (subscription-sync.ts).
  *
  * @returns the positions of the subscriptions to send again, since one of the two copies of the catalogue is behind
  */
@@ -141,8 +141,9 @@ async function recordReaders(
 
 function verdictOn(
   { groupId: here, state }: GroupContext,
-  { group, groupId, isBroadcasting, isOnlyIfUsed, topic, topicId }: ToldSubscription,
+  told: ToldSubscription,
 ): 'new' | 'known' | 'needless' | 'differs' | 'needsGroup' {
+  const { group, groupId, isBroadcasting, isOnlyIfUsed, topic, topicId } = told;
   if (topicId === 0 || sharedIdOf(state, topic) !== topicId) return 'differs';
   if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the catalogue's copy creates a listed consumer group. Otherwise a late call would bring a deleted one back.
@@ -152,9 +153,12 @@ function verdictOn(
     return isBroadcasting || reads(state, group, topic) ? 'known' : 'new';
   const known = state.pulling.isBroadcasting(group, topic);
   if (known === null) return 'new';
+  if (known === isBroadcasting) return 'known';
   // Offsets that outlived a deletion look like those of a clustering group, and may have been told as such.
-  const isCorrected = isBroadcasting && !known && !hasClusteringReader(state, group, topic);
-  return isCorrected ? 'new' : 'known';
+  if (isBroadcasting) return hasClusteringReader(state, group, topic) ? 'known' : 'new';
+  // Clustering takes precedence, because retention waits for it. If this is outdated, the next broadcast pull corrects it.
+  const reader = told.readers?.find(({ clientId }) => clientId === '');
+  return reader === undefined || isInferred(state, group, reader.sinceMs) ? 'known' : 'new';
 }
 
 /** Below the feature level that records readers, assumes that there is one. */
@@ -164,7 +168,10 @@ function hasClusteringReader(state: DerivedState, group: string, topic: string):
   if (reader === null) return false;
   // Only a listed consumer group has the same creation time in every broker group.
   if (itemIdOf(state, 'group', group) === 0) return true;
-  // A reader that is older than its group was inferred from pulls before a deletion, which may have been broadcasts.
-  const isInferred = reader.sinceMs + READERS.clockSkewMs < (state.group(group)?.createdAtMs ?? 0);
-  return !isInferred || state.topicsOf(group).includes(topic);
+  return !isInferred(state, group, reader.sinceMs) || state.topicsOf(group).includes(topic);
+}
+
+/** A reader that is older than its group was inferred from pulls before a deletion, which may have been broadcasts. */
+function isInferred(state: DerivedState, group: string, sinceMs: number): boolean {
+  return sinceMs + READERS.clockSkewMs < (state.group(group)?.createdAtMs ?? 0);
 }
