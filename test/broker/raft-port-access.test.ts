@@ -8,6 +8,7 @@ import { authorizedReply } from '../../src/broker/front/access/grpc-principal.ts
 import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
+import { identify } from '../../src/protocol/requests/item-ids.ts';
 import { parseAddressRange } from '../../src/protocol/security/address-range.ts';
 import { openBroker } from './broker-fixture.ts';
 
@@ -73,6 +74,18 @@ for (const accessMode of ['off', 'observe'] as const) {
     access.requireNode(access.principalOf(null, `${OUTSIDER}:1`), { kind: 'stream' });
   });
 }
+
+test('an outsider may ask for the ids that a deletion or an import needs', async () => {
+  const request = { kind: 'identify', topics: ['a'], groups: ['b'], withCatalogue: true } as const;
+  const act = async () => ({ kind: 'answer', response: { kind: 'done' } }) as const;
+  for (const accessMode of ['off', 'observe', 'local-admin', 'enforce'] as const) {
+    const { access } = await openBroker({ accessMode });
+    const asked = { form: identify as Form, request, purpose: 'any' } as const;
+    const outsider = access.principalOf(null, `${OUTSIDER}:1`);
+    const { kind } = await authorizedReply(access, outsider, asked, act, String);
+    deepEqual(kind, accessMode === 'enforce' ? 'failure' : 'answer', accessMode);
+  }
+});
 
 test("a broker's address does not replace credentials where they are required", async () => {
   const local = await openBroker({ accessMode: 'local-admin' });
