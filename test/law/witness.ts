@@ -129,6 +129,7 @@ export class Witness {
         this.#noteRemovals(all, log, record.command, { origin, cuts });
         this.#noteMoves(origin, all, record.command);
         this.#noteReading(brokerGroup, record.command);
+        this.#noteRelease(brokerGroup, record.command);
         this.#noteStandIn(all, record.command, results[at]!);
         continue;
       }
@@ -205,6 +206,13 @@ export class Witness {
       if (isLive) each.removedIndex = origin.index;
       this.#note(each, kind, origin);
     }
+  }
+
+  #noteRelease(brokerGroup: string, command: Command): void {
+    if (command.kind !== 'spanRelease') return;
+    const [{ group, queues, topic }, atMs] = [command, this.#ledger.nowMs()];
+    for (const { queueId } of queues)
+      this.#ledger.spanReleases.push({ brokerGroup, group, topic, queueId, atMs });
   }
 
   #noteMoves(origin: Origin, all: readonly Watched[], command: Command): void {

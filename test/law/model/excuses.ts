@@ -157,6 +157,11 @@ export const EXCUSES = {
   goneBeforeLookUp: { when: 'it was no longer stored', row: 'of a stored message finds it' },
   lookUpFailed: { when: 'the look-up failed in its broker group', row: 'says what it left out' },
   takenUnfinished: { when: 'a decision took it before it was finished', row: 'left by a decision' },
+  takingUndone: {
+    when: 'a failover brought it back after the next owner of its queue had seen it gone',
+    row: UNDONE,
+    detail: 'has already seen them gone',
+  },
 
   // Lag and counts
   notPolledSinceDeletion: { when: 'its group had not pulled since its deletion', row: LAG },

@@ -300,6 +300,15 @@ export interface Advance extends Interval {
   readonly toOffset: number;
 }
 
+/** The owner of a fixed queue has recorded that a consumer group has finished the earlier spans. */
+export interface SpanRelease {
+  readonly brokerGroup: string;
+  readonly group: string;
+  readonly topic: string;
+  readonly queueId: number;
+  readonly atMs: number;
+}
+
 /** A broker group has on record that a consumer group reads a topic. */
 export interface Subscription extends Interval {
   readonly brokerGroup: string;

@@ -1,6 +1,6 @@
 /** A key keeps its queue, and its messages are stored and consumed in the order in which they were sent. */
 import { keptCopiesOf, lettersOf, queuedCopiesOf, takingsOf } from './copies.ts';
-import type { Copy, CopyEvent, Reader, Send } from './facts.ts';
+import type { Copy, CopyEvent, Reader, Send, SpanRelease } from './facts.ts';
 import { type Ledger, storedUntilMs } from './ledger.ts';
 import { isLeftAtStart } from './starts.ts';
 
@@ -171,10 +171,31 @@ function judgeConsumption(
   const isLeft =
     cameMs(earlier) > cameMs(later) &&
     isLeftAtStart(ledger, reader, earlier, { fromMs: 0, untilMs: cameMs(later) });
-  const excuse = isOvertaken && isTaken ? 'takenUnfinished' : isLeft ? 'start' : null;
+  const isBack = isOvertaken && isReleasedWhileTaken(ledger, reader, earlier, later);
+  const passed = isLeft ? 'start' : isBack ? 'takingUndone' : null;
+  const excuse = isOvertaken && isTaken ? 'takenUnfinished' : passed;
   if (!ledger.judges(CONSUMED, excuse) || !isOvertaken) return;
   const what = `${reader.name} got ${later.name} before it was done with ${earlier.name}; found`;
   ledger.violate('outOfOrder', what, later, reader, earlier);
+}
+
+/** Whether the later message's broker group released its span while a decision, since undone, had taken the earlier one. */
+function isReleasedWhileTaken(ledger: Ledger, reader: Reader, earlier: Send, later: Send): boolean {
+  const [cameMs = Infinity] = ledger.accountOf(reader, later).receivedMs;
+  const isAt = (copy: Copy, { brokerGroup, queueId }: SpanRelease) =>
+    copy.brokerGroup === brokerGroup && copy.queueId === queueId;
+  const isUndoneAfter = (copy: Copy, atMs: number) =>
+    takingsOf(ledger, { reader, send: earlier }, copy, atMs).some(
+      ({ undoneMs }) => undoneMs !== undefined,
+    );
+  return ledger.spanReleases.some(
+    (each) =>
+      each.group === reader.group &&
+      each.topic === later.topic &&
+      each.atMs <= cameMs &&
+      queuedCopiesOf(later).some((copy) => isAt(copy, each)) &&
+      keptCopiesOf(earlier).some((copy) => !isAt(copy, each) && isUndoneAfter(copy, each.atMs)),
+  );
 }
 
 /** From when the message no longer holds back the later ones. */
