@@ -75,11 +75,14 @@ function isLostAt({ events }: Copy, lostMs: number): boolean {
   return events.some(({ atMs, kind }) => kind === 'siteLoss' && atMs === lostMs);
 }
 
-/** The offsets of lost copies are given to other messages. */
+/** The offsets of lost copies are given to other messages. All other receipts stay subject to the checks of order and offsets. */
 function forgetReused(ledger: Ledger, send: Send): void {
   const lost = queuedCopiesOf(send).filter((copy) => hasEvent(copy, 'siteLoss'));
-  if (lost.length === 0) return;
   const kept = keptCopiesOf(send);
+  if (lost.length === 0) {
+    if (send.receipt !== null && kept.length > 0) ledger.judges('a receipt stays true', null);
+    return;
+  }
   const isKept = (at: NonNullable<Send['receipt']>) =>
     kept.some(
       ({ queueId, queueOffset }) =>
