@@ -4,6 +4,7 @@
  */
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { BrokerNode } from '../harness/broker-node.ts';
 import { until } from '../harness/cluster.ts';
 import { run } from '../harness/shell.ts';
@@ -13,7 +14,7 @@ import { playImpostor } from './identity.ts';
 const MEETING_TIMEOUT_MS = 20_000;
 
 export async function forgottenByAll(context: FaultContext<'forgottenByAll'>): Promise<string> {
-  const { cluster, step, lasting } = context;
+  const { cluster, step } = context;
   const { nodes, network, watch } = cluster;
   const { absent, deciding, others } = partsOf(nodes, watch.leader());
   const ways = absent.flatMap((node) =>
@@ -24,7 +25,8 @@ export async function forgottenByAll(context: FaultContext<'forgottenByAll'>): P
     await network.block(node.nodeId, other.nodeId);
     await network.block(other.nodeId, node.nodeId);
   }
-  await lasting(step.aloneMs);
+  // The end of the run does not cut these two phases short: without either, the fault tests nothing.
+  await delay(step.aloneMs);
   await Promise.all(
     [deciding, ...others].map((node) =>
       node.kill('killed, as it knows what the others have missed'),
@@ -36,7 +38,7 @@ export async function forgottenByAll(context: FaultContext<'forgottenByAll'>): P
     await network.heal(node.nodeId, other.nodeId);
     await network.heal(other.nodeId, node.nodeId);
   }
-  await playImpostor(deciding, () => lasting(step.lastsMs));
+  await playImpostor(deciding, () => delay(step.lastsMs));
   rmSync(deciding.directory, { recursive: true, force: true });
   renameSync(places.own, deciding.directory);
   await Promise.all([deciding, ...others].map((node) => node.start()));

@@ -62,9 +62,10 @@ export async function playImpostor(node: BrokerNode, wait: () => Promise<void>):
   node.isHeld = true;
   const starting = node.start();
   node.expectEnd('it is an impostor');
+  // A slow start must not use up the time in which it can do harm.
+  await starting;
   await wait();
   await node.kill('it is an impostor');
-  await starting;
   node.isHeld = false;
 }
 
