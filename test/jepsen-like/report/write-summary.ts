@@ -122,16 +122,17 @@ export function totalOf(runs: readonly RunNumbers[]) {
 /** Over all runs: how often, and the longest time without an acknowledged send. */
 function gapsByKind(runs: readonly RunNumbers[]): readonly FaultGap[] {
   const kinds = new Map<string, FaultGap>();
+  const place = (row: string): number => Number(row.replace(/\D/g, ''));
   for (const { kind, row, count, longestMs } of runs.flatMap(({ gaps }) => gaps)) {
     const before = kinds.get(kind);
     kinds.set(kind, {
       kind,
-      row,
+      // Canaries and workloads also use the faults of the numbered rows.
+      row: place(row) > 0 ? row : (before?.row ?? row),
       count: count + (before?.count ?? 0),
       longestMs: Math.max(longestMs, before?.longestMs ?? 0),
     });
   }
-  const place = (row: string): number => Number(row.replace(/\D/g, ''));
   return [...kinds.values()].sort(
     (a, b) => place(a.row) - place(b.row) || a.kind.localeCompare(b.kind),
   );
