@@ -3,6 +3,7 @@ import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { itemIdOf } from '../../src/broker/group/metadata/item-ids.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
@@ -180,13 +181,16 @@ test('a broadcasting group that turns to clustering gets a lag where it has not 
   await create(1, false);
   const queue = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(0) };
   const pull = { kind: 'pull', ...queue, filter: { tags: [] }, countMax: 1, waitMs: 0 } as const;
-  await c.call({ ...pull, broadcaster: 'member', isFirst: true });
   await send(c);
-  await run(1_000);
-  equal(await lagAt(c), null);
-  await consume(a);
-  await run(1_000);
-  equal(await lagAt(c), 1);
+  for (const time of ['first', 'second']) {
+    for (const at of [c, a]) await at.call({ ...pull, broadcaster: 'member', isFirst: true });
+    await run(1_000);
+    equal(await lagAt(c), null, time);
+    await consume(a);
+    await run(1_000);
+    equal(await lagAt(c), 1, time);
+    await run(PULL_LIMITS.silenceMsMax);
+  }
 });
 
 test('a reader from before the deletion of its group does not keep a broadcasting group clustering', async (t) => {

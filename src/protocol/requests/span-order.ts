@@ -130,6 +130,8 @@ const subscription = {
   isOnlyIfUsed: field(5, flag),
   isBroadcasting: field(6, flag),
   readers: field(7, optional(list(reader))),
+  /** A clustering member is running in the caller's broker group. Older versions ignore it. */
+  isClusteringNow: field(8, optional(flag)),
 };
 
 /** Consumer groups that consume a topic in the caller's broker group. */

@@ -114,8 +114,13 @@ export class Subscribers {
       if (isRunning && this.#broadcastPulls.size <= LIMITS.broadcastQueuesMax) break;
       this.#broadcastPulls.delete(oldest);
     }
-    const sharedAtMs = this.#sharedAtMs.get(`${group} ${topic}`) ?? Number.NEGATIVE_INFINITY;
-    if (atMs - sharedAtMs >= LIMITS.silenceMsMax) await this.#put(group, topic, true);
+    if (!this.isClusteringNow(group, topic)) await this.#put(group, topic, true);
+  }
+
+  /** Whether this leader has recently seen a clustering member. */
+  isClusteringNow(group: string, topic: string): boolean {
+    const atMs = this.#sharedAtMs.get(`${group} ${topic}`) ?? Number.NEGATIVE_INFINITY;
+    return this.#options.clock.monotonicMs() - atMs < LIMITS.silenceMsMax;
   }
 
   /** The last pull of each running broadcasting member and queue of the topic. */

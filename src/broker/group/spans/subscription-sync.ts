@@ -145,7 +145,7 @@ export class SubscriptionSync implements LeaderTask {
     others: readonly string[],
     silent: Set<string>,
   ) {
-    const { state } = this.#context;
+    const { state, subscribers } = this.#context;
     const live = page.flatMap((debt) => {
       const { group, topic } = debt;
       const topicId = sharedIdOf(state, topic);
@@ -175,6 +175,7 @@ export class SubscriptionSync implements LeaderTask {
             isBroadcasting,
             isOnlyIfUsed: closed.includes(other),
             ...(readers.length > 0 && { readers }),
+            ...(subscribers.isClusteringNow(group, topic) && { isClusteringNow: true }),
           };
         },
       );

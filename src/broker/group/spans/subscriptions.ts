@@ -156,9 +156,15 @@ function verdictOn(
   if (known === isBroadcasting) return 'known';
   // Offsets that outlived a deletion look like those of a clustering group, and may have been told as such.
   if (isBroadcasting) return hasClusteringReader(state, group, topic) ? 'known' : 'new';
-  // Clustering takes precedence, because retention waits for it. If this is outdated, the next broadcast pull corrects it.
+  return hasTurnedToClustering(state, told) ? 'new' : 'known';
+}
+
+/** Every new leader repeats what its broker group knows, which may be older than the broadcasts seen here. */
+function hasTurnedToClustering(state: DerivedState, told: ToldSubscription): boolean {
+  if (told.isClusteringNow === true) return true;
   const reader = told.readers?.find(({ clientId }) => clientId === '');
-  return reader === undefined || isInferred(state, group, reader.sinceMs) ? 'known' : 'new';
+  if (reader === undefined || isInferred(state, told.group, reader.sinceMs)) return false;
+  return !hasClusteringReader(state, told.group, told.topic);
 }
 
 /** Below the feature level that records readers, assumes that there is one. */
