@@ -6,7 +6,7 @@ import {
   nextStep,
   phaseOf,
 } from '../../src/cli/import/advice.ts';
-import { planImport, type SourceBroker } from '../../src/cli/import/plan.ts';
+import { type Beginning, planImport, type SourceBroker } from '../../src/cli/import/plan.ts';
 
 const topic = (name: string, queueCount = 2, messageType: string | null = null) => ({
   topic: name,
@@ -28,8 +28,10 @@ const aBroker = (broker: string, more: Partial<SourceBroker> = {}): SourceBroker
   ...more,
 });
 
+const allFrom = (beginning: Beginning) => ({ only: [], without: [], beginning });
+
 test('queues of several brokers stand one after the other, as producers count them', () => {
-  const plan = planImport([aBroker('a'), aBroker('b')], [], [], 'unconsumed');
+  const plan = planImport([aBroker('a'), aBroker('b')], [], allFrom('unconsumed'));
   const [orders] = plan.topics;
   equal(orders?.queueCount, 4);
   deepEqual(
@@ -52,7 +54,7 @@ test('what some group has still to consume comes, and what nobody consumes comes
       'orders@TOOLS_CONSUMER': [0, 0],
     }),
   });
-  const { topics, groups } = planImport([broker], [], [], 'unconsumed');
+  const { topics, groups } = planImport([broker], [], allFrom('unconsumed'));
   const from = topics.map((each) => [
     each.topic,
     ...each.queues.map(({ unconsumed }) => unconsumed),
@@ -82,7 +84,7 @@ test('system topics stay there; retries and dead letters of a group have one pla
     groups: [{ group: 'billing', retriesMax: 3, isPaused: false }],
     offsets: offsets({ '%RETRY%billing_orders@billing': [0] }),
   });
-  const plan = planImport([broker], ['old'], [], 'latest');
+  const plan = planImport([broker], ['old'], allFrom('latest'));
   deepEqual(plan.groups, [{ group: 'billing', maxAttempts: 4, isPaused: false, topics: [] }]);
   deepEqual(
     plan.topics.map(({ topic: name, queueCount, retriesOf }) => [name, queueCount, retriesOf]),
@@ -101,7 +103,7 @@ test('system topics stay there; retries and dead letters of a group have one pla
 
 test('types of topics come along; a topic of RocketMQ 4 takes every type', () => {
   const topics = [topic('a', 1, 'FIFO'), topic('b', 1, 'MIXED'), topic('c', 1)];
-  const plan = planImport([aBroker('x', { topics })], [], [], 'earliest');
+  const plan = planImport([aBroker('x', { topics })], [], allFrom('earliest'));
   deepEqual(
     plan.topics.map(({ messageTypes }) => messageTypes),
     [[2], [0], [0]],

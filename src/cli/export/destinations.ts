@@ -37,7 +37,11 @@ export interface ThereSurvey {
 
 export async function surveyThere({ there }: Pick<World, 'there'>): Promise<ThereSurvey> {
   const brokers = await survey(there);
-  const { topics, groups } = planImport(brokers, there.clusterNames, [], 'earliest');
+  const { topics, groups } = planImport(brokers, there.clusterNames, {
+    only: [],
+    without: [],
+    beginning: 'earliest',
+  });
   return { brokers, groups, topics: new Map(topics.map((planned) => [planned.topic, planned])) };
 }
 

@@ -13,13 +13,13 @@ import { Progress } from '../invocation/progress.ts';
 import { printable } from '../output/text.ts';
 import { countsText, type MigrationState } from './advice.ts';
 import { carryOver, isStandard } from './carried-settings.ts';
-import type { Selection } from './imported-queues.ts';
 import { Importer } from './importer.ts';
 import {
   BEGINNINGS,
   type Beginning,
   type ImportPlan,
   planImport,
+  type Selection,
   type SourceBroker,
 } from './plan.ts';
 import {
@@ -221,9 +221,10 @@ async function importFrom(
 function checkedPlan(
   brokers: readonly SourceBroker[],
   { clusterNames }: SourceCluster,
-  { only, without, beginning }: Selection,
+  selection: Selection,
 ): ImportPlan {
-  const plan = planImport(brokers, clusterNames, only, beginning, without);
+  const { only, without } = selection;
+  const plan = planImport(brokers, clusterNames, selection);
   const known = new Set([
     ...plan.topics.map(({ topic }) => topic),
     ...plan.omitted,

@@ -5,23 +5,16 @@ import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import type { Copier, Follower } from './copier.ts';
 import { type Destination, type PlacedTopic, REQUESTS_AT_ONCE_MAX } from './destination.ts';
 import {
-  type Beginning,
   type ImportPlan,
   type PlannedQueue,
   type PlannedTopic,
   planImport,
   progressOf,
+  type Selection,
   type SourceBroker,
 } from './plan.ts';
 import { blockerError, configFindings, findingText } from './readiness.ts';
 import { survey, surveyBroker } from './source.ts';
-
-export interface Selection {
-  /** The topics to import; empty: all. */
-  readonly only: readonly string[];
-  readonly without: readonly string[];
-  readonly beginning: Beginning;
-}
 
 interface FollowersOptions {
   readonly source: SourceCluster;
@@ -92,9 +85,7 @@ export class ImportedQueues {
     const plan = planImport(
       this.brokers,
       source.clusterNames,
-      selection.only,
-      beginning,
-      selection.without,
+      { ...selection, beginning },
       this.plan.topics,
     );
     this.#report(plan);

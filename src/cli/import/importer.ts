@@ -14,8 +14,8 @@ import { plural } from '../output/text.ts';
 import { type Behind, type GroupState, type MigrationState, namesText } from './advice.ts';
 import { Copier, type CopierOptions, type Follower, isPassing } from './copier.ts';
 import { Destination, type DestinationOptions, REQUESTS_AT_ONCE_MAX } from './destination.ts';
-import { ImportedQueues, type Selection } from './imported-queues.ts';
-import type { PlannedGroup, PlannedQueue } from './plan.ts';
+import { ImportedQueues } from './imported-queues.ts';
+import type { PlannedGroup, PlannedQueue, Selection } from './plan.ts';
 import { RETRY } from './retry-owners.ts';
 import { type Presence, SourceActivity } from './source-activity.ts';
 

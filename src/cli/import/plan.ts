@@ -100,20 +100,24 @@ interface Part {
   readonly offsets: readonly ReadonlyMap<number, number>[];
 }
 
+export interface Selection {
+  /** The topics to import; empty: all. */
+  readonly only: readonly string[];
+  readonly without: readonly string[];
+  readonly beginning: Beginning;
+}
+
 /**
  * The plan for an empty cluster; `placeQueues` fits a topic to an import that has begun.
  *
  * @param brokers in order of their names
  * @param clusterNames RocketMQ keeps an unused topic for each cluster and broker name
- * @param only the topics to import; empty: all
  * @param earlier the topics of a running import's previous plan
  */
 export function planImport(
   brokers: readonly SourceBroker[],
   clusterNames: readonly string[],
-  only: readonly string[],
-  beginning: Beginning,
-  without: readonly string[] = [],
+  { beginning, only, without }: Selection,
   earlier: readonly PlannedTopic[] = [],
 ): ImportPlan {
   const groups = new Map(groupsOf(brokers).map((each) => [each.group, each]));

@@ -54,13 +54,11 @@ export async function verifyImport(
   const { clock, stderr } = environment;
   const here = await openStoredQueues(invocation);
   const planOf: VerifierOptions['planOf'] = (brokers) => {
-    const plan = planImport(
-      brokers,
-      source.clusterNames,
-      choice.topic,
-      choice.from,
-      choice.withoutTopic,
-    );
+    const plan = planImport(brokers, source.clusterNames, {
+      only: choice.topic,
+      without: choice.withoutTopic,
+      beginning: choice.from,
+    });
     const [doubt] = doubtFindings(plan);
     if (doubt !== undefined) throw blockerError(doubt);
     const unknown = choice.topic.filter((name) => plan.topics.every(({ topic }) => topic !== name));
