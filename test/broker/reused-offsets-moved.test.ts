@@ -73,6 +73,23 @@ test('a broadcasting member does not go back to a span that had ended before the
   deepEqual(await (await join(member)).consume(), []);
 });
 
+test('a broadcasting member that was sent back gets past a span whose messages are gone', async (t) => {
+  const { c, join, move, newMember, restoreB, store } = await open(t);
+  const member = await newMember({ messageModel: 'BROADCASTING' });
+  await move('broker-b');
+  await store('lost', 'lost too');
+  await member.consume();
+  await restoreB();
+  await move('broker-c');
+  await store('purged');
+  await move('broker-a');
+  const { plans } = await c.call({ kind: 'topicPurgePlan', topic: TOPIC });
+  for (const { beforeOffset } of plans)
+    await c.call({ kind: 'topicPurge', topic: TOPIC, beforeOffset, withDelayed: false });
+  await store(...NEW);
+  deepEqual(await (await join(member)).consume(), NEW);
+});
+
 test('a member that paused is fenced, although another one has gone back before the move', async (t) => {
   const { b, move, newMember, restoreB, store } = await open(t);
   const paused = await newMember();
