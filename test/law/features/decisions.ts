@@ -78,10 +78,11 @@ export async function makeTopicAnew(stage: Stage): Promise<boolean> {
   operator.remade.add(topic);
   const remade = { atMs: Infinity };
   const outdate = outdating(stage, 'topic', topic);
-  await decide(stage, { kind: 'topicDeletion', topic, remade }, () => deleteTopic(stage, topic));
-  // Until the operator creates the topic again, producers open it in one broker group after another.
+  // Until the operator creates the topic again, producers open it in one broker group after another. They can begin
+  // long before the deletion is answered, which waits for every broker group.
   const opening = { topic, fromMs: stage.ledger.nowMs(), untilMs: Infinity };
   if (stage.ledger.hasSeveral) stage.ledger.openings.push(opening);
+  await decide(stage, { kind: 'topicDeletion', topic, remade }, () => deleteTopic(stage, topic));
   await timeline.sleep(random.pick([0, 500, 5_000]));
   await operator.createTopic(topic);
   remade.atMs = stage.ledger.nowMs();

@@ -36,15 +36,16 @@ test('tries at one broker group reach two only in a fixed topic', () => {
 });
 
 test('a put-back reaches two broker groups only if it is repeated while its topic opens in one', () => {
-  const verdictOf = (isRepeated: boolean, isOpened: boolean) => {
+  const verdictOf = (isRepeated: boolean, isOpened: boolean, isSingle = true) => {
     const { copies, send, story } = storedIn('broker-a', 'broker-b');
     Object.assign(copies[1]!, { bornMs: copies[0]!.bornMs });
-    send.port = 'grpc';
+    Object.assign(send, { port: 'grpc', isSingle, asked: ['broker-a'] });
     if (isRepeated) send.isPutBackAgain = true;
     if (isOpened) story.ledger.openings.push({ topic: TOPIC, ...ALWAYS });
     return story.verdictOf(judgeDuplicates);
   };
   deepEqual(verdictOf(true, true), []);
+  deepEqual([verdictOf(true, true, false), verdictOf(true, false, false)], [[], ['twice']]);
   deepEqual([verdictOf(false, true), verdictOf(true, false)], [['twice'], ['twice']]);
 });
 

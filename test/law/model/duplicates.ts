@@ -213,7 +213,8 @@ function withoutSpares(all: readonly Stored[], spares: readonly Stored[]): reado
 }
 
 function promiseOf(ledger: Ledger, send: Send): Promised {
-  if (!send.isSingle) return 'one copy for each try';
+  // A put-back has a sender of its own, so a consumer that sends the same body on does not affect it.
+  if (!send.isSingle && !send.isPutBackAgain) return 'one copy for each try';
   // In doubt a classic retry is stored. What a node repeats of one try is not.
   if (isClassic(send) && ledger.classicRepeats === 'store') return 'no try stored twice';
   return groupCountMax(ledger, send) === 1 ? 'one copy' : 'one copy in each broker group';
