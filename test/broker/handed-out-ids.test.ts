@@ -34,6 +34,7 @@ async function open(t: TestContext, featureLevel?: number) {
     },
   });
   const b = await groups.add(t, 'broker-b', { ...level });
+  const c = await groups.add(t, 'broker-c', { ...level });
   for (const [at, { groupId: brokerGroup }] of groups.all.entries()) {
     const row = { brokerGroup, number: at + 1, heir: '', isLeaving: false };
     for (const each of groups.all) await each.commit({ kind: 'brokerGroupPut', ...row });
@@ -53,6 +54,7 @@ async function open(t: TestContext, featureLevel?: number) {
   return {
     a,
     b,
+    c,
     clock,
     groups,
     /** The message id, and the queue offset. The offset id that the tool makes from the record finds it again. */
@@ -107,6 +109,22 @@ for (const [kind, held] of Object.entries(HELD)) {
     });
   }
 }
+
+test('the offset id of a delayed message finds it at each step of a second move', async (t) => {
+  const { a, b, c, clock, groups, view } = await open(t);
+  await a.produce({ messageId: 'plain' });
+  const [receipt] = await a.produce({ messageId: 'held', delayMs: 1_000 });
+  ok(receipt);
+  await groups.move(0, b);
+  const move = groups.planMove(0, c);
+  await move.seal();
+  await clock.advanceSettling(2_000);
+  const between = await view(receipt);
+  const forTools = await a.call({ kind: 'findByPlace', physicalOffset: receipt.physicalOffset });
+  await move.adopt();
+  await clock.advanceSettling(5_000);
+  deepEqual([between, forTools.records.length, await view(receipt)], ['held 0', 0, 'held 1']);
+});
 
 test('the offset ids of a batch, of a relayed send and of a moved queue find their messages', async (t) => {
   const { a, b, groups, view } = await open(t);

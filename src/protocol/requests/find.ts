@@ -33,6 +33,8 @@ export const findByKey = defineRequest('findByKey', 67, {
     /** `client` and `askedNode` identify one query that a client sends to several nodes at once. */
     client: field(6, optional(text)),
     askedNode: field(7, optional(text)),
+    /** As in `findByPlace`. */
+    withWaiting: field(8, optional(flag)),
     ...followerOption,
   },
   answer: answer('found', 67, {

@@ -23,7 +23,7 @@ import { shownOffsetOf, shownPhysicalOf } from '../messages/shown-message.ts';
 import { groupsReading } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { placesOfKey } from './key-places.ts';
-import { messageAt } from './message-at.ts';
+import { isWaiting, messageAt } from './message-at.ts';
 import { messageViewHandlers } from './message-views.ts';
 import { searchMessages } from './search-messages.ts';
 
@@ -97,9 +97,8 @@ export function findHandlers(
       const kind = 'foundAt';
       if (request.isHeld === true)
         return { kind, records: heldRecordOf(await findMessageAt(replica, physicalOffset)) };
-      const found = await messageAt(context, physicalOffset, signal);
-      if (found === null || (isHeld(found.message) && !withWaiting))
-        return { kind, records: shownRecords([]) };
+      const found = await messageAt(context, { physicalOffset, withWaiting }, signal);
+      if (found === null) return { kind, records: shownRecords([]) };
       const { brokerGroup, message } = found;
       if (brokerGroup === undefined) return { kind, records: shownRecords([message]) };
       const groupNumber = replica.state.listedGroup(brokerGroup)?.number ?? UNKNOWN_GROUP_NUMBER;
@@ -120,7 +119,7 @@ export function findHandlers(
 async function findByKey(
   clock: Clock,
   { log, state }: Source,
-  { countMax, fromMs, key, toMs, topic }: FindByKeyRequest,
+  { countMax, fromMs, key, toMs, topic, withWaiting = false }: FindByKeyRequest,
   signal: AbortSignal,
 ): Promise<readonly StoredMessage[]> {
   if (state.topic(topic) === null) throw topicNotFound(topic);
@@ -130,7 +129,11 @@ async function findByKey(
   for await (const place of placesOfKey(clock, state, query, signal)) {
     if (found.length >= Math.min(countMax, FOUND.countMax) || sizeBytes > FOUND.sizeBytesMax) break;
     const message = await readMessageAt(log, place);
-    if (message === null || isHeld(message) || isPurged(state, message)) continue;
+    if (message === null) continue;
+    const isShown = isHeld(message)
+      ? withWaiting && isWaiting(state, message)
+      : !isPurged(state, message);
+    if (!isShown) continue;
     found.push(message);
     sizeBytes += message.body.length;
   }

@@ -11,8 +11,10 @@ import {
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
 import { isFixed } from '../../../protocol/topic-layout.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { keyOfHoldId } from '../../../store/state/tables/messages/index-terms.ts';
+import { BrokerError } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits/queries.ts';
 import { originOf } from '../../common/message-identity.ts';
 import type { GroupContext } from '../context.ts';
@@ -23,6 +25,11 @@ import { placesOfKey } from './key-places.ts';
 
 const ALL_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER };
 
+interface Question {
+  readonly physicalOffset: PhysicalOffset;
+  readonly withWaiting: boolean;
+}
+
 export interface MessageAt {
   /** A held record if the message still waits. */
   readonly message: StoredMessage;
@@ -30,19 +37,20 @@ export interface MessageAt {
   readonly brokerGroup?: string;
 }
 
-/** @returns null if there is none, or it was removed, recalled or rolled back @throws BrokerError if its owner is silent */
+/** @returns null if there is none, or it was removed, recalled or rolled back @throws BrokerError if a possible owner is silent */
 export async function messageAt(
   context: GroupContext,
-  shown: PhysicalOffset,
+  { physicalOffset: shown, withWaiting }: Question,
   signal: AbortSignal,
 ): Promise<MessageAt | null> {
   const { replica, state } = context;
   const named = (await findMessageAt(replica, shown)) ?? (await releasedOf(context, shown, signal));
   if (named === null) return null;
-  if (isWaiting(context, named)) return { message: named };
-  const message = isHeld(named) ? await latestCopyOf(context, named, signal) : named;
+  const hasLeft = isHeld(named) && !isWaiting(state, named);
+  const message = hasLeft ? await latestCopyOf(context, named, signal) : named;
   if (!isHeld(message)) return isPurged(state, message) ? null : { message };
-  return isWaiting(context, message) ? { message } : passedCopyOf(context, message);
+  if (!isWaiting(state, message)) return passedCopyOf(context, message, withWaiting);
+  return withWaiting ? { message } : null;
 }
 
 /** The record that took the place of a held one which retention has removed. */
@@ -60,7 +68,7 @@ async function releasedOf(
   return null;
 }
 
-function isWaiting({ state: { holds } }: GroupContext, record: StoredMessage): boolean {
+export function isWaiting({ holds }: DerivedState, record: StoredMessage): boolean {
   const holdId = isHeld(record) ? holds.nameOf(record.topic, record.physicalOffset) : null;
   const hold = holdId === null ? null : holds.get(record.topic, holdId);
   return hold !== null && hold.holdKind !== HOLD_KIND.ended;
@@ -84,26 +92,43 @@ async function latestCopyOf(
   return latest ?? held;
 }
 
-/** Searches the owners of the topic's queues. */
+/** Searches the other broker groups, the known owners first. The catalogue learns of a move only after the hand-over. */
 async function passedCopyOf(
-  { brokerGroups, groupId, state }: GroupContext,
+  context: GroupContext,
   held: StoredMessage,
+  withWaiting: boolean,
 ): Promise<MessageAt | null> {
-  const { topic } = held;
-  const layout = state.layout(topic);
+  const { brokerGroups, groupId, state } = context;
+  const layout = state.layout(held.topic);
   if (!isFixed(layout)) return null;
-  const query = { topic, key: messageIdOf(held) ?? '', countMax: FOUND.countMax, ...ALL_TIME };
-  const request = { kind: 'findByKey', ...query } as const;
-  // The catalogue learns of a move only after the hand-over, which this group's own log has.
   const successors = layout.queues.flatMap(({ own }) => own.flatMap(({ to }) => to || []));
   const owners = layout.placement.spans.map((span) => span.brokerGroup);
-  for (const brokerGroup of new Set([...successors, ...owners])) {
-    if (brokerGroup === groupId || state.listedGroup(brokerGroup)?.heir) continue;
-    const { records } = await brokerGroups().ask(brokerGroup, request, FOUND.ownerMs);
-    const message = decodeMessageRecords(records).find((copy) => isCopyOf(held, copy));
+  const names = [...new Set([...successors, ...owners, ...brokerGroups().groups])].filter(
+    (name) => name !== groupId && !state.listedGroup(name)?.heir,
+  );
+  // During the first round, the message may be passed to a broker group that has already answered.
+  for (const brokerGroup of [...names, ...names.slice(0, -1)]) {
+    const message = await copyIn(context, brokerGroup, held, withWaiting);
     if (message !== undefined) return { message, brokerGroup };
   }
   return null;
+}
+
+async function copyIn(
+  { brokerGroups }: GroupContext,
+  brokerGroup: string,
+  held: StoredMessage,
+  withWaiting: boolean,
+): Promise<StoredMessage | undefined> {
+  const query = { topic: held.topic, key: messageIdOf(held) ?? '', countMax: FOUND.countMax };
+  const request = { kind: 'findByKey', ...query, ...ALL_TIME, withWaiting } as const;
+  try {
+    const { records } = await brokerGroups().ask(brokerGroup, request, FOUND.ownerMs);
+    return decodeMessageRecords(records).find((copy) => isCopyOf(held, copy));
+  } catch (error) {
+    if (error instanceof BrokerError && error.code === 'topicNotFound') return undefined;
+    throw error;
+  }
 }
 
 /** A commit adds properties, so they are not compared. */
