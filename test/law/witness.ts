@@ -16,6 +16,7 @@ import { hasEvent, queuedCopiesOf } from './model/copies.ts';
 import type { Copy, CopyEvent, Send } from './model/facts.ts';
 import type { Ledger } from './model/ledger.ts';
 import { groupOfStoreHost } from './world/names.ts';
+import { TOPICS } from './world/world.ts';
 
 const GZIP_FIRST_BYTE = 0x1f;
 const RETRY_PREFIX = '%RETRY%';
@@ -51,6 +52,8 @@ export class Witness {
   readonly #ledger: Ledger;
   /** By broker group. */
   readonly #watched = new Map<string, Watched[]>();
+  /** By broker group and topic. */
+  readonly #closed = new Set<string>();
   /** The events that a failover or a restore can still undo. */
   #noted: (Origin & { readonly copy: Copy; readonly event: CopyEvent })[] = [];
 
@@ -74,7 +77,21 @@ export class Witness {
     log.onApplied((entry, results) => {
       if (entry.type === 'data' && entry.index > keptCount)
         this.#read(brokerGroup, log, entry, results);
+      if (entry.index >= keptCount) this.#noteReopenings(brokerGroup, log);
     });
+  }
+
+  /** While a topic is closed in a broker group, that passes tries on. Once it is open again, it stores their retries. */
+  #noteReopenings(brokerGroup: string, { state }: MemoryReplica): void {
+    for (const topic of TOPICS) {
+      const key = `${brokerGroup} ${topic}`;
+      if (state.layout(topic)?.placement.closed.includes(brokerGroup)) this.#closed.add(key);
+      else if (this.#closed.delete(key)) {
+        for (const send of this.#ledger.sends)
+          if (send.topic === topic && send.okMs === null && send.asked.includes(brokerGroup))
+            send.passedOnCount++;
+      }
+    }
   }
 
   /** Call this when the restored log is applied. */

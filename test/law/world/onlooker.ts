@@ -11,8 +11,6 @@ export class Onlooker {
   readonly #ledger: Ledger;
   /** The ids of the fixed topics that the ledger has been told of. */
   readonly #fixedIds = new Set<string>();
-  /** By send and broker group. */
-  readonly #triedWhileClosed = new Set<string>();
   /** The sends that were tried while their topic was fixed or becoming so. A conversion may be cancelled before the last try. */
   readonly #metHome = new Set<Send>();
 
@@ -36,24 +34,17 @@ export class Onlooker {
     if (!isStale && !isUnheard && (hasMessages || !isLeaderless)) polls.push(poll);
   }
 
-  /**
-   * A node that lacks the topic passes the try on, unless its leader tells it that their broker group has the topic. So does
-   * a broker group in which the topic is closed; that counts only if a cancelled move has opened it again for a later try.
-   */
+  /** A node that lacks the topic passes the try on, unless its leader tells it that their broker group has the topic. */
   tried(send: Send, nodeId: NodeId): void {
     const node = this.#cluster.node(nodeId);
     if (node === undefined) return;
-    const { log, name } = node.group.options;
-    const isClosed = log.state.layout(send.topic)?.placement.closed.includes(name) === true;
+    const { log } = node.group.options;
     const isLacking =
       node.view.state.topic(send.topic) === null &&
       (log.state.topic(send.topic) === null || node.view.leader() === null);
     if (log.state.layout(send.topic)?.placement.home || this.#hasHome(send))
       this.#metHome.add(send);
-    const key = `${send.name} ${name}`;
-    if (isClosed) this.#triedWhileClosed.add(key);
-    const isReopened = !isClosed && this.#triedWhileClosed.delete(key);
-    if (isLacking || isReopened) send.passedOnCount++;
+    if (isLacking) send.passedOnCount++;
     if ([node.view, log].some(({ state }) => isFixed(state.layout(send.topic))))
       send.hasMetFixedTopic = true;
   }
