@@ -49,6 +49,21 @@ test('a put-back reaches two broker groups only if it is repeated while its topi
   deepEqual([verdictOf(false, true), verdictOf(true, false)], [['twice'], ['twice']]);
 });
 
+test('a try is resent beside its retry only if the lost log had another try too', () => {
+  const verdictOf = (lostCount: number) => {
+    const story = new Story([], true);
+    const send = Object.assign(story.begin(), { port: 'grpc' });
+    const lost = Array.from({ length: lostCount }, (_, at) => story.store(send, at));
+    const retry = story.store(send, lostCount);
+    const [last, atMs] = [lost.at(-1)!, retry.storedMs];
+    for (const { events } of lost)
+      events.push({ kind: 'siteLoss', group: null, atMs, isElsewhere: false });
+    send.copies.push({ ...last, events: [], queueOffset: 9, storedMs: atMs + 1 });
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual([verdictOf(1), verdictOf(2)], [['twice'], []]);
+});
+
 test('a held message may arrive twice only if a broker group on its way has lost it', () => {
   const verdictOf = (isRelayLost: boolean, owner: string) => {
     const { copies, story } = storedIn('broker-c', 'broker-b', owner, owner);

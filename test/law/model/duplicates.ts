@@ -51,8 +51,7 @@ export function judgeDuplicates(ledger: Ledger): void {
     const lostTwice = spares.length > 0 ? 'firstCopyRemoved' : null;
     const late = lateTriesOf(send, all);
     const overtaken = late.length > 0 ? 'tryOvertaken' : null;
-    const isUnproven = all.some((a) => all.some((b) => isUnprovenRepeat(send, a, b)));
-    const unproven = isUnproven ? 'repeatUnproven' : null;
+    const [unproven = null] = all.flatMap((a) => all.flatMap((b) => doubtOf(send, a, b) ?? []));
     const excuse = excuseOf(ledger, send, all[0]!, lastMs) ?? lostTwice ?? overtaken ?? unproven;
     ledger.judges(promised, excuse);
     const judged = withoutSpares(all, spares);
@@ -61,8 +60,7 @@ export function judgeDuplicates(ledger: Ledger): void {
         if (promised === 'no try stored twice' && earlier.first.bornMs !== later.first.bornMs)
           return false;
         if (late.includes(later) && earlier.first.bornMs !== later.first.bornMs) return false;
-        if (isUnprovenRepeat(send, earlier, later) || isUnprovenRepeat(send, later, earlier))
-          return false;
+        if (doubtOf(send, earlier, later) || doubtOf(send, later, earlier)) return false;
         // One request can be stored twice, if the node that passes it on repeats it.
         const { storedMs } = later.first === earlier.first ? later.copy : later.first;
         return excuseOf(ledger, send, earlier, storedMs) === null;
@@ -98,18 +96,23 @@ function excusesOfTries(ledger: Ledger, send: Send, all: readonly Stored[]): rea
   });
 }
 
-/** Whether the first was resent although the cluster had the second, which may be an object that was sent again on purpose. */
-function isUnprovenRepeat(send: Send, resent: Stored, retry: Stored): boolean {
-  if (!isClassic(send) || retry.first.bornMs === resent.first.bornMs) return false;
-  if (retry.first.storedMs > resent.first.storedMs) return false;
+/** @returns why the first was resent although the cluster had the second, which may have been sent again on purpose */
+function doubtOf(send: Send, resent: Stored, retry: Stored): Excuse | null {
+  if (retry.first.bornMs === resent.first.bornMs) return null;
+  if (retry.first.storedMs > resent.first.storedMs) return null;
   const lost = send.copies.find(
     (copy) => copy.bornMs === resent.first.bornMs && lostMsOf(copy) < resent.first.storedMs,
   );
-  return (
-    lost !== undefined &&
-    (lost.brokerGroup !== retry.first.brokerGroup ||
-      lostMsOf(lost) - lost.storedMs > RECENT_LOSS_MS)
-  );
+  if (lost === undefined) return null;
+  const isFar =
+    lost.brokerGroup !== retry.first.brokerGroup || lostMsOf(lost) - lost.storedMs > RECENT_LOSS_MS;
+  if (isClassic(send) && isFar) return 'repeatUnproven';
+  const isLostWithIt = (copy: Copy) =>
+    copy.role === 'original' &&
+    copy.brokerGroup === lost.brokerGroup &&
+    lostMsOf(copy) === lostMsOf(lost);
+  const lostTries = new Set(send.copies.filter(isLostWithIt).map(({ bornMs }) => bornMs));
+  return lostTries.size > 1 && !lostTries.has(retry.first.bornMs) ? 'lostMoreThanOnce' : null;
 }
 
 /** Two broker groups had each stored a try before the loss. The heir of one takes its copy, which is then beside the other. */

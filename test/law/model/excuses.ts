@@ -98,6 +98,11 @@ export const EXCUSES = {
     row: UNDONE,
     detail: 'A classic repetition of a `committed` message',
   },
+  lostMoreThanOnce: {
+    when: 'a lost log had several tries, and the retry was not among them',
+    row: UNDONE,
+    detail: 'has the message more than once and the repetition is not among those',
+  },
 
   // Second deliveries
   rewound: { when: 'the consumer group was moved back before it', row: 'its group was reset' },
