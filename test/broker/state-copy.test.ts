@@ -17,6 +17,7 @@ import { Prng } from '../prng.ts';
 import { classicPull, classicSend } from './both-ports.ts';
 import { type Fixture, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
+import { Groups } from './groups-fixture.ts';
 
 const NAMES = ['ann', 'bob', 'cyd'];
 const SEED_COUNT = 6;
@@ -96,6 +97,16 @@ test('the status of the node reaches the copy', async () => {
   equal(copy.hasLeader(), false);
   link.beginStopping();
   deepEqual([copy.isLeaving(), copy.liveNodes()[0]?.isLeaving], [true, true]);
+});
+
+test('a route query sees a first message that entered its topic after that was closed', async (t) => {
+  const groups = new Groups();
+  const a = await groups.add(t, 'broker-a');
+  await groups.createSpread(1);
+  await Promise.all([groups.place(TOPIC, { closed: [a.groupId] }), a.send({})]);
+  equal(a.copy.topic(TOPIC)?.isUnused, true, 'the message follows the closing in the log');
+  await a.link.elsewhere(TOPIC);
+  equal(a.copy.topic(TOPIC)?.isUnused, undefined);
 });
 
 function anyRequest(random: Prng): BrokerRequest {

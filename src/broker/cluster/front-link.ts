@@ -23,8 +23,12 @@ export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
     ...(gateway.send && { send: gateway.send }),
     submit: gateway.submit,
     makeTopic: (...asked) => gateway.makeTopic(...asked),
-    // Only routes need the live nodes and the leader, so they are pushed before this answer.
-    elsewhere: (topic) => gateway.elsewhere(topic).finally(() => push([])),
+    // Only routes need the live nodes, the leader and `isUnused`, so they are pushed before this answer.
+    elsewhere: (topic) => {
+      // A message can enter a closed topic, and that is not reported as a change.
+      if (state.layout(topic) !== null) push([{ kind: 'topic', name: topic }]);
+      return gateway.elsewhere(topic).finally(() => push([]));
+    },
     beginStopping: () => {
       gateway.beginStopping();
       push([]);

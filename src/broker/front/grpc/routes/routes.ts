@@ -182,15 +182,16 @@ async function routesOf(
   topic: TopicView | null,
 ): Promise<readonly Route[]> {
   const others = await gateway.elsewhere(name);
-  // The nodes are read after the answer, which brings this node's status up to date.
+  // These are read after the answer, which brings them up to date.
   const nodes = gateway.local.liveNodes();
+  const isUnused = (gateway.local.topic(name) ?? topic)?.isUnused === true;
   const own = { group: groupId, topic, nodes, hasLeader: gateway.local.hasLeader() };
   const routes = [own, ...others];
   // Broker groups may have nodes with equal names. The first group keeps the unqualified names that it had when it was alone.
   const [first] = routes.map(({ group: brokerGroup }) => brokerGroup).sort();
   const isServedElsewhere = others.some((route) => route.topic !== null && route.hasLeader);
   return routes.flatMap((route) => {
-    const isNeedless = route === own && topic?.isUnused === true && isServedElsewhere;
+    const isNeedless = route === own && isUnused && isServedElsewhere;
     if (route.topic === null || isNeedless) return [];
     const brokerPrefix =
       route.group === first ? `${clusterName}-` : `${clusterName}-${route.group}.`;
