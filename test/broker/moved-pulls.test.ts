@@ -368,12 +368,12 @@ async function openRecreated(t: TestContext, kind: 'fixed' | 'spread') {
   await groups.move(0, b);
   await store(b, 'old0', 'old1');
   equal(await pull(0), 'found old0@0 old1@1 2');
-  const recreate = async (at = groups.all) => {
+  const recreate = async (at = groups.all, ids = ['N0', 'N1', 'N2']) => {
     for (const each of at) await each.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
     await groups.createSpread(1);
     const spans = [{ queueId: 0, epoch: 0, brokerGroup: a.groupId, first: 0 }];
     if (kind === 'fixed') await groups.place(TOPIC, { topicId: 'again', spans }, at);
-    await store(a, 'N0', 'N1', 'N2');
+    await store(a, ...ids);
   };
   return { ...scene, recreate };
 }
@@ -388,6 +388,25 @@ for (const kind of ['fixed', 'spread'] as const) {
     equal(await pull(0), 'found N0@0 N1@1 N2@2 3');
     await put(3);
     equal(await get(), 3);
+  });
+
+  test(`an old offset that is saved while the new ${kind} topic is empty skips nothing`, async (t) => {
+    const { a, groups, pull, put, recreate, store } = await openRecreated(t, kind);
+    await recreate(groups.all, []);
+    await put(2);
+    await store(a, 'N0', 'N1', 'N2');
+    equal(await pull(2), 'moved 0');
+  });
+
+  test(`a paused member is fenced, although another one has begun the new ${kind} topic`, async (t) => {
+    for (const isSilent of [false, true]) {
+      const { a, b, pull, recreate } = await openRecreated(t, kind);
+      await recreate();
+      b.isSilent = isSilent;
+      equal(await pull(0, { member: 'new', countMax: 1 }), 'found N0@0 1');
+      await a.call({ kind: 'offsetPut', ...QUEUE, queueOffset: QueueOffset(1), member: 'new' });
+      equal(await pull(2, { member: 'paused' }), 'moved 1');
+    }
   });
 }
 

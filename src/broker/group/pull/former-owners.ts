@@ -2,8 +2,8 @@
  * A deleted topic leaves its former queues (former-queues.ts) in the broker groups that stored them. A new topic of that
  * name may have those queues in other groups, where running members would go on at their old offsets.
  *
- * So before a consumer group first passes messages of a queue, the other broker groups are asked.
- * While one is silent, such a pull is refused. A consumer that starts at the first message is not affected.
+ * So before a consumer group first uses a queue, the other broker groups are asked. While one is silent, a pull that
+ * passes messages is refused. A member may start at the first message, and the other members are then fenced.
  */
 
 import { InFlightMap } from '../../../base/in-flight-map.ts';
@@ -14,10 +14,11 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { formerQueues } from '../../../store/state/features/consumers/former-queues.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../common/limits/cluster.ts';
-import { checkGroupName, checkTopicName, TOOLS_GROUP } from '../../common/names.ts';
+import { checkGroupName, checkTopicName, isReservedKind, TOOLS_GROUP } from '../../common/names.ts';
 import { isOlderThanTopic, sinceMsOf } from '../consume/reader-starts.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
+import type { MemberQueue } from './member-fence.ts';
 import { firstLeftOf, firstReadableFrom } from './pull-scan.ts';
 import { RestoredOffsets } from './restored-offsets.ts';
 import { rewindUnknownGroup } from './reused-offsets.ts';
@@ -43,7 +44,7 @@ export class FormerOwners {
    * Must run before a member's offset is used. An offset from a deleted topic or from before a restore leaves a reset pending.
    * @param epoch the epoch of the span that has the offset: the member passes all earlier ones
    */
-  async check(queue: GroupQueue, at: LocalOffset, epoch = 0): Promise<void> {
+  async check(queue: MemberQueue, at: LocalOffset, epoch = 0): Promise<void> {
     await this.#restored.rewind();
     await this.#checkEarlierSpans(queue, epoch);
     if (this.#mayBeFromDeleted(queue, at)) await resetToOwnOffset(this.#context, queue);
@@ -83,12 +84,16 @@ export class FormerOwners {
     if (this.#isUnknown(queue)) await expectReset(this.#context, queue);
   }
 
-  async #checkDeleted(queue: GroupQueue, at: LocalOffset, epoch: number): Promise<void> {
+  async #checkDeleted(queue: MemberQueue, at: LocalOffset, epoch: number): Promise<void> {
     if (!this.#isInDoubt(queue, at, epoch)) return;
     const { metadata } = this.#context;
     const { group, topic, queueId } = queue;
-    const former = await this.#formerElsewhere(group, topic);
-    if (!former.some(({ isOlder, queueIds }) => isOlder || queueIds.includes(queueId))) return;
+    try {
+      const former = await this.#formerElsewhere(group, topic);
+      if (!former.some(({ isOlder, queueIds }) => isOlder || queueIds.includes(queueId))) return;
+    } catch (error) {
+      if (!(error instanceof BrokerError) || this.#passesMessages(queue, at, epoch)) throw error;
+    }
     await metadata.groupForReceive(group);
     if (this.#isInDoubt(queue, at, epoch)) await resetToOwnOffset(this.#context, queue);
   }
@@ -108,8 +113,19 @@ export class FormerOwners {
     return queue.group !== TOOLS_GROUP && state.featureLevel >= LEVEL_OF.placement;
   }
 
-  #isInDoubt(queue: GroupQueue, at: LocalOffset, epoch: number): boolean {
-    return this.#passesMessages(queue, at, epoch) && this.#context.brokerGroups().groups.length > 1;
+  #isInDoubt(queue: MemberQueue, at: LocalOffset, epoch: number): boolean {
+    const mayBeFormer = this.#passesMessages(queue, at, epoch) || this.#isFirstMember(queue);
+    return mayBeFormer && this.#context.brokerGroups().groups.length > 1;
+  }
+
+  /** After it the queue is known, so nobody would ask on behalf of a paused member that has an old offset. */
+  #isFirstMember(queue: MemberQueue): boolean {
+    const { state } = this.#context;
+    const { connection, member = connection, queueId, topic } = queue;
+    if (member === undefined || !this.#isUnknown(queue) || isReservedKind(topic)) return false;
+    return (
+      state.featureLevel >= LEVEL_OF.pullFence && queueId < (state.topic(topic)?.queueCount ?? 0)
+    );
   }
 
   /** Whether the consumer group's first position in this queue is past messages that it has not consumed. */

@@ -37,11 +37,13 @@ export async function putAtSpans(
   checkGroupName(group);
   const { min, next } = state.queueRange(topic, queueId);
   const shown = state.shownQueue(topic, queueId);
-  const queueOffset = QueueOffset(Math.max(min, Math.min(shown.local(at), next)));
+  const claimed = QueueOffset(Math.max(min, shown.local(at)));
+  const queueOffset = QueueOffset(Math.min(claimed, next));
   const local = { ...request, queueOffset };
   const before = own.findLast(({ first }) => first <= at);
   const isInside = before !== undefined && shown.localIn(before, at) < before.localEnd;
-  await places.formerOwners.check(request, queueOffset, before?.epoch);
+  // In an empty queue, only the uncapped offset shows that it is from a deleted topic or a lost log.
+  await places.formerOwners.check(request, claimed, before?.epoch);
   await places.fence.noteSave(request);
   const [judged, verdict] = [
     judgedIn(state, request),
