@@ -120,6 +120,27 @@ test('a producer that is connected to another group is asked about its transacti
   deepEqual(await wholeQueue(groups), ['m']);
 });
 
+test('a gRPC producer may answer a check at a node of any broker group', async (t) => {
+  const { groups, clock, b, c } = await openGroups(t);
+  await groups.createFixed([b]);
+  await b.produce({ messageId: 'm', isTransactional: true });
+  const asked: string[] = [];
+  b.sessions.producers.add({
+    producersOf: (topic) => ({ topic, isProven: true }),
+    check: ({ transactionId }) => asked.push(transactionId) > 0,
+  });
+  await clock.advanceSettling(
+    CLUSTER_SETTINGS['transaction-check-after-seconds'].standard * 1_000 + 2_000,
+  );
+  await c.call({
+    kind: 'transactionEnd',
+    topic: TOPIC,
+    transactionId: asked[0]!,
+    decision: 'commit',
+  });
+  deepEqual(await wholeQueue(groups), ['m']);
+});
+
 for (const [kind, message] of [
   ['delayed message', delayed('m')],
   ['half message', { messageId: 'm', isTransactional: true }],

@@ -52,17 +52,30 @@ export function placesFor(
 }
 
 /** @returns whether a producer was asked */
-export async function sendCheck(
+export function sendCheck(
   context: GroupContext,
   place: Place,
   request: TransactionCheckRequest,
 ): Promise<boolean> {
-  const { askFront, nodes, replica } = context;
+  const { brokerGroups, groupId } = context;
+  const isElsewhere = place !== null && typeof place !== 'string';
+  // A classic producer answers the node that has asked. Behind a load balancer, a gRPC call may reach any broker group.
+  const mayAnswerAnywhere =
+    request.message.producerGroup === undefined && brokerGroups().groups.length > 1;
+  if (!isElsewhere && !mayAnswerAnywhere) return passCheck(context, place, request);
+  const transactionId = nameHandle(request.transactionId, groupId);
+  return passCheck(context, place, { ...request, transactionId });
+}
+
+async function passCheck(
+  context: GroupContext,
+  place: Place,
+  request: TransactionCheckRequest,
+): Promise<boolean> {
+  const { askFront, nodes } = context;
   if (place === null) return (await askFront(request)).isAsked;
   if (typeof place === 'string') return (await nodes.ask(place, request))?.isAsked ?? false;
-  // The decision will arrive at the other broker group, and has to be routed back to this one.
-  const transactionId = nameHandle(request.transactionId, replica.status().groupId);
-  const passed = { ...request, kind: 'groupTransactionCheck', transactionId } as const;
+  const passed = { ...request, kind: 'groupTransactionCheck' } as const;
   return (await askGroup(context, place.brokerGroup, passed))?.isAsked ?? false;
 }
 
@@ -87,7 +100,7 @@ export function producerHandlers(
       const first = turn++;
       for (const at of places.keys()) {
         const { place } = places[(first + at) % places.length]!; // within the length
-        if (await sendCheck(context, place, check)) {
+        if (await passCheck(context, place, check)) {
           return { kind: 'transactionChecked', isAsked: true };
         }
       }
