@@ -40,6 +40,26 @@ function connectProducer(broker: Fixture): TransactionCheckRequest[] {
   return asked;
 }
 
+test('a handle from another log ends no message that has the same offset here', async () => {
+  const [lost, restored] = [await openBroker(), await openBroker()];
+  const holdIn = async (broker: Fixture, name: string) => [
+    ...(await broker.send({ messageId: `${name} half`, isTransactional: true })),
+    ...(await broker.send({ messageId: `${name} delayed`, delayMs: SECOND_MS })),
+  ];
+  const [old, fresh] = [await holdIn(lost, 'old'), await holdIn(restored, 'new')];
+  for (const at of [0, 1]) equal(old[at]?.physicalOffset, fresh[at]?.physicalOffset);
+  const [id = '', handle = ''] = old.map(({ recallHandle }) => recallHandle);
+  deepEqual(await open(restored, id), []);
+  for (const decision of ['rollback', 'commit'] as const)
+    await rejects(decide(restored, id, decision), { code: 'invalidTransaction' });
+  await rejects(restored.serve({ kind: 'recall', topic: TOPIC, handle }, 'recalled'), {
+    code: 'invalidHandle',
+  });
+  await decide(restored, fresh[0]?.recallHandle ?? '', 'commit');
+  await restored.clock.advanceSettling(2 * SECOND_MS);
+  deepEqual(ids(await restored.receive()).toSorted(), ['new delayed', 'new half']);
+});
+
 test('a message is invisible until its transaction is committed, and then comes once', async () => {
   const broker = await openBroker();
   const id = await begin(broker, { messageId: 'm', keys: ['order-7'] });

@@ -13,7 +13,7 @@ import { accountTime } from '../leader/account-fields.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { holdKey } from '../leader/message-locks.ts';
-import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
+import { decodeHoldHandle, type HoldName, mayBeNamedBy } from '../messages/hold-handle.ts';
 
 /** @returns the id of the recalled message */
 export async function recallMessage(
@@ -25,12 +25,7 @@ export async function recallMessage(
   },
 ): Promise<string> {
   const name = decodeHoldHandle(context.state, request.topic, request.handle);
-  if (name === null) {
-    throw new BrokerError(
-      'invalidHandle',
-      `The recall handle does not belong to a message of topic "${request.topic}". Take it from the receipt of the send.`,
-    );
-  }
+  if (name === null) throw foreignHandle(request.topic);
   await recallHold(context, name, request.isDryRun === true);
   return name.messageId;
 }
@@ -48,14 +43,17 @@ export async function recallHold(
 
 async function recall(
   { replica, proposer, time, counters }: GroupContext,
-  { topic, holdId, messageId }: HoldName,
+  name: HoldName,
   isDryRun: boolean,
 ): Promise<{ readonly isNew: boolean }> {
+  const { topic, holdId, messageId } = name;
   const held = replica.state.holds.get(topic, holdId);
   if (held?.outcome === RECALLED) return { isNew: false };
   if (held?.holdKind === HOLD_KIND.delivery) {
+    const term = proposer.requireTerm();
+    if (!(await mayBeNamedBy(name, replica.log, held.physicalOffset))) throw foreignHandle(topic);
     if (isDryRun) return { isNew: false };
-    const result = await proposer.proposeCommand(proposer.requireTerm(), {
+    const result = await proposer.proposeCommand(term, {
       kind: 'holdEnd',
       topic,
       holds: [{ holdId }],
@@ -72,6 +70,13 @@ async function recall(
   throw new BrokerError(
     'invalidHandle',
     `Message ${messageId} is no longer delayed: it was delivered, or recalled some time ago.`,
+  );
+}
+
+function foreignHandle(topic: string): BrokerError {
+  return new BrokerError(
+    'invalidHandle',
+    `The recall handle does not belong to a message of topic "${topic}". Take it from the receipt of the send.`,
   );
 }
 

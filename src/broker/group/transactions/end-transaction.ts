@@ -29,7 +29,12 @@ import type { GroupContext } from '../context.ts';
 import { accountTime } from '../leader/account-fields.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
+import {
+  decodeHoldHandle,
+  type HoldName,
+  isNamedBy,
+  mayBeNamedBy,
+} from '../messages/hold-handle.ts';
 import { queueOfHeld, releasedRecordOf } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
 import { nearQueueOf } from '../messages/queue-choice.ts';
@@ -77,7 +82,7 @@ export class EndTransaction {
           ? await this.#outcomeForRepeat(name, held !== null, request)
           : held.holdKind === HOLD_KIND.ended
             ? held.outcome
-            : await this.#decide(config, held, request);
+            : await this.#decide(config, name, held, request);
       if (outcome === null) return { repeated: false };
       if (outcome === OUTCOMES[decision]) return { repeated: true };
       const first = decision === 'commit' ? 'rollback' : 'commit';
@@ -118,13 +123,16 @@ export class EndTransaction {
   /** @returns null if this decision took effect, otherwise the earlier one */
   async #decide(
     config: TopicConfig,
+    name: HoldName,
     { holdId, physicalOffset, rounds, sizeBytes }: Hold,
-    { decision, transactionId }: TransactionEndRequest,
+    request: TransactionEndRequest,
   ): Promise<string | null> {
-    const { counters, gate, proposer, storeHost } = this.#context;
+    const { counters, gate, proposer, replica, storeHost } = this.#context;
+    const { decision, transactionId } = request;
     const term = proposer.requireTerm();
     const end = this.#endOf(config.topic, holdId, decision);
     if (decision === 'rollback') {
+      if (!(await mayBeNamedBy(name, replica.log, physicalOffset))) throw unknown(request);
       const result = await proposer.proposeCommand(term, end);
       assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');
       counters.rolledBack++;
@@ -132,8 +140,9 @@ export class EndTransaction {
     }
     // A commit stores the message a second time.
     gate.requireRoomForCopy(sizeBytes);
-    const message = await readMessageAt(this.#context.replica.log, physicalOffset);
+    const message = await readMessageAt(replica.log, physicalOffset);
     assert(message !== null, 'the log does not lose a message that is held');
+    if (!isNamedBy(name, message)) throw unknown(request);
     const layout = this.#context.state.layout(config.topic);
     const queueId = queueOfHeld(config, message) ?? nearQueueOf(config, layout, this.#nextQueue++);
     const record = encodeMessageRecord(committed({ ...message, storeHost }, transactionId, rounds));

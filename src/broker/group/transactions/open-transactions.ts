@@ -11,7 +11,7 @@ import {
 } from '../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits/queries.ts';
-import { decodeHoldHandle, encodeHoldHandle } from '../messages/hold-handle.ts';
+import { decodeHoldHandle, encodeHoldHandle, isNamedBy } from '../messages/hold-handle.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
@@ -60,10 +60,11 @@ export async function openTransactions(
     return [...new Set(holdIds)].flatMap((holdId) => state.holds.get(name, holdId) ?? []);
   }
 
-  /** @returns null if the transaction was decided and removed meanwhile */
+  /** @returns null if the transaction was decided and removed meanwhile, or has only the offset of the wanted one */
   async function describe(hold: HoldOfTopic): Promise<OpenTransaction | null> {
     const stored = await read(hold);
-    if (stored === null) return null;
+    const named = decodeHoldHandle(state, hold.topic, id);
+    if (stored === null || (named !== null && !isNamedBy(named, stored))) return null;
     const message = deliveredMessageOf(stored, { attempt: 1, handle: '', invisibleMs: 0 });
     const isParked = hold.holdKind === HOLD_KIND.parked;
     return {
