@@ -141,9 +141,11 @@ export class Operator {
     )
       return this.extendTopic(topic);
     const change = { topic, queueCount, messageTypes: [], mayCreate: true, isFixed: true };
-    if ((await this.ask({ kind: 'topicChange', ...change })) === null) return;
+    const answer = await this.ask({ kind: 'topicChange', ...change });
+    if (answer === null) return;
     onlooker.createdFixed(topic);
-    ledger.fixings.push({ topic, isNew: true, fromMs, untilMs: ledger.nowMs() });
+    // Producers may have created the topic first, and a move may have converted it.
+    ledger.fixings.push({ topic, isNew: answer.created, fromMs, untilMs: ledger.nowMs() });
     saw('fixed topics');
   }
 

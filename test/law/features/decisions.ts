@@ -54,8 +54,9 @@ function retain(stage: Stage, subject: Subject, limit: Partial<Stage['cluster'][
 async function deleteTopic({ cluster, operator, random }: Stage, topic: string): Promise<void> {
   const request = { kind: 'topicDelete', topic } as const;
   const asksOne = cluster.hasSeveral && cluster.isListed(topic) && random.chance(1, 2);
-  if (asksOne && (await operator.askById(request, random.pick(cluster.names))) !== null) return;
-  await operator.askById(request);
+  const answer = asksOne ? await operator.askById(request, random.pick(cluster.names)) : null;
+  // The command also fails if the broker group had not joined yet, and so had no id for the topic.
+  if (answer === null || (answer.isReplaced && !answer.existed)) await operator.askById(request);
 }
 
 /** @returns a function to call once the name has been deleted and created again */
