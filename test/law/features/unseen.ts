@@ -43,19 +43,30 @@ function spareNeighbours(stage: Stage, killer: Delivery, program: Program): void
   const { clientId, givingUp } = program;
   const { cluster, ledger, timeline } = stage;
   for (const { log, name } of cluster.groups.map(({ options }) => options)) {
-    const isOf = ({ place, send }: Delivery, { inFlight, queueId, topic }: HeldMessage) =>
+    const isOf = (
+      { place, send }: Pick<Delivery, 'place' | 'send'>,
+      { inFlight, queueId, topic }: HeldMessage,
+    ) =>
       name === place?.brokerGroup &&
       topic.includes(send.topic) &&
       queueId === place.queueId &&
       log.state.shownQueue(topic, queueId).shown(inFlight.queueOffset) === place.queueOffset;
     const held = deliveriesTo(log.state, clientId);
+    // The state has only the time of the first delivery, which may have gone to another process.
+    const sinceMs = (message: HeldMessage) => {
+      const handOuts = ledger.sends
+        .flatMap((send) => send.copies.filter((place) => isOf({ place, send }, message)))
+        .flatMap((copy) => copy.handOuts.filter(({ group }) => group === killer.reader.group));
+      const wallTimes = handOuts.map(({ atMs }) => atMs + timeline.wallMs() - ledger.nowMs());
+      return Math.max(message.inFlight.firstDeliveredAtMs, ...wallTimes);
+    };
     const killed = held.some((each) => isOf(killer, each)) ? null : 'killedFromElsewhere';
     for (const each of held) {
       const { deliveryId, invisibleUntilMs } = each.inFlight;
       // Otherwise the application has given it back, or has let it time out by the leader's clock.
       const isOpen = !isGivenBack(deliveryId) && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
       const hasFailed = [killer, ...givingUp].some((delivery) => isOf(delivery, each));
-      const excuse = killed ?? (wasAloneAtCut(program, each, held) ? 'aloneAtCut' : null);
+      const excuse = killed ?? (wasAloneAtCut(program, each, held, sinceMs) ? 'aloneAtCut' : null);
       if (!isOpen || hasFailed || !ledger.judges('a neighbour is spared', excuse)) continue;
       stage.saw('neighbours of a lethal message');
       onDeath(log, deliveryKeyOf(each.inFlight), () => {
@@ -66,8 +77,12 @@ function spareNeighbours(stage: Stage, killer: Delivery, program: Program): void
   }
 }
 
-function wasAloneAtCut(program: Program, one: HeldMessage, held: readonly HeldMessage[]): boolean {
-  const sinceMs = ({ inFlight }: HeldMessage) => inFlight.firstDeliveredAtMs;
+function wasAloneAtCut(
+  program: Program,
+  one: HeldMessage,
+  held: readonly HeldMessage[],
+  sinceMs: (message: HeldMessage) => number,
+): boolean {
   return program.cutsAtMs.some(
     (cutMs) =>
       sinceMs(one) <= cutMs + SKEW_MS_MAX &&
