@@ -120,9 +120,15 @@ export class ClassicProducer {
     const troubleMs = Math.max(...[host, 'brokers'].map((at) => world.troubleMs.get(at) ?? -1));
     const isEqual = (other: Send) =>
       other !== send && other.token === send.token && other.topic === send.topic;
-    const isOpen = ({ failures, firstTryMs }: Send) =>
+    // A node that was cut off before the first send, and still is, cannot tell the others about its answer.
+    const isSilent = (nodes: Send['nodes']) =>
+      world.ledger.laggings.some(
+        ({ isCutOff, node, untilMs }) =>
+          isCutOff && untilMs >= send.firstTryMs && nodes.has(node) && !send.nodes.has(node),
+      );
+    const isOpen = ({ failures, firstTryMs, nodes }: Send) =>
       world.ledger.classicRepeats === 'drop'
-        ? firstTryMs <= troubleMs
+        ? firstTryMs <= troubleMs || isSilent(nodes)
         : failures.some(({ isOwnCopy }) => !isOwnCopy);
     return world.ledger.sends.some(
       (other) => isEqual(other) && SENDERS.get(other) === host && isOpen(other),
