@@ -40,22 +40,26 @@ function connectProducer(broker: Fixture): TransactionCheckRequest[] {
   return asked;
 }
 
-test('a handle from another log ends no message that has the same offset here', async () => {
+test('a handle from another log neither ends the message at its offset here nor gets its outcome', async () => {
   const [lost, restored] = [await openBroker(), await openBroker()];
   const holdIn = async (broker: Fixture, name: string) => [
     ...(await broker.send({ messageId: `${name} half`, isTransactional: true })),
     ...(await broker.send({ messageId: `${name} delayed`, delayMs: SECOND_MS })),
+    ...(await broker.send({ messageId: `${name} recalled`, delayMs: SECOND_MS })),
   ];
   const [old, fresh] = [await holdIn(lost, 'old'), await holdIn(restored, 'new')];
-  for (const at of [0, 1]) equal(old[at]?.physicalOffset, fresh[at]?.physicalOffset);
+  for (const at of [0, 1, 2]) equal(old[at]?.physicalOffset, fresh[at]?.physicalOffset);
   const [id = '', handle = ''] = old.map(({ recallHandle }) => recallHandle);
   deepEqual(await open(restored, id), []);
+  const recall = (text = '') =>
+    restored.serve({ kind: 'recall', topic: TOPIC, handle: text }, 'recalled');
   for (const decision of ['rollback', 'commit'] as const)
     await rejects(decide(restored, id, decision), { code: 'invalidTransaction' });
-  await rejects(restored.serve({ kind: 'recall', topic: TOPIC, handle }, 'recalled'), {
-    code: 'invalidHandle',
-  });
+  await rejects(recall(handle), { code: 'invalidHandle' });
   await decide(restored, fresh[0]?.recallHandle ?? '', 'commit');
+  await recall(fresh[2]?.recallHandle);
+  await rejects(decide(restored, id, 'commit'), { code: 'invalidTransaction' });
+  await rejects(recall(old[2]?.recallHandle), { code: 'invalidHandle' });
   await restored.clock.advanceSettling(2 * SECOND_MS);
   deepEqual(ids(await restored.receive()).toSorted(), ['new delayed', 'new half']);
 });

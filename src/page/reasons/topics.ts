@@ -19,8 +19,10 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   tooManyPriorities:
     '主题“{topic}”已有 {count} 种优先级的消息，达到上限。请使用其中之一，例如 {lowest}。',
   noSuchTopic: '主题“{topic}”不存在。创建主题：mq-raft topic create {topic}',
-  topicReplaced: '主题“{topic}”在查询之后已被删除并重新创建。新主题未被更改。',
-  groupReplaced: '消费者组“{group}”在查询之后已被删除并重新创建。新的消费者组未被更改。',
+  topicReplaced:
+    '主题“{topic}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新主题未被更改。',
+  groupReplaced:
+    '消费者组“{group}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新的消费者组未被更改。',
   topicNotReadable:
     '主题“{topic}”不允许读取。允许读取：mq-raft topic set {topic} --permission read+write',
   groupPaused: '消费者组“{group}”已暂停。恢复消费：mq-raft group resume {group}',

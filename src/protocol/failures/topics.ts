@@ -42,11 +42,11 @@ export const TOPICS = {
   ],
   topicReplaced: [
     'topicNotFound',
-    'Topic "{topic}" was deleted and created again after it was looked up. The new topic was not changed.',
+    'Topic "{topic}" was deleted and created again after it was looked up, or has only just reached this broker group. The new topic was not changed.',
   ],
   groupReplaced: [
     'groupNotFound',
-    'Consumer group "{group}" was deleted and created again after it was looked up. The new consumer group was not changed.',
+    'Consumer group "{group}" was deleted and created again after it was looked up, or has only just reached this broker group. The new consumer group was not changed.',
   ],
   topicNotReadable: [
     'forbidden',

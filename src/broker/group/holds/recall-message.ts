@@ -48,11 +48,10 @@ async function recall(
 ): Promise<{ readonly isNew: boolean }> {
   const { topic, holdId, messageId } = name;
   const held = replica.state.holds.get(topic, holdId);
-  if (held?.outcome === RECALLED) return { isNew: false };
-  if (held?.holdKind === HOLD_KIND.delivery) {
+  if (held?.holdKind === HOLD_KIND.delivery || held?.outcome === RECALLED) {
     const term = proposer.requireTerm();
     if (!(await mayBeNamedBy(name, replica.log, held.physicalOffset))) throw foreignHandle(topic);
-    if (isDryRun) return { isNew: false };
+    if (isDryRun || held.outcome === RECALLED) return { isNew: false };
     const result = await proposer.proposeCommand(term, {
       kind: 'holdEnd',
       topic,

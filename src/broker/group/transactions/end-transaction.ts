@@ -80,9 +80,7 @@ export class EndTransaction {
       const outcome =
         held === null || NO_TRANSACTIONS.includes(held.holdKind)
           ? await this.#outcomeForRepeat(name, held !== null, request)
-          : held.holdKind === HOLD_KIND.ended
-            ? held.outcome
-            : await this.#decide(config, name, held, request);
+          : await this.#decide(config, name, held, request);
       if (outcome === null) return { repeated: false };
       if (outcome === OUTCOMES[decision]) return { repeated: true };
       const first = decision === 'commit' ? 'rollback' : 'commit';
@@ -124,15 +122,16 @@ export class EndTransaction {
   async #decide(
     config: TopicConfig,
     name: HoldName,
-    { holdId, physicalOffset, rounds, sizeBytes }: Hold,
+    { holdId, holdKind, outcome, physicalOffset, rounds, sizeBytes }: Hold,
     request: TransactionEndRequest,
   ): Promise<string | null> {
     const { counters, gate, proposer, replica, storeHost } = this.#context;
     const { decision, transactionId } = request;
     const term = proposer.requireTerm();
     const end = this.#endOf(config.topic, holdId, decision);
-    if (decision === 'rollback') {
+    if (holdKind === HOLD_KIND.ended || decision === 'rollback') {
       if (!(await mayBeNamedBy(name, replica.log, physicalOffset))) throw unknown(request);
+      if (holdKind === HOLD_KIND.ended) return outcome;
       const result = await proposer.proposeCommand(term, end);
       assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');
       counters.rolledBack++;
