@@ -1,7 +1,7 @@
 /** A leader and one follower, each with its own state. The test decides what the follower applies and whom it reaches. */
 
 import { NodeId, QueueOffset } from '../../src/base/units.ts';
-import { createGateway } from '../../src/broker/cluster/gateway.ts';
+import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import {
   type AnswerTo,
   ask,
@@ -33,7 +33,7 @@ export type FollowerScene = Awaited<ReturnType<typeof openFollowerScene>>;
 export async function openFollowerScene(
   featureLevel?: number,
   keys: ClusterKeys | null = null,
-  given?: Fixture,
+  given?: Fixture & { readonly gateway?: Gateway },
   catalogueSilenceMsMax = Number.POSITIVE_INFINITY,
 ) {
   const leader =
@@ -53,7 +53,7 @@ export async function openFollowerScene(
     call: async (_address, call, signal) => {
       asked.push(call.request.kind);
       const arrived = BROKER_CALLS.decodeCall(BROKER_CALLS.encodeCall(call));
-      const reply = await leader.ownGateway.answer(arrived, signal);
+      const reply = await (given?.gateway ?? leader.ownGateway).answer(arrived, signal);
       return BROKER_CALLS.decodeReply(BROKER_CALLS.encodeReply(reply));
     },
     close: () => {},

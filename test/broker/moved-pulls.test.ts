@@ -6,6 +6,7 @@ import type { PullRequest, ResetTarget } from '../../src/broker/common/broker-ap
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';
+import { type FollowerScene, openFollowerScene } from './follower-scene.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
 import { finished } from './moved-scene.ts';
 
@@ -49,6 +50,30 @@ async function openQueue(t: TestContext, whileSpread?: (scene: Scene) => Promise
     },
   };
 }
+
+test('a follower that has missed the conversion of a topic leads no consumer past an earlier span', async (t) => {
+  let behind!: FollowerScene;
+  const { a, b, get, groups, pull, put, store } = await openQueue(t, async (scene) => {
+    behind = await openFollowerScene(undefined, null, scene.b);
+  });
+  await store(a, 'A0', 'A1');
+  await groups.move(0, b);
+  await store(b, 'B2');
+  await pull(0);
+  await put(1);
+  const at = { ...b, call: behind.call };
+  const atTime = await at.call({ kind: 'offsetAtTime', topic: TOPIC, queueId: 0, atMs: 0 });
+  const { topic } = await at.call({ kind: 'topicDescribe', topic: TOPIC });
+  deepEqual(
+    [await get(at), atTime.queueOffset, topic.queues[0]?.minOffset, await pull(1, {}, at)],
+    [1, 0, 0, 'found A1@1 2'],
+  );
+  behind.replica.setLeader(null);
+  const waiting = rejects(get(at), { code: 'busy' });
+  behind.catchUp();
+  behind.replica.lead();
+  await waiting;
+});
 
 test('a pull passes messages that are gone, so that its client keeps those of the span before', async (t) => {
   const { b, groups, pull, store, thereAndBack } = await openQueue(t);

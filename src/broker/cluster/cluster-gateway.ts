@@ -43,6 +43,7 @@ import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
 import { JointAcks } from './joint-acks.ts';
 import type { OtherGroups } from './other-groups.ts';
+import { isMisrouted } from './outdated-layouts.ts';
 import { orderHomeUnknown } from './placement.ts';
 import { goesByQueue, type QueueRouterOptions, routeByQueue } from './queue-router.ts';
 import { type AskOwn, Router } from './router.ts';
@@ -202,12 +203,12 @@ export class ClusterGateway implements Gateway {
 
   /** Only the broker group that stored a send recognises its retry, so a stale copy of the state must not redirect one. */
   async #leaderHas(topic: string, context: CallContext): Promise<boolean> {
-    const { clock, own } = this.#options;
+    const { clock, groupId, own } = this.#options;
     const request = { kind: 'topicDescribe', topic } as const;
     const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();
     // `call` is avoided because it would count "not found" as a refusal.
     const call = { request, remainingMs, hops: 0, leaderTerm: Term(0), retried: false };
-    const reply = await own.answer(call, context.signal);
+    const reply = await own.answer({ ...call, group: groupId }, context.signal);
     if (reply.kind !== 'failure') return reply.kind === 'answer';
     const error = errorOfFailure(reply);
     if (error.code === 'topicNotFound') return false;
@@ -306,6 +307,8 @@ export class ClusterGateway implements Gateway {
 
   async answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { own, clock } = this.#options;
+    if (isMisrouted(own, call))
+      return this.answer({ ...call, hops: 0, spreadTopic: undefined }, signal);
     const { request } = call;
     const isOwn = this.#isOwn(request) && !isLoneSend(request);
     if (isOwn || call.hops > 0 || call.group !== undefined) return own.answer(call, signal);

@@ -26,7 +26,8 @@ import {
 import type { Replica } from '../../replica/replica.ts';
 import { stallOf } from '../../replica/two-site-stall.ts';
 import {
-  type BrokerError,
+  type BrokerCall,
+  BrokerError,
   type BrokerReply,
   type BrokerRequest,
   type BrokerResponse,
@@ -43,6 +44,7 @@ import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { FOLLOWER_READS } from '../common/limits/pull.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import { endedEarly, ignoreExpected, noLeader, outcomeUnknown, tooOld } from './gateway-errors.ts';
+import { isMisrouted, spreadTopicOf } from './outdated-layouts.ts';
 import { RuleVersions } from './rule-versions.ts';
 import { SendRetryOrder, type SendTurn } from './send-retry-order.ts';
 
@@ -64,7 +66,7 @@ export interface LeaderCallsOptions {
   readonly memberRaftAddress: (nodeId: NodeId) => string | null;
 }
 
-type Origin = Pick<Attempt, 'hops' | 'retried'>;
+type Origin = Pick<Attempt, 'hops' | 'retried'> & Pick<BrokerCall, 'group' | 'spreadTopic'>;
 
 /** The state of a call across its tries. */
 interface Attempt {
@@ -74,6 +76,8 @@ interface Attempt {
   /** 0: from a client or the command line; 1: forwarded to us. */
   readonly hops: number;
   retried: boolean;
+  /** See outdated-layouts.ts. */
+  readonly spreadTopic: string | undefined;
   /** The next try is on this node's own state, if it does not lead. */
   triesFollower: boolean;
   /** Set for the sends of this node's batcher. */
@@ -136,12 +140,16 @@ export class LeaderCalls {
   }
 
   #run(request: BrokerRequest, context: CallContext, origin: Origin): Promise<BrokerResponse> {
+    const isRoutedHere = origin.hops === 0 && origin.group === undefined;
     return this.#untilAnswered({
       request: origin.hops === 0 ? this.#asRelay(request) : request,
       context,
       startedAtMs: this.#options.clock.monotonicMs(),
       hops: origin.hops,
       retried: origin.retried,
+      spreadTopic: isRoutedHere
+        ? spreadTopicOf(this.#options.replica.state, request)
+        : origin.spreadTopic,
       triesFollower: origin.hops === 0 && allowsFollower(request),
       turn: null,
     });
@@ -222,6 +230,11 @@ export class LeaderCalls {
 
   async #serveHere(attempt: Attempt, term: Term | null): Promise<TryResult> {
     const { broker, replica } = this.#options;
+    if (term !== null && isMisrouted(replica.state, attempt))
+      throw new BrokerError(
+        'busy',
+        `Topic "${attempt.spreadTopic}" has just become fixed. Try again.`,
+      );
     const isStillRight = () => term === null || replica.leadership()?.term === term;
     const authorizedUsers = term === null ? undefined : attempt.context.authorizedUsers;
     const asked = this.#currentRequest(attempt);
@@ -233,7 +246,11 @@ export class LeaderCalls {
     const serving = broker.serve(request, scope);
     try {
       const first = await scope.race(serving);
-      if (typeof first === 'object') return { kind: 'answer', response: first };
+      if (typeof first === 'object') {
+        // A follower catches up before it reads.
+        const isPartial = term === null && isMisrouted(replica.state, attempt);
+        return isPartial ? { kind: 'again' } : { kind: 'answer', response: first };
+      }
       ignoreExpected(serving);
       const revoked = this.#polls.has(scope) ? this.#objectionTo(attempt) : null;
       if (revoked !== null) throw revoked;
@@ -270,6 +287,7 @@ export class LeaderCalls {
         retried: attempt.retried,
         request: this.#currentRequest(attempt),
         authorizedUsers: attempt.context.authorizedUsers,
+        spreadTopic: attempt.spreadTopic,
       },
       scope.signal,
     );

@@ -267,6 +267,8 @@ const envelope = {
   caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
   /** The leader refuses the call if one of these users has since lost a right (broker/cluster/rule-versions.ts). */
   authorizedUsers: field(7, optional(list(authorizedUser))),
+  /** The forwarding node has routed the request as if this topic were spread. Older versions ignore it. */
+  spreadTopic: field(8, optional(text)),
 };
 
 /** A request on its way to another node. */
