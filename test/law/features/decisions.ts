@@ -3,6 +3,7 @@
 import { KIB } from '../../../src/base/sizes.ts';
 import type { PurgePlan, QueueReset, ResetTarget } from '../../../src/broker/common/broker-api.ts';
 import type { Located } from '../../../src/client/every-group.ts';
+import { replays as replayRows } from '../../../src/store/state/features/dead-letters/replay-table.ts';
 import type { Decision, Interval } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';
@@ -156,8 +157,9 @@ export const DECISIONS: readonly Feature[] = [
   {
     name: 'replay',
     perMinute: 8,
-    act: async ({ groups, ledger, operator, random, timeline }) => {
+    act: async ({ cluster, groups, ledger, operator, random, timeline }) => {
       const group = random.pick(groups);
+      const logs = new Map(cluster.groups.map(({ options }) => [options.name, options.log]));
       const letters = await operator.listLetters(group);
       if (letters.length === 0) return false;
       const { brokerGroup, letter, seen, send } = random.pick(letters);
@@ -166,6 +168,8 @@ export const DECISIONS: readonly Feature[] = [
       const { replays } = ledger.accountOf(group.reader, send);
       const [isRepeated, wasReplayed] = [random.chance(1, 2), seen.isReplayed];
       replays.push(replay);
+      // Two commands can begin in the same millisecond.
+      const runId = `run ${replay.fromMs}.${replays.length}`;
       const answer = await operator.ask(
         {
           kind: 'deadLetterReplay',
@@ -173,8 +177,7 @@ export const DECISIONS: readonly Feature[] = [
           offsets: [letter.letterOffset],
           copyTo: null,
           isRepeated,
-          // Two commands can begin in the same millisecond.
-          runId: `run ${replay.fromMs}.${replays.length}`,
+          runId,
         },
         brokerGroup,
       );
@@ -193,6 +196,11 @@ export const DECISIONS: readonly Feature[] = [
       // A repeated request finds the letter gone if the size limit took it after the first one.
       seen.isReplayed ||=
         replay.isDone || (answer?.outcomes[0] === 'gone' && operator.repeatedMs >= replay.fromMs);
+      // A broker group can be lost between the replay and its answer.
+      if (answer === null) {
+        const rows = logs.get(brokerGroup)?.state.rows(replayRows).rows() ?? [];
+        seen.isReplayed ||= [...rows].some((row) => row.runId === runId);
+      }
       ledger.tell(
         send,
         `${group.name} has letter ${letter.letterOffset} replayed: ${answer?.outcomes}`,

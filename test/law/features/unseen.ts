@@ -12,6 +12,7 @@ import type { ReceiveRequest } from '../../../src/protocol/requests/consume.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import type { Program } from '../clients/program.ts';
+import { isAt } from '../model/copies.ts';
 import { type Delivery, type Send, SKEW_MS_MAX } from '../model/facts.ts';
 import type { Feature, Stage } from './feature.ts';
 
@@ -118,7 +119,7 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
       isHit = true;
       stage.ledger.tell(null, `a follower loses an answer to ${program.host}`);
       program.abandoned.add(request.attemptId);
-      stage.linger(() => expectNoRenewal(stage, brokers.options.log, request, handle));
+      stage.linger(() => expectNoRenewal(stage, brokers.options, request, handle));
       return true;
     };
     for (const node of nodes) node.loses = loses;
@@ -129,11 +130,13 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
 };
 
 async function expectNoRenewal(
-  { ledger, timeline }: Stage,
-  { state }: MemoryReplica,
+  stage: Stage,
+  { log: { state }, name: brokerGroup }: { log: MemoryReplica; name: string },
   request: ReceiveRequest,
   handle: string,
 ): Promise<void> {
+  const { ledger, timeline } = stage;
+  const lostMs = ledger.nowMs();
   const name = handleFor(state, request, handle);
   const deadlineMs = () => {
     const inFlight = name === null ? 'gone' : deliveryOf(state, name);
@@ -142,8 +145,17 @@ async function expectNoRenewal(
   const givenUntilMs = deadlineMs();
   await timeline.sleep(AUTO_RENEW.invisibleMs);
   ledger.judges('a lost answer is not renewed', null);
-  if (deadlineMs() > givenUntilMs)
-    ledger.violate('unheld', `${request.clientId} never got ${name?.deliveryId}`, null, null);
+  if (name === null || deadlineMs() <= givenUntilMs) return;
+  // The follower repeats a poll that has timed out, so the same delivery can still arrive.
+  const { deliveryId, group, queueId, topic } = name;
+  const queueOffset = state.shownQueue(topic, queueId).shown(name.queueOffset);
+  const hasArrived = ledger.readers
+    .filter((reader) => reader.group === group)
+    .flatMap((reader) => ledger.sends.flatMap((send) => ledger.accountOf(reader, send).deliveries))
+    .filter(({ receivedMs, send }) => receivedMs >= lostMs && topic.includes(send.topic))
+    .some(({ place }) => isAt(place, { brokerGroup, queueId, queueOffset }));
+  if (hasArrived) stage.saw('lost answers that a follower repeated');
+  else ledger.violate('unheld', `${request.clientId} never got ${deliveryId}`, null, null);
 }
 
 export const UNSEEN: readonly Feature[] = [LETHAL_MESSAGES, ANSWERS_LOST_AT_FOLLOWERS];

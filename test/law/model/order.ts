@@ -25,7 +25,9 @@ export function judgeOrder(ledger: Ledger): void {
     }
     // The number of queues that its key was hashed to may have been lost too.
     const moved = earlier.filter(
-      (each) => (each.isLate || later.isLate) && queueIdsOf(each, later).size > 1,
+      (each) =>
+        (each.isLate || later.isLate) &&
+        (queueIdsOf(each, later).size > 1 || hasNewOrderHome(ledger, each, later)),
     );
     const kept = earlier.filter((each) => !moved.includes(each));
     const judged = kept.filter((each) => !isMovedByLoss(ledger, each, later));
@@ -101,6 +103,17 @@ function isMovedByLoss(ledger: Ledger, earlier: Send, later: Send): boolean {
     const areLater = others.every(({ storedMs }) => storedMs >= lostMs);
     return areLater && hasOneQueue(there) && hasOneQueue(others);
   });
+}
+
+/** A failover that loses all ordered messages of a spread topic loses its order home. The next one has offsets of its own. */
+function hasNewOrderHome(ledger: Ledger, earlier: Send, later: Send): boolean {
+  const [[lost], [next]] = [queuedCopiesOf(earlier), queuedCopiesOf(later)];
+  if (later.key?.by !== 'messageGroup' || lost === undefined || next === undefined) return false;
+  return (
+    lost.brokerGroup !== next.brokerGroup &&
+    lost.events.some(({ atMs, kind }) => kind === 'siteLoss' && atMs <= next.storedMs) &&
+    ledger.fixingOf(later.topic, lost.storedMs, lost.storedMs) === undefined
+  );
 }
 
 function queueIdsOf(...sends: readonly Send[]): ReadonlySet<number> {
