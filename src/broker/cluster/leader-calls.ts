@@ -27,7 +27,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { stallOf } from '../../replica/two-site-stall.ts';
 import {
   type BrokerCall,
-  BrokerError,
+  type BrokerError,
   type BrokerReply,
   type BrokerRequest,
   type BrokerResponse,
@@ -230,11 +230,7 @@ export class LeaderCalls {
 
   async #serveHere(attempt: Attempt, term: Term | null): Promise<TryResult> {
     const { broker, replica } = this.#options;
-    if (term !== null && isMisrouted(replica.state, attempt))
-      throw new BrokerError(
-        'busy',
-        `Topic "${attempt.spreadTopic}" has just become fixed. Try again.`,
-      );
+    if (term !== null && isMisrouted(replica.state, attempt)) throw brokerError('topicJustFixed');
     const isStillRight = () => term === null || replica.leadership()?.term === term;
     const authorizedUsers = term === null ? undefined : attempt.context.authorizedUsers;
     const asked = this.#currentRequest(attempt);
@@ -321,6 +317,10 @@ export class LeaderCalls {
   }
 
   async #untilLeader(attempt: Attempt): Promise<void> {
+    const { replica } = this.#options;
+    // A leader that has appeared since the try would cause no further event.
+    if (replica.leadership() !== null || (replica.leader() ?? this.#nodeId) !== this.#nodeId)
+      return;
     if (this.#waiting >= GATEWAY_LIMITS.waitingCallsMax) {
       throw brokerError('leaderWaitersMax', {
         count: this.#waiting,

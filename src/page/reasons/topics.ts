@@ -19,6 +19,7 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   tooManyPriorities:
     '主题“{topic}”已有 {count} 种优先级的消息，达到上限。请使用其中之一，例如 {lowest}。',
   noSuchTopic: '主题“{topic}”不存在。创建主题：mq-raft topic create {topic}',
+  topicJustFixed: '请求等待期间，该主题已变为固定主题。请重试。',
   topicReplaced:
     '主题“{topic}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新主题未被更改。',
   groupReplaced:

@@ -40,6 +40,7 @@ export const TOPICS = {
     'topicNotFound',
     'Topic "{topic}" does not exist. Create it with: mq-raft topic create {topic}',
   ],
+  topicJustFixed: ['busy', 'The topic became fixed while the request waited. Try again.'],
   topicReplaced: [
     'topicNotFound',
     'Topic "{topic}" was deleted and created again after it was looked up, or has only just reached this broker group. The new topic was not changed.',
