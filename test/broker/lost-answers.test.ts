@@ -26,6 +26,13 @@ test('what a client was given and did not get is given again, as the same delive
   deepEqual(await receive(push('t1')), []);
 });
 
+test('simultaneous repeats of an attempt whose messages are finished all end', async () => {
+  const { send, receive, ack } = await openBroker();
+  await send({ messageId: 'a' });
+  await ack(...handles(await receive(push('t1'))));
+  deepEqual(await Promise.all([receive(push('t1')), receive(push('t1'))]), [[], []]);
+});
+
 test('only the same client gets it, for the same group and topic', async () => {
   const { send, receive } = await openBroker();
   await send({ messageId: 'a' });

@@ -88,19 +88,28 @@ export class LostAnswers {
       (made) => made.some((message) => message !== null),
     );
     const messages = repeated.filter((message) => message !== null);
-    if (messages.length === 0) this.#replace(request, next, null);
+    if (messages.length === 0) this.#forget(request, attempt);
     // Tries that fail, overlap or are abandoned, as in an election, say nothing about what the client can read.
     else if (!signal.aborted) this.#replace(request, next, { ...next, wasRepeated: true });
     return messages;
   }
 
   /** Does nothing if the attempt was replaced meanwhile. */
-  #replace(request: ReceiveRequest, attempt: Attempt, next: Attempt | null): void {
+  #replace(request: ReceiveRequest, attempt: Attempt, next: Attempt): void {
     const byName = this.#attempts.get(laneOf(request))?.byName;
     const name = nameOf(request);
-    if (byName?.get(name) !== attempt) return;
-    if (next === null) byName.delete(name);
-    else byName.set(name, next);
+    if (byName?.get(name) === attempt) byName.set(name, next);
+  }
+
+  /**
+   * Also forgets what a simultaneous repeat has made of the attempt. Otherwise the two would replace each other's entry for
+   * ever, and block the event loop.
+   */
+  #forget(request: ReceiveRequest, { deliveries }: Attempt): void {
+    const byName = this.#attempts.get(laneOf(request))?.byName;
+    const name = nameOf(request);
+    if (byName?.get(name)?.deliveries.every((each) => deliveries.includes(each)))
+      byName.delete(name);
   }
 
   #attemptsOf(request: ReceiveRequest, topic: TopicConfig): Attempts {
