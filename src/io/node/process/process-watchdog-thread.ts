@@ -8,6 +8,7 @@ import { unreachable } from '../../../base/assert.ts';
 import { EXIT_CODE, type FatalReason } from '../../../base/errors.ts';
 import { killProcess } from './end-process.ts';
 import { STDERR, withoutWaiting } from './line-output.ts';
+import { mainThreadStack } from './main-thread-stack.ts';
 import {
   DISK_CALLS,
   ENDING,
@@ -28,7 +29,7 @@ const FATAL_LINE_MS_MAX = 250;
 const END_MS_MAX = 5_000;
 
 /** Field 3 of /proc/self/stat. It follows the name, which may contain any character. */
-const HELD_PATTERN = /^.*\) D /s;
+const STATE_PATTERN = /^.*\) (\w) /s;
 
 const standardError = withoutWaiting(STDERR);
 const plan = workerData as WatchPlan;
@@ -45,10 +46,23 @@ function look(): void {
   }
   const diskCalls = Atomics.load(words, DISK_CALLS);
   const mainBeats = Atomics.load(words, MAIN_BEATS);
-  const isMainHeld = detector.isMainQuiet(mainBeats) && isMainThreadHeld();
+  const isMainHeld = detector.isMainQuiet(mainBeats) && mainThreadState() === 'D';
   const stall = detector.look({ diskCalls, mainBeats, isMainHeld, sinceLastMs: plan.pollEveryMs });
   if (stall === null) return;
   clearInterval(timer);
+  if (stall.kind !== 'main') reportAndEnd(stall, null);
+  // A failure to read the stack must not keep the process alive.
+  else
+    void whereMainThreadIs()
+      .catch(String)
+      .then((cause) => reportAndEnd(stall, cause));
+}
+
+async function whereMainThreadIs(): Promise<string> {
+  return (await mainThreadStack()) ?? `in native code, thread state ${mainThreadState()}`;
+}
+
+function reportAndEnd(stall: Stall, cause: string | null): void {
   const reason = stall.kind === 'main' ? 'invariantBroken' : 'diskFailed';
   const line = {
     level: 'fatal',
@@ -56,7 +70,7 @@ function look(): void {
     event: 'process.fatal',
     kind: reason,
     msg: messageAbout(stall),
-    cause: null,
+    cause,
   };
   // A failure to write this line cannot be reported.
   write(standardError, `${JSON.stringify(line)}\n`, () => undefined);
@@ -71,11 +85,11 @@ function end(reason: FatalReason): void {
   setTimeout(killProcess, END_MS_MAX);
 }
 
-/** Reads /proc, which needs no disk. Always false on other systems than Linux. */
-function isMainThreadHeld(): boolean {
-  if (process.platform !== 'linux') return false;
+/** Reads /proc, which needs no disk. R is running, S is sleeping, and D is waiting for a device. */
+function mainThreadState(): string {
+  if (process.platform !== 'linux') return 'unknown';
   // The state of a process is that of its main thread. No pid in the path: /proc may be of another pid namespace.
-  return HELD_PATTERN.test(readFileSync('/proc/self/stat', 'utf8'));
+  return STATE_PATTERN.exec(readFileSync('/proc/self/stat', 'utf8'))?.[1] ?? 'unknown';
 }
 
 function messageAbout({ kind, stuckMs }: Stall): string {

@@ -21,7 +21,7 @@ interface Ended {
 /** A process of its own that runs `script`, whose first line of output says that it is under way. */
 async function start(t: TestContext, script: string, launcher: readonly string[] = []) {
   const [file, ...args] = [...launcher, process.execPath, '--input-type=module', '-e', script];
-  const child = spawn(file!, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(file!, args, { stdio: 'pipe' });
   t.after(() => child.kill('SIGKILL'));
   let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -57,13 +57,25 @@ test('a process is ended with the code from its main thread while a worker hangs
   equal((await ended).code, 74);
 });
 
-test('a hung event loop is ended by the watchdog, which says so', async (t) => {
-  const then = 'setTimeout(() => { for (;;); }, 100);';
-  const { ended } = await start(t, watched('{ diskMsMax: 60000, mainMsMax: 1500 }', then));
-  const { code, stderr } = await ended;
-  equal(code, 70, stderr);
-  match(stderr, /"level":"fatal".*the event loop has been blocked for 2000 ms/);
-});
+const HANGS = [
+  ['a loop', 'function spin() { for (;;); }', /spin/],
+  [
+    'a system call',
+    "function spin() { process.getBuiltinModule('node:fs').readFileSync(0); }",
+    /^in native code/,
+  ],
+] as const;
+
+for (const [name, spin, cause] of HANGS) {
+  test(`the watchdog ends an event loop that hangs in ${name}, and says where`, async (t) => {
+    const then = `${spin} setTimeout(spin, 100);`;
+    const { ended } = await start(t, watched('{ diskMsMax: 60000, mainMsMax: 1500 }', then));
+    const { code, stderr } = await ended;
+    equal(code, 70, stderr);
+    match(stderr, /"level":"fatal".*the event loop has been blocked for 2000 ms/);
+    match(JSON.parse(stderr).cause, cause);
+  });
+}
 
 test('a hung call of the disk is ended by the watchdog while the event loop hangs too', async (t) => {
   const then = 'setTimeout(() => { hang(); for (;;); }, 100);';
