@@ -1,6 +1,7 @@
 /** One short cell of the grid on real processes. */
 import { ok } from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkRun } from './checkers/check-run.ts';
 import type { AnomalyKind } from './checkers/verdict.ts';
@@ -24,7 +25,15 @@ export async function anomaliesOf(
       console.log(`${kind}: ${what}`);
     }
   }
+  if (kinds.size > 0 && options.canary === null) keepEvidence(folder);
   return [...kinds];
+}
+
+/** Tests remove their folders, and a run of real processes may never fail in the same way again. */
+function keepEvidence(folder: string): void {
+  const kept = mkdtempSync(join(tmpdir(), 'mq-raft-failed-run-'));
+  cpSync(folder, kept, { recursive: true });
+  console.log(`The logs and the report of this run are in ${kept}`);
 }
 
 export function cell(

@@ -35,7 +35,7 @@ export function checkNodes(evidence: Evidence): Verdict {
 /** The fatal line of its log, when there is one. */
 function messageIn(lastWords: string): string {
   const fatal = lastWords.split('\n').findLast((line) => line.includes('process.fatal'));
-  return (fatal ?? lastWords.slice(-300)).slice(0, 400);
+  return fatal ?? lastWords.slice(-300);
 }
 
 /** Per directory: an impostor with an empty one has a history of its own, and one with an old copy is not asked. */

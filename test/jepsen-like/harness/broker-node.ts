@@ -21,7 +21,7 @@ import type { Slot } from './slot.ts';
 import type { Storage } from './storage.ts';
 import type { Volume } from './volume.ts';
 
-const LAST_WORDS_LENGTH = 600;
+const LAST_WORDS_LENGTH = 4_000;
 
 export const CLUSTER_ID = 'jepsen';
 export const GROUP_ID = 'broker-a';
