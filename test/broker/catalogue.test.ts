@@ -259,9 +259,10 @@ test('the deletion of a topic that is not in the catalogue needs no other group'
   ok((await a.call(DELETE)).existed);
 });
 
-test('a group that is too far behind takes a whole copy, which deletes no topic', async (t) => {
+test('a group that is too far behind takes a whole copy, which deletes a topic only with proof', async (t) => {
   const { groups, a, b } = await aCluster(t);
   await b.call(CREATE);
+  await b.call({ ...CREATE, topic: 'recent' });
   await b.call(SHOP);
   await b.send({});
   const mend = await cutOff(groups, b);
@@ -271,7 +272,9 @@ test('a group that is too far behind takes a whole copy, which deletes no topic'
   for (let at = 0; at <= CATALOGUE_JOURNAL_MAX; at += 1_024) {
     await a.commit(...Array.from({ length: 1_024 }, (_, i) => ({ ...quota, limit: at + i + 1 })));
   }
+  await rejects(a.call({ ...DELETE, topic: 'recent' }), /is unfinished/);
   await mend();
+  equal(b.replica.state.topic('recent'), null);
   equal(headOf(b)?.version, headOf(a)?.version);
   equal(b.replica.state.access.user('shop'), null);
   equal(countIn(b), 1);

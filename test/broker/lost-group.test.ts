@@ -283,6 +283,27 @@ test('the newest copy becomes the catalogue, also in a group that was retiring',
   await send(c);
 });
 
+test('a topic that the heir deletes is also deleted by a group that has yet to copy its catalogue', async (t) => {
+  const { a, b, c, ask, beginLoss, create, declare, groups, kill } = await openScene(t);
+  await create(1, true);
+  await create(1, true, 'stays');
+  kill(a);
+  groups.intercept = async ({ request }, pass) => {
+    if (['catalogueRead', 'spanList'].includes(request.kind))
+      throw new BrokerError('timeout', 'cut off');
+    return pass();
+  };
+  await beginLoss([a.groupId]);
+  // The heir is about to own the queue, so a deletion in another broker group does not end the topic.
+  const share = { kind: 'catalogueShare', topic: TOPIC, isTaken: false } as const;
+  equal((await ask({ ...share, brokerGroup: c.groupId }, b)).isLast, false);
+  await rejects(ask({ kind: 'topicDelete', topic: TOPIC }, b), /is unfinished/);
+  groups.intercept = (_, pass) => pass();
+  await declare(a);
+  equal(c.replica.state.topic(TOPIC), null);
+  ok(c.replica.state.topic('stays') !== null);
+});
+
 test('a spread topic that was open only in the lost group opens in the heir', async (t) => {
   const { a, b, c, carryOut, create, lose, placement, send } = await openScene(t);
   await create(1, false);

@@ -94,6 +94,8 @@ const item = {
   loss: field(20, optional(message(declaredLoss))),
   /** Beside `topic` or `group`: JSON pairs of a broker group and the settings in which it differs. */
   overrides: field(21, optional(text)),
+  /** In a read by keys: the version at which the topic was deleted, if the journal still has it. */
+  deletedAt: field(22, optional(u64)),
 };
 
 /** A place in the history of a catalogue. */

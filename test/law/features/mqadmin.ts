@@ -22,7 +22,9 @@ function isShared({ cluster }: Stage, topic: string, name: string): boolean {
   // A broker group that has only just started has no topic yet.
   const has = (g: string) => cluster.named(g)?.options.log.state.topic(topic) != null;
   const open = cluster.names.filter((g) => !closed.includes(g) && has(g));
-  return (spans.length > 0 ? owners : open).some((each) => each !== name);
+  // The queues of a lost owner may go to the asked broker group, which then has the whole topic.
+  const living = owners.filter((each) => cluster.names.includes(each));
+  return (spans.length > 0 ? living : open).some((each) => each !== name);
 }
 
 export const MQADMIN: Feature = {

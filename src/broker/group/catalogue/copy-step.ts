@@ -70,9 +70,13 @@ export function provesDeletion(row: ItemRow | null, item: CatalogueItem): boolea
   return splitKey(item.key).kind === 'topic' && isTheCatalogues(row) && row?.id !== item.id;
 }
 
-/** The only proof of a deletion in a whole copy. Ids grow, also across a restore of the catalogue (recovery.ts). */
-export function isCreatedAgain(row: ItemRow | null, item: CatalogueItem): boolean {
-  return provesDeletion(row, item) && item.id > (row?.id ?? 0);
+/**
+ * In a whole copy, absence proves nothing: the catalogue may have lost the topic. It must have deleted it since this
+ * group's last read, or have a later one. Ids grow, also across a restore of the catalogue (recovery.ts).
+ */
+export function provesDeletionInWholeCopy(row: ItemRow | null, item: CatalogueItem): boolean {
+  if (row === null || !provesDeletion(row, item)) return false;
+  return item.id > row.id || (item.deletedAt ?? 0) > row.version;
 }
 
 export function isTheCatalogues(row: ItemRow | null): boolean {

@@ -25,7 +25,13 @@ import { isLost } from '../../../store/state/features/placement/lost-groups.ts';
 import type { AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
-import { isCreatedAgain, type Occasion, provesDeletion, type Step, stepOf } from './copy-step.ts';
+import {
+  type Occasion,
+  provesDeletion,
+  provesDeletionInWholeCopy,
+  type Step,
+  stepOf,
+} from './copy-step.ts';
 import { type Head, positionOf, type Surroundings } from './head.ts';
 import { exists, itemOf, removalCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
@@ -147,7 +153,7 @@ export class Copy {
       await this.#deleteTopics(page, provesDeletion);
       return this.#write(term, { ...head, ...position }, this.#stepsOf(page, 'journal'), readAt);
     }
-    await this.#deleteTopics(page, isCreatedAgain);
+    await this.#deleteTopics(page, provesDeletionInWholeCopy);
     const steps = this.#stepsOf(page, OCCASIONS[head.joining] ?? 'whole');
     await this.#write(term, { ...head, next: next || head.next }, steps, readAt);
     if (next !== '') return;
@@ -200,6 +206,9 @@ export class Copy {
       if (row.version >= head.version || row.standing === STANDING.own) continue;
       if (rows.push(row) >= CATALOGUE.itemsPerPageMax) break;
     }
+    const keys = rows.map(({ key }) => key).filter((key) => splitKey(key).kind === 'topic');
+    if (keys.length > 0)
+      await this.#deleteTopics(await this.#read(head, { keys }), provesDeletionInWholeCopy);
     const items = rows.map(({ key }) => ({ key, id: 0, createdAtMs: 0 }));
     const steps = this.#stepsOf({ items, readAt }, 'whole');
     if (steps.length > 0) await this.#write(term, head, steps, readAt);

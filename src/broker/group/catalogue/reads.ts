@@ -10,6 +10,7 @@ import {
   catalogueItems,
   catalogueJournal,
   STANDING,
+  splitKey,
 } from '../../../store/state/features/catalogue/tables.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { positionOf } from './head.ts';
@@ -50,7 +51,7 @@ export function readCatalogue(
   }
   if (line === null) return { ...nothing, outcome: 'tooOld', position: positionOf(head) };
   for (const key of keys) page.add(key);
-  if (keys.length > 0) return found;
+  if (keys.length > 0) return { ...found, items: withDeletions(state, page.items) };
   let reached = position;
   const after = { version: position.version + 1 };
   for (const { key, version, mark } of state.rows(catalogueJournal).rows({}, after)) {
@@ -59,6 +60,21 @@ export function readCatalogue(
     reached = { ...position, version, mark };
   }
   return { ...found, position: reached };
+}
+
+/** The last line of the journal about an absent topic is its deletion. A recovery or takeover empties the journal. */
+function withDeletions(
+  state: DerivedState,
+  items: readonly CatalogueItem[],
+): readonly CatalogueItem[] {
+  const absent = items.filter(({ id, key }) => id === 0 && splitKey(key).kind === 'topic');
+  if (absent.length === 0) return items;
+  const keys = new Set(absent.map(({ key }) => key));
+  const versions = new Map<string, number>();
+  for (const { key, version } of state.rows(catalogueJournal).rows()) {
+    if (keys.has(key)) versions.set(key, version);
+  }
+  return items.map((item) => ({ ...item, deletedAt: versions.get(item.key) }));
 }
 
 export function readCopy(

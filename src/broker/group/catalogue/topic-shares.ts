@@ -57,7 +57,7 @@ export class TopicShares {
    * @throws BrokerError if a group does not answer
    */
   async giveUp(topic: string, brokerGroup: string, ids: WithIds['ids']): Promise<boolean> {
-    const { clock, time } = this.#context;
+    const { clock, state, time } = this.#context;
     const members = activeMembers(this.#context);
     const holdings = await mapBounded(members, GROUPS_AT_ONCE_MAX, (each) =>
       this.#holdingIn(each, topic),
@@ -66,7 +66,8 @@ export class TopicShares {
     const held = new Map(members.map((each, at) => [each, holdings[at] ?? null]));
     this.#askedAtMs.set(this.#keyOf(topic, brokerGroup), clock.monotonicMs());
     const placement = this.#placementOf(topic);
-    const hasShare = (each: string) => takesMessages(placement, each) || stores(held.get(each));
+    const hasShare = (each: string) =>
+      takesMessages(state, placement, each) || stores(held.get(each));
     if (members.every((each) => this.#hasAsked(topic, each) || !hasShare(each))) return true;
     const own = held.get(brokerGroup);
     // Ordered messages would still go to this group.
@@ -121,12 +122,16 @@ export class TopicShares {
 }
 
 function takesMessages(
+  state: Surroundings['state'],
   { closed, fixedCount, spans }: TopicPlacement,
   brokerGroup: string,
 ): boolean {
   if (fixedCount === 0) return !closed.includes(brokerGroup);
   const owners = new Map(spans.map((span) => [span.queueId, span.brokerGroup]));
-  return [...owners.values()].includes(brokerGroup);
+  // The placement names a lost owner until its loss is settled.
+  return [...owners.values()].some(
+    (owner) => (state.listedGroup(owner)?.heir || owner) === brokerGroup,
+  );
 }
 
 function stores(holding: Holding | null | undefined): boolean {
