@@ -168,12 +168,37 @@ for (const [which, hide] of Object.entries(UNSEEN_MEMBERS)) {
     const received = await site.receive({ invisibleMs: 1_000 });
     await site.ack(received.at(-1)!.handle);
     await site.clock.advanceSettling(60_000);
-    const order = { group: GROUP, copyTo: null, isRepeated: false, runId: 'r' };
-    const letter = site.replica.state.shownQueue(`%DLQ%${GROUP}`, 0).shown(QueueOffset(0));
-    const replay = { kind: 'deadLetterReplay', ...order, offsets: [letter] } as const;
-    deepEqual((await site.serve(replay, 'deadLettersReplayed')).outcomes, ['replayed']);
+    deepEqual(await replayFirst(site), ['replayed']);
     deepEqual(await comeBack(), ['a']);
   });
+
+  test(`a replay does not undo a reset for a pull consumer ${which}`, async (t) => {
+    const { comeBack, site } = await openScene(t);
+    const [first] = await site.receive({ invisibleMs: 1_000 });
+    await site.ack(first!.handle);
+    await site.clock.advanceSettling(60_000);
+    await site.serve(reset, 'offsetReset');
+    deepEqual(await replayFirst(site), ['held']);
+    deepEqual(await comeBack(), ['a', 'b']);
+  });
+}
+
+test('a replay after a failover moves no pull consumer past what it has not read', async (t) => {
+  const main = await openMain(t);
+  await main.serve({ kind: 'groupPut', group: GROUP, maxAttempts: 1 }, 'groupPut');
+  const site = await standbyOf(t, main, end(main));
+  const { physicalOffset } = (await site.send(...named('a', 'b')))[1]!;
+  const policy = { copy: null, reconsumeTimes: 0, delayLevel: 0, isGivenUp: true };
+  await site.serve({ kind: 'sendBack', group: GROUP, physicalOffset, ...policy }, 'sentBack');
+  deepEqual(await replayFirst(site), ['held']);
+  deepEqual((await pull(site, JUMP)).ids, ['a', 'b']);
+});
+
+async function replayFirst(site: Fixture) {
+  const order = { group: GROUP, copyTo: null, isRepeated: false, runId: 'r' };
+  const letter = site.replica.state.shownQueue(`%DLQ%${GROUP}`, 0).shown(QueueOffset(0));
+  const replay = { kind: 'deadLetterReplay', ...order, offsets: [letter] } as const;
+  return (await site.serve(replay, 'deadLettersReplayed')).outcomes;
 }
 
 test('a topic that only the lost end knew begins again, also for a new classic consumer', async (t) => {

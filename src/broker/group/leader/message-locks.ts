@@ -4,7 +4,7 @@
  * or a redelivery.
  *
  * There is no deadlock: the holder of a message lock may wait for the consumer group's turn lock (pull/pull-turns.ts),
- * and the holder of a turn lock waits for no other lock.
+ * and the holder of a turn lock only for the lock of a reset, whose holder waits only for the log.
  */
 
 import { assert } from '../../../base/assert.ts';
