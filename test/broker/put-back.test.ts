@@ -214,3 +214,26 @@ test('a repeated request waits while the former owner, which may have a copy, is
   deepEqual((await b.serve(request, 'putBack')).known, [0]);
   equal(b.replica.state.queueRange(TOPIC, 0).next, 0);
 });
+
+test('a try that waited for the order home while the topic was placed stores nothing', async (t) => {
+  const { groups, a, b, c } = await openGroups(t);
+  const message = outgoing({ messageId: 'm1', messageGroup: 'k' });
+  const records = [
+    encodeMessageRecord(storedMessageOf(message, 'replay', unqueuedAt(0), '10.0.0.1:1')),
+  ];
+  const how = { isOwnTopic: true, mayBeStored: true, isDryRun: false, passedBy: [] };
+  const request = { kind: 'putBack', topic: TOPIC, records, ...how } as const;
+  groups.intercept = async (call, pass) => {
+    if (call.request.kind !== 'topicDescribe') return pass();
+    groups.intercept = (_, next) => next();
+    await groups.createFixed([a]);
+    await c.call(request);
+    await groups.move(0, b);
+    return pass();
+  };
+  await rejects(c.call(request), { code: 'busy' });
+  const counts = [a, b, c].map(
+    ({ replica }) => [...replica.state.findByKey(TOPIC, 'm1', 2)].length,
+  );
+  deepEqual(counts, [1, 0, 0]);
+});

@@ -24,6 +24,7 @@ import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { isLiteHome } from '../../common/names.ts';
 import { checkPlainTopic } from '../../common/send-validation.ts';
+import { requireCaller } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
@@ -52,7 +53,8 @@ export function putBackHandlers(
       kind: 'messagesKept',
       kept: await keptAmong(context, request),
     })),
-    putBack: read(async (request, { isRetry }) => {
+    putBack: read(async (request, { isRetry, signal }) => {
+      const spans = spansOf(context, request);
       const all = messagesOf(request);
       const known: number[] = [];
       for (const [at, message] of all.entries())
@@ -66,10 +68,15 @@ export function putBackHandlers(
         ([at, message]) =>
           !stored.has(at) && (!request.isDryRun || needsKey(context.state, message)),
       );
+      const parts = await byStoringGroup(context, left, request);
+      // During the waits above, a later try may have stored a copy in another broker group.
+      requireCaller(signal);
+      if (!isDeepStrictEqual(spansOf(context, request), spans))
+        throw new BrokerError('busy', 'The topic is changing.');
       return {
         kind: 'putBack',
         known: [...stored],
-        ...(await distribute(context, putBack, left, request)),
+        ...(await distribute(context, putBack, parts, request)),
       };
     }),
   };
@@ -78,12 +85,15 @@ export function putBackHandlers(
 type KeysTaken = Pick<AnswerTo<PutBackRequest>, 'repeats' | 'conflicts'>;
 type Numbered = readonly [at: number, message: StoredMessage];
 
-async function distribute(
+function spansOf({ state }: GroupContext, { topic }: PutBackRequest) {
+  return state.layout(topic)?.placement.spans ?? [];
+}
+
+async function byStoringGroup(
   context: GroupContext,
-  putBack: PutBack,
   messages: readonly Numbered[],
   request: PutBackRequest,
-): Promise<KeysTaken> {
+): Promise<ReadonlyMap<string, readonly Numbered[]>> {
   const storing = new StoringGroups(context);
   const byGroup = new Map<string, Numbered[]>();
   for (const each of messages) {
@@ -92,6 +102,15 @@ async function distribute(
     if (request.isDryRun && request.passedBy.includes(brokerGroup)) continue;
     byGroup.set(brokerGroup, [...(byGroup.get(brokerGroup) ?? []), each]);
   }
+  return byGroup;
+}
+
+async function distribute(
+  context: GroupContext,
+  putBack: PutBack,
+  byGroup: ReadonlyMap<string, readonly Numbered[]>,
+  request: PutBackRequest,
+): Promise<KeysTaken> {
   const [repeats, conflicts]: [number[], number[]] = [[], []];
   const take = async (brokerGroup: string, part: readonly Numbered[]) => {
     const places = part.map(([at]) => at);
@@ -185,12 +204,11 @@ function mayBeElsewhere(request: PutBackRequest, isRetry: boolean): boolean {
 
 /**
  * The positions of the messages that other broker groups have. In a spread topic, a message in doubt is stored twice.
- * @throws BrokerError if an owner of the fixed topic is silent, or may have stored a copy since its answer
+ * @throws BrokerError if an owner of the fixed topic is silent
  */
 async function askOthers(context: GroupContext, request: PutBackRequest): Promise<number[]> {
   const question = { ...request, isDryRun: true, passedBy: [context.groupId] };
-  const spansNow = () => context.state.layout(request.topic)?.placement.spans ?? [];
-  const spans = spansNow();
+  const spans = spansOf(context, request);
   const parts = await mapBounded(otherBrokerGroups(context), GROUPS_AT_ONCE_MAX, async (name) => {
     try {
       return (await context.brokerGroups().ask(name, question, LIMITS.questionMs)).known;
@@ -201,8 +219,6 @@ async function askOthers(context: GroupContext, request: PutBackRequest): Promis
       throw error;
     }
   });
-  if (!isDeepStrictEqual(spansNow(), spans))
-    throw new BrokerError('busy', 'The topic is changing.');
   return parts.flatMap((known) => [...known]);
 }
 
