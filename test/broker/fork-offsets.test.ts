@@ -172,6 +172,17 @@ for (const [which, hide] of Object.entries(UNSEEN_MEMBERS)) {
     deepEqual(await comeBack(), ['a']);
   });
 
+  test(`a retry that was handed over reaches a pull consumer ${which}`, async (t) => {
+    const { comeBack, site } = await openScene(t);
+    await site.serve({ kind: 'groupPut', group: GROUP, maxAttempts: 4 }, 'groupPut');
+    const { physicalOffset } = site.replica.state.queueUnit(TOPIC, 0, QueueOffset(0))!;
+    const policy = { copy: null, reconsumeTimes: 0, delayLevel: 1, isGivenUp: false };
+    await site.serve({ kind: 'sendBack', group: GROUP, physicalOffset, ...policy }, 'sentBack');
+    await site.clock.advanceSettling(60_000);
+    equal(site.replica.state.progress(GROUP, `%RETRY%${GROUP}`, 0).consumerOffset, 1);
+    deepEqual(await comeBack(), ['a', 'b']);
+  });
+
   test(`a replay does not undo a reset for a pull consumer ${which}`, async (t) => {
     const { comeBack, site } = await openScene(t);
     const [first] = await site.receive({ invisibleMs: 1_000 });

@@ -39,14 +39,13 @@ import {
 } from '../../common/names.ts';
 import { checkPlainTopic } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
-import { messageKey, resetKey } from '../leader/message-locks.ts';
+import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { readMessage } from '../messages/message-reader.ts';
-import type { GroupQueue } from '../messages/queues.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
-import { mayHaveUnseenMember, type PullTurns } from '../pull/pull-turns.ts';
+import type { PullTurns } from '../pull/pull-turns.ts';
 import {
   consumedTopicOf,
   descentOf,
@@ -56,6 +55,7 @@ import {
   type OriginalPlace,
   originalOf,
 } from '../pull/retry-copy.ts';
+import { rewindUnseenMembers } from '../pull/unseen-members.ts';
 import { checkOldMessage, type PutBack } from '../put-back/put-back.ts';
 import { storeCopy } from '../put-back/store-copy.ts';
 
@@ -216,8 +216,7 @@ export class DeadLetters {
     }
     if (original === null) return 'originalGone';
     const { queueId, queueOffset, physicalOffset } = original;
-    if (mayHaveUnseenMember(replica.state, group, topic))
-      await this.#rewindMembers(term, { group, topic, queueId }, queueOffset);
+    await rewindUnseenMembers(this.#context, term, { group, topic, queueId }, queueOffset);
     const place = { group, topic, queueId, queueOffset, physicalOffset };
     const result = await proposer.proposeCommand(term, {
       kind: 'redeliver',
@@ -228,24 +227,6 @@ export class DeadLetters {
     assert(result.kind === 'redelivered', 'a redelivery has its own result');
     if (result.outcome === 'ok') wake(group, topic);
     return OUTCOMES[result.outcome];
-  }
-
-  /** A pending reset also moves members forward, so it must not lie past what the consumer group has yet to read. */
-  #rewindMembers(term: Term, queue: GroupQueue, to: QueueOffset): Promise<unknown> {
-    const { locks, proposer, state } = this.#context;
-    const { group, topic, queueId } = queue;
-    return locks.withLock(resetKey(group, topic), () => {
-      const unread =
-        state.pulling.reset(queue) ?? state.progress(group, topic, queueId).consumerOffset;
-      const queues = [{ queueId, queueOffset: QueueOffset(Math.min(to, unread)) }];
-      return proposer.proposeCommand(term, {
-        kind: 'queueReset',
-        group,
-        topic,
-        queues,
-        isDone: false,
-      });
-    });
   }
 
   /** Gives pull consumers a copy with no failed attempts. */

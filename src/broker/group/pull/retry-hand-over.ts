@@ -37,6 +37,7 @@ import type { GroupQueue } from '../messages/queues.ts';
 import type { PullTurns } from './pull-turns.ts';
 import { consumedTopicOf, descentOf, isFinished, originalOf, originalsOf } from './retry-copy.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
+import { rewindUnseenMembers } from './unseen-members.ts';
 
 /** A message in the retry topic. */
 interface Copy {
@@ -260,7 +261,11 @@ export class RetryHandOver {
       return 'pulled';
     }
     const { physicalOffset, queueId, queueOffset } = original;
-    const result = await proposer.proposeCommand(proposer.requireTerm(), {
+    const term = proposer.requireTerm();
+    // The copy merges with an original that counts as unread. Its member would save an offset past that.
+    if (queueOffset >= state.inFlightOf(group, topic, queueId).nextOffset)
+      await rewindUnseenMembers(this.#context, term, { group, topic, queueId }, queueOffset);
+    const result = await proposer.proposeCommand(term, {
       kind: 'redeliver',
       ...note,
       group,
