@@ -681,6 +681,22 @@ const CASES: readonly Case[] = [
     bad: { replicas: [replica('n1'), replica('n2', { lastIndex: 8, digests: [] })] },
     nearMiss: { replicas: [replica('n1'), replica('n2')] },
   },
+  ...[
+    { because: 'retired', lastIndex: 8, what: 'a retired node lacks an entry that it reported' },
+    {
+      because: 'stopped',
+      lastIndex: 10,
+      what: 'only a retired broker group writes while it stops',
+    },
+  ].map(({ because, lastIndex, what }) => {
+    const stopped = (why: string, end: number) => ({
+      nodes: [ended(why)],
+      statuses: [status('n1', 1), status('n2', 1)],
+      replicas: [replica('n1'), replica('n2', { lastIndex: end, digests: [] })],
+    });
+    const [bad, nearMiss] = [stopped(because, lastIndex), stopped('retired', 10)];
+    return { kind: 'replicas-differ' as const, what, bad, nearMiss };
+  }),
   {
     kind: 'replicas-differ',
     what: 'they do not agree where the log begins; whose files go further back has only not removed them yet',

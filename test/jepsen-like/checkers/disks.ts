@@ -7,15 +7,17 @@ import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 export function checkDisks(evidence: Evidence): Verdict {
   const { replicas, places } = evidence;
   const byPlace = groupedByPlace(places);
+  const restIndex = restIndexOf(evidence);
   const anomalies = [
     ...damagedLogs(evidence),
     ...changedPlaces(byPlace, evidence),
     ...copies(byPlace, evidence),
     ...digests(evidence),
-    ...lengths(evidence),
+    ...lengths(evidence, restIndex),
   ];
   const counts = { replicas: replicas.length, places: byPlace.size, copies: places.length };
-  return verdictOf('disks', anomalies, counts);
+  const writtenInStop = Math.max(0, ...replicas.map(({ lastIndex }) => lastIndex - restIndex));
+  return verdictOf('disks', anomalies, { ...counts, writtenInStop });
 }
 
 function groupedByPlace(places: readonly StoredPlace[]): Map<string, StoredPlace[]> {
@@ -122,12 +124,24 @@ function digests({ replicas }: Evidence): readonly Anomaly[] {
   return anomalies;
 }
 
-/** Everything was healed and at rest before the processes were stopped. */
-function lengths({ replicas, summary }: Evidence): readonly Anomaly[] {
+/**
+ * A retired broker group is stopped under load, so its leader can write during the stop.
+ * @returns the last entry that all its nodes had reported as applied; infinity for any other broker group
+ */
+function restIndexOf({ replicas, nodes, statuses }: Evidence): number {
+  if (!nodes.some((line) => line.kind === 'ended' && line.because === 'retired')) return Infinity;
+  const reported = replicas.map(({ node }) => statuses.findLast((line) => line.node === node));
+  return Math.min(...reported.map((line) => line?.appliedIndex ?? Infinity));
+}
+
+/** Everything was healed, and equal up to `restIndex`, before the processes were stopped. */
+function lengths({ replicas, summary }: Evidence, restIndex: number): readonly Anomaly[] {
   if (summary.problems.length > 0) return [];
+  const atRest = (index: number | null) => index && Math.min(index, restIndex);
   const ends = new Set(
     replicas.map(
-      ({ lastIndex, appliedIndex, logStart }) => `${lastIndex}/${appliedIndex}/${logStart.index}`,
+      ({ lastIndex, appliedIndex, logStart }) =>
+        `${atRest(lastIndex)}/${atRest(appliedIndex)}/${logStart.index}`,
     ),
   );
   if (ends.size <= 1) return [];
