@@ -1,4 +1,5 @@
 /** Reads a backup directory, and explains why a directory is not a usable backup. */
+import { unreachable } from '../../base/assert.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
 import type { Manifest } from '../../store/offline/backup/manifest.ts';
@@ -31,6 +32,8 @@ export async function manifestIn(disk: BackupDisk, directory: string): Promise<M
         why: 'there is no MANIFEST.json in it',
         todo: null,
       });
+    default:
+      return unreachable(found);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Completion for bash 4 and newer. */
+import { unreachable } from '../../base/assert.ts';
 import {
   type CommandNode,
   type Flag,
@@ -69,6 +70,8 @@ function offerText(offer: Offer): string {
       return 'files=yes';
     case 'nothing':
       return ':';
+    default:
+      return unreachable(offer);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Completion for fish 3, with descriptions. */
+import { unreachable } from '../../base/assert.ts';
 import {
   type CommandNode,
   type Flag,
@@ -89,6 +90,8 @@ function offerLines(offer: Offer, indent: number): string {
       return `${blanks}__fish_complete_path "$current"`;
     case 'nothing':
       return `${blanks}true`;
+    default:
+      return unreachable(offer);
   }
 }
 

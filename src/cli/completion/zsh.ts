@@ -1,4 +1,5 @@
 /** Completion for zsh, with descriptions. */
+import { unreachable } from '../../base/assert.ts';
 import {
   type CommandNode,
   type Flag,
@@ -74,6 +75,8 @@ function offerText(offer: Offer): string {
       return 'files=yes';
     case 'nothing':
       return ':';
+    default:
+      return unreachable(offer);
   }
 }
 

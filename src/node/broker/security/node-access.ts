@@ -1,6 +1,7 @@
 /** Access control of a broker process: the cluster key, request signing, and the gate for its ports. */
 
 import { networkInterfaces } from 'node:os';
+import { unreachable } from '../../../base/assert.ts';
 import { FatalError } from '../../../base/errors.ts';
 import {
   type AccessEvent,
@@ -166,5 +167,8 @@ function logAccessEvent(logger: Logger, { kind, reason: _, ...facts }: AccessEve
       return;
     case 'operated':
       logger.info(fields, 'Received an operator request');
+      return;
+    default:
+      unreachable(kind);
   }
 }
