@@ -328,3 +328,24 @@ for (const [kind, fate] of Object.entries(FATES).flatMap(([kind, fates]) =>
     equal((await receive()).length, 1);
   });
 }
+
+for (const delay of ['delayMs', 'deliverAtMs'] as const) {
+  for (const slowRead of [0, 1, 2, 3]) {
+    test(`a message with ${delay} that is released during read ${slowRead + 1} of its retry is stored once`, async (t) => {
+      const fixture = await openBroker();
+      const { clock, replica } = fixture;
+      const send = senderTo(fixture);
+      const delayed = { ...X, [delay]: 1_000 + (delay === 'delayMs' ? 0 : clock.wallMs()) };
+      const [first] = await send('a', delayed);
+      const read = replica.log.readRecord.bind(replica.log);
+      t.mock.method(replica.log, 'readRecord').mock.mockImplementationOnce(async (...args) => {
+        await new Promise<void>((resolve) => clock.setTimer(2_000, resolve));
+        return read(...args);
+      }, slowRead);
+      const retry = send('a', { ...delayed, bornTimestampMs: 5 });
+      await clock.advanceSettling(2_000);
+      const firstBornTimestampMs = outgoing().bornTimestampMs;
+      deepEqual(await retry, [{ ...first, duplicate: true, firstBornTimestampMs }]);
+    });
+  }
+}

@@ -58,7 +58,7 @@ export class Attempt {
   /** Where this attempt stored the message. */
   place: MessagePlace | null = null;
   /** Places that were already compared with the message. */
-  compared: Set<PhysicalOffset> | null = null;
+  compared: readonly PhysicalOffset[] | null = null;
   /** Earlier copies that messages of this send have matched. A message that is twice in a send needs two copies. */
   readonly taken: Set<PhysicalOffset> | null;
   /** Set while the message is being proposed; resolves when the outcome is known, even if it is a failure. */

@@ -97,7 +97,9 @@ export class RecentSends {
         : null;
     if (loading !== null) return loading;
     const places = this.#placesOf(attempt);
-    return places.length === 0 ? null : this.#compare(attempt, places);
+    if (places.every((place) => attempt.compared?.includes(place))) return null;
+    // All are compared again: a hold that was released during the last comparison counts only together with its new copy.
+    return this.#compare(attempt, places);
   }
 
   /** Spares `find` the read of a message that was just stored. */
@@ -111,7 +113,7 @@ export class RecentSends {
   /** The places that may hold the message, oldest first. */
   #placesOf(attempt: Attempt): readonly PhysicalOffset[] {
     const places = this.#places;
-    const { message, compared, print, sender } = attempt;
+    const { message, print, sender } = attempt;
     const { dedupWindowStart } = this.#replica.state;
     const found = new Set(places.find(print, LIMITS.comparedMax));
     if (sender !== null) {
@@ -119,9 +121,7 @@ export class RecentSends {
       const nameless = printOf(message, originOf(message));
       for (const place of places.find(nameless, LIMITS.comparedMax)) found.add(place);
     }
-    return [...found]
-      .filter((place) => place >= dedupWindowStart && compared?.has(place) !== true)
-      .sort((a, b) => a - b);
+    return [...found].filter((place) => place >= dedupWindowStart).sort((a, b) => a - b);
   }
 
   async #compare(attempt: Attempt, places: readonly PhysicalOffset[]): Promise<void> {
@@ -141,7 +141,7 @@ export class RecentSends {
     const outcomes = attempt.isRepeat ? all.filter((each) => !isOfOtherSend(each)) : all;
     attempt.first = outcomes.find(({ physicalOffset }) => !taken?.has(physicalOffset)) ?? null;
     if (attempt.first !== null) taken?.add(attempt.first.physicalOffset);
-    attempt.compared = new Set([...(attempt.compared ?? []), ...places]);
+    attempt.compared = places;
   }
 
   /** Indexes the messages with the id that lie after the offset. @returns null if none had to be read */
