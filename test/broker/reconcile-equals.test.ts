@@ -75,3 +75,25 @@ test('a later run recalls the copy that the heir of a retired broker group has s
   await clock.advanceSettling(DELAY_MS);
   equal((await a.receive()).length, 1);
 });
+
+test('a half message whose retry commits while it is being compared is not stored again', async (t) => {
+  const main = await openMainSite();
+  const keptCount = keptCountOf(main);
+  const message = outgoing({ messageId: 'm', isTransactional: true });
+  const request = { kind: 'send', clientId: 'shop', messages: [message] } as const;
+  await main.serve(request, 'sent');
+  const survivor = await failOver(main, keptCount);
+  const [retry] = (await survivor.serve(request, 'sent')).receipts;
+  const { log } = survivor.replica;
+  const read = log.readRecord.bind(log);
+  const end = { topic: TOPIC, transactionId: retry?.recallHandle ?? '' };
+  t.mock.method(log, 'readRecord').mock.mockImplementationOnce(async (...args) => {
+    await survivor.serve(
+      { kind: 'transactionEnd', ...end, decision: 'commit' },
+      'transactionEnded',
+    );
+    return read(...args);
+  });
+  deepEqual((await reconcile(survivor, [diskOf(main)], '--resend')).states, ['m present']);
+  equal((await survivor.receive()).length, 1);
+});

@@ -20,7 +20,6 @@ import {
   PUT_BACK_LIMITS as LIMITS,
   type PutBackRequest,
 } from '../../../protocol/requests/put-back.ts';
-import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
 import { isLiteHome } from '../../common/names.ts';
 import { checkPlainTopic } from '../../common/send-validation.ts';
@@ -29,6 +28,7 @@ import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { isPurged } from '../messages/queues.ts';
+import { offsetsOfId } from '../messages/same-id.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import { needsKey, type OldKeyed, storeNothing, storeUnlessTaken } from '../once/old-keys.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
@@ -228,7 +228,7 @@ async function hasCopy(
   { replacesPurged }: PutBackRequest,
 ): Promise<boolean> {
   const id = messageIdOf(message) ?? '';
-  for (const place of state.findByKey(message.topic, id, RECONCILE_LIMITS.sameIdMax)) {
+  for (const place of offsetsOfId(state, message.topic, id)) {
     const copy = await readMessageAt(replica.log, place);
     if (copy === null || messageIdOf(copy) !== id || senderIn(copy) !== senderIn(message)) continue;
     if (replacesPurged === true && isPurged(state, copy)) continue;

@@ -35,6 +35,7 @@ import {
 import { groupOfRetryTopic } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
+import { offsetsOfId } from '../messages/same-id.ts';
 import { otherBrokerGroups } from '../pull/retry-hand-over.ts';
 import type { LostRecord } from './lost-records.ts';
 
@@ -73,6 +74,7 @@ export async function resentCopyOf(
   for await (const copy of equalsOf(context, lost, forkOffset)) {
     if (isSameTry(copy, lost.message)) copies.push(copy);
   }
+  copies.sort((a, b) => b.physicalOffset - a.physicalOffset);
   if (!hasTwin(lost)) return copies[0];
   // Some may be copies of its twins. Its own held record is followed by the note that names it.
   for (const copy of copies.filter(isHeld)) {
@@ -138,7 +140,6 @@ function holdersOf(context: GroupContext, lost: LostRecord): readonly string[] {
   return otherBrokerGroups(context);
 }
 
-/** Equal messages, newest first. */
 async function* equalsOf(
   { replica, state }: GroupContext,
   { message }: LostRecord,
@@ -146,8 +147,8 @@ async function* equalsOf(
 ): AsyncGenerator<StoredMessage> {
   const lost = identityAsSent(message);
   if (lost === null) return;
-  for (const offset of state.findByKey(lost.topic, lost.messageId, RECONCILE_LIMITS.sameIdMax)) {
-    if (offset < fromOffset) return;
+  for (const offset of offsetsOfId(state, lost.topic, lost.messageId)) {
+    if (offset < fromOffset) continue;
     const copy = await readMessageAt(replica.log, offset).catch(unlessDamaged);
     const found = copy === null ? null : identityAsSent(copy);
     if (copy !== null && found !== null && isSameMessage(lost, found)) yield copy;

@@ -1,0 +1,26 @@
+/** Lists the records with one message id for a caller that reads each before it takes the next. */
+import type { PhysicalOffset } from '../../../base/units.ts';
+import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+
+/** A held message can be carried forward and then committed. More rounds would only follow new sends with its id. */
+const ROUNDS_MAX = 3;
+
+/**
+ * Newest first, followed by those that were stored meanwhile. Without these, a held message that is committed or carried
+ * forward during a read would be found in neither place.
+ */
+export function* offsetsOfId(
+  state: DerivedState,
+  topic: string,
+  messageId: string,
+): Generator<PhysicalOffset> {
+  let newest = -1;
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const all = state.findByKey(topic, messageId, RECONCILE_LIMITS.sameIdMax);
+    const unseen = all.filter((offset) => offset > newest);
+    if (unseen[0] === undefined) return;
+    newest = unseen[0];
+    yield* unseen;
+  }
+}
