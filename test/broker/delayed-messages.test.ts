@@ -7,6 +7,7 @@ import type { PhysicalOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage, SendReceipt } from '../../src/broker/common/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { HOLDS } from '../../src/broker/common/limits/produce.ts';
+import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { type Fixture, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
@@ -277,3 +278,27 @@ test('the retry of a message that came after its delivery time gets the first re
   deepEqual([retry?.duplicate, retry?.physicalOffset], [true, first?.physicalOffset]);
   equal((await receive()).length, 1);
 });
+
+const QUERY = { topic: TOPIC, countMax: 8, fromMs: 0, toMs: Number.MAX_SAFE_INTEGER };
+const LOOK_UPS = {
+  messageFind: async ({ serve }: Fixture) =>
+    (await serve({ kind: 'messageFind', ...QUERY, id: 'm' }, 'messagesFound')).messages,
+  findByKey: async ({ serve }: Fixture) => {
+    const request = { kind: 'findByKey', ...QUERY, key: 'm', withWaiting: true } as const;
+    return decodeMessageRecords((await serve(request, 'found')).records);
+  },
+};
+
+for (const [kind, lookUp] of Object.entries(LOOK_UPS)) {
+  test(`${kind} finds a message that is released while it is read`, async (t) => {
+    const fixture = await openBroker();
+    await fixture.send({ messageId: 'm', delayMs: SECOND_MS });
+    const { clock, replica } = fixture;
+    const read = replica.log.readRecord.bind(replica.log);
+    t.mock.method(replica.log, 'readRecord').mock.mockImplementationOnce(async (...args) => {
+      await clock.advanceSettling(SECOND_MS);
+      return read(...args);
+    });
+    equal((await lookUp(fixture)).length, 1);
+  });
+}

@@ -4,6 +4,8 @@ import { MIB } from '../../../base/sizes.ts';
 
 /** Messages that are looked up by their key. */
 export const FOUND = {
+  /** How often a search follows a held message: it can be carried forward, and then released. */
+  roundsMax: 3,
   /** Timeout for asking the broker group to which a held message may have been passed on. */
   ownerMs: 2_000,
   countMax: 64,

@@ -2,9 +2,7 @@
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-
-/** A held message can be carried forward and then committed. More rounds would only follow new sends with its id. */
-const ROUNDS_MAX = 3;
+import { FOUND } from '../../common/limits/queries.ts';
 
 /**
  * Newest first, followed by those that were stored meanwhile. Without these, a held message that is committed or carried
@@ -16,7 +14,7 @@ export function* offsetsOfId(
   messageId: string,
 ): Generator<PhysicalOffset> {
   let newest = -1;
-  for (let round = 0; round < ROUNDS_MAX; round++) {
+  for (let round = 0; round < FOUND.roundsMax; round++) {
     const all = state.findByKey(topic, messageId, RECONCILE_LIMITS.sameIdMax);
     const unseen = all.filter((offset) => offset > newest);
     if (unseen[0] === undefined) return;

@@ -25,6 +25,7 @@ import { topicNotFound } from '../metadata/metadata.ts';
 import { placesOfKey } from './key-places.ts';
 import { isWaiting, messageAt } from './message-at.ts';
 import { messageViewHandlers } from './message-views.ts';
+import { type SearchRound, searchPastReleases } from './released-holds.ts';
 import { searchMessages } from './search-messages.ts';
 
 interface Asked {
@@ -88,7 +89,11 @@ export function findHandlers(
     messageSearch: read((request, { signal }) => searchMessages(context, request, signal)),
     findByKey: read(async (request, { signal }) => {
       const isAnswered = sameQuestions.isAnsweredElsewhere(request, time.nowMs());
-      const found = isAnswered ? [] : await findByKey(clock, replica, request, signal);
+      const found = isAnswered
+        ? []
+        : await searchPastReleases(replica.state, (released) =>
+            findByKey(clock, replica, request, { signal, released }),
+          );
       return { kind: 'found', records: shownRecords(found) };
     }),
     findByPlace: read(async (request, { signal }) => {
@@ -120,7 +125,7 @@ async function findByKey(
   clock: Clock,
   { log, state }: Source,
   { countMax, fromMs, key, toMs, topic, withWaiting = false }: FindByKeyRequest,
-  signal: AbortSignal,
+  { signal, released }: SearchRound,
 ): Promise<readonly StoredMessage[]> {
   if (state.topic(topic) === null) throw topicNotFound(topic);
   const found: StoredMessage[] = [];
@@ -133,6 +138,7 @@ async function findByKey(
     const isShown = isHeld(message)
       ? withWaiting && isWaiting(state, message)
       : !isPurged(state, message);
+    if (!isShown && withWaiting && isHeld(message)) released.add(place);
     if (!isShown) continue;
     found.push(message);
     sizeBytes += message.body.length;

@@ -22,6 +22,7 @@ import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
 import { isPurged } from '../messages/queues.ts';
 import { localPhysicalOf } from '../messages/shown-message.ts';
 import { placesOfKey } from './key-places.ts';
+import { type SearchRound, searchPastReleases } from './released-holds.ts';
 
 const ALL_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER };
 
@@ -47,7 +48,11 @@ export async function messageAt(
   const named = (await findMessageAt(replica, shown)) ?? (await releasedOf(context, shown, signal));
   if (named === null) return null;
   const hasLeft = isHeld(named) && !isWaiting(state, named);
-  const message = hasLeft ? await latestCopyOf(context, named, signal) : named;
+  const message = hasLeft
+    ? await searchPastReleases(state, (released) =>
+        latestCopyOf(context, named, { signal, released }),
+      )
+    : named;
   if (!isHeld(message)) return isPurged(state, message) ? null : { message };
   if (!isWaiting(state, message)) return passedCopyOf(context, message, withWaiting);
   return withWaiting ? { message } : null;
@@ -78,7 +83,7 @@ export function isWaiting({ holds }: DerivedState, record: StoredMessage): boole
 async function latestCopyOf(
   { clock, replica, state }: GroupContext,
   held: StoredMessage,
-  signal: AbortSignal,
+  { signal, released }: SearchRound,
 ): Promise<StoredMessage> {
   const query = { topics: [held.topic], key: messageIdOf(held) ?? '', ...ALL_TIME };
   let latest: StoredMessage | null = null;
@@ -89,6 +94,7 @@ async function latestCopyOf(
     if (!isHeld(copy)) return copy;
     latest ??= copy;
   }
+  if (latest !== null && !isWaiting(state, latest)) released.add(latest.physicalOffset);
   return latest ?? held;
 }
 

@@ -30,6 +30,7 @@ import { warmStanding } from '../messages/warm-reads.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { placesOfKey } from './key-places.ts';
+import { type SearchRound, searchPastReleases } from './released-holds.ts';
 
 type Source = Pick<Replica, 'log' | 'state'>;
 
@@ -47,7 +48,9 @@ export function messageViewHandlers({
   return {
     messageFind: read(async (request, { signal }) => ({
       kind: 'messagesFound',
-      messages: await find(clock, replica, request, signal),
+      messages: await searchPastReleases(replica.state, (released) =>
+        find(clock, replica, request, { signal, released }),
+      ),
     })),
     messageBrowse: read(async (request) => ({
       kind: 'messagesBrowsed',
@@ -60,7 +63,7 @@ async function find(
   clock: Clock,
   { log, state }: Source,
   request: MessageFindRequest,
-  signal: AbortSignal,
+  { signal, released }: SearchRound,
 ): Promise<readonly FoundMessage[]> {
   const { by, countMax, id, topic } = request;
   if (topic !== '' && state.topic(topic) === null) throw topicNotFound(topic);
@@ -84,6 +87,7 @@ async function find(
     const heldUntilMs = isHeld(stored) ? heldUntil(state, stored.topic, place) : null;
     // A held message that was delivered since is found in its queue.
     if (isHeld(stored) ? heldUntilMs === null : isPurged(state, stored)) {
+      if (isHeld(stored)) released.add(place);
       if (request.withRemoved === true) found.push(removedMessageOf(state, stored));
       continue;
     }
