@@ -417,7 +417,11 @@ export class Model {
       progress.nextOffset = Math.max(progress.nextOffset, Math.min(queue.nextOffset, end));
       for (const next of queue.waiting) {
         progress.waiting = progress.waiting.filter(({ orderKey }) => orderKey !== next.orderKey);
-        if (next.messageCount > 0) progress.waiting.push(next);
+        const min = topic.minOf(queue.queueId);
+        // A removal can overtake the command.
+        if (next.firstOffset < min)
+          progress.waiting.push(...waitingIn(topic, queue.queueId, next, min, progress.nextOffset));
+        else if (next.messageCount > 0) progress.waiting.push(next);
       }
     }
     return accepted;
