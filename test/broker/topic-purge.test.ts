@@ -199,3 +199,26 @@ test('the history lists each purge once, also one of delayed messages only', asy
     ['2 messages', ''],
   );
 });
+
+test('a delivery that a purge overtakes leaves no delivered message waiting', async () => {
+  const { ack, clock, receive, replica, send, serve } = await openBroker();
+  await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  const ordered = (messageId: string) => ({ messageId, tag: messageId, messageGroup: 'alice' });
+  await send(ordered('first'), ordered('waiting'));
+  await send({ messageId: 'between' });
+  await ack(...(await receive()).map(({ handle }) => handle));
+  const [kept] = await send(ordered('kept'));
+  replica.commitMode = 'held';
+  const cut = { topic: TOPIC, beforeOffset: kept!.physicalOffset, withDelayed: false };
+  const purge = serve({ kind: 'topicPurge', ...cut }, 'topicPurged');
+  await clock.advanceSettling(0);
+  const poll = receive({ filter: { tags: ['kept'] } });
+  await clock.advanceSettling(0);
+  equal(replica.openCount, 2);
+  replica.commitMode = 'auto';
+  replica.commitOpen();
+  const [messages] = await Promise.all([poll, purge]);
+  deepEqual(ids(messages), ['kept']);
+  await ack(messages[0]!.handle);
+  deepEqual(ids(await receive()), []);
+});

@@ -215,7 +215,10 @@ class Planner {
       nextOffsets: new Map([...this.#touched].map((view) => [view.queueId, view.nextOffset])),
       passedCounts: this.#passedCounts,
       waiting: new Map(
-        [...this.#reordered].map(([view, keys]) => [view.queueId, view.order.changed(keys)]),
+        [...this.#reordered].map(([view, keys]) => [
+          view.queueId,
+          view.order.changed(keys, view.nextOffset),
+        ]),
       ),
       unread: this.#unread,
     };

@@ -118,7 +118,11 @@ export class TurnOrder {
   }
 
   /** The waiting messages of these message groups after the plans so far. */
-  changed(orderKeys: Iterable<number>): readonly WaitingMessages[] {
-    return [...orderKeys].flatMap((orderKey) => this.#waiting.get(orderKey) ?? []);
+  changed(orderKeys: Iterable<number>, nextOffset: QueueOffset): readonly WaitingMessages[] {
+    // If a removal overtakes the command, apply counts again from `firstOffset`. No message that was taken may lie after it.
+    return [...orderKeys].map(
+      (orderKey) =>
+        this.waiting(orderKey) ?? { orderKey, firstOffset: nextOffset, messageCount: 0 },
+    );
   }
 }
