@@ -91,7 +91,6 @@ function planned({ replica }: Fixture, hasForgotten: boolean): readonly string[]
     matcher: new Matchers().of({ group: GROUP, topic: TOPIC, filter: { tags: [] } }),
     lookAhead: 1,
     countMax: 2,
-    taker: { consumesInOrder: false },
     isInQueueOrder: false,
     only: null,
     startQueue: 0,

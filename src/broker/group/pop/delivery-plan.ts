@@ -17,7 +17,6 @@ import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import type { Matcher } from '../consume/matcher.ts';
 import type { QueueView } from './queue-survey.ts';
 import type { Redelivery } from './suspects.ts';
-import type { Taker } from './turn-order.ts';
 
 export interface PickedMessage {
   readonly queueId: number;
@@ -52,7 +51,6 @@ export interface PlanOptions {
   /** About how many messages to request from a queue whose next message is unread. */
   readonly lookAhead: number;
   readonly countMax: number;
-  readonly taker: Taker;
   /** A queue gives only its oldest unacknowledged message, and only if none is in flight. */
   readonly isInQueueOrder: boolean;
   /** Order keys of the messages that the poll wants; null for all, the usual case. */
@@ -178,12 +176,12 @@ class Planner {
     return isTaken;
   }
 
-  /** Takes the waiting messages of each message group in order, as many as the consumer may have at once. */
+  /** Takes the first waiting message of each message group that the filter accepts. */
   #takeReady(): void {
-    const { taker, only } = this.#options;
+    const { only } = this.#options;
     for (const view of this.#views) {
       for (const { orderKey } of view.order.ready(only)) {
-        while (!this.#isBlocked(view, view.due.length) && view.order.mayTake(orderKey, taker)) {
+        while (!this.#isBlocked(view, view.due.length) && view.order.mayTake(orderKey)) {
           const waiting = view.order.waiting(orderKey);
           if (waiting === null || this.#isUnread(view, waiting)) break;
           if (!this.#takeWaiting(view, waiting)) return;
@@ -202,7 +200,7 @@ class Planner {
       const { queueId, nextOffset } = view;
       if (!this.#pick(view, { queueId, queueOffset: nextOffset, unit, ...FIRST, isNew: true }))
         return;
-      view.order.take(unit.orderKey, this.#options.taker);
+      view.order.take(unit.orderKey);
       this.#advance(view);
       heads.delete(view);
       this.#findHead(view, heads);
@@ -241,7 +239,7 @@ class Planner {
     const unit = this.#unit(view, queueOffset);
     if (unit !== null && this.#mayMatch(unit) === true) {
       if (!this.#pick(view, { queueId, queueOffset, unit, ...FIRST })) return false;
-      order.take(orderKey, this.#options.taker);
+      order.take(orderKey);
     }
     order.leaveFirst(waiting);
     this.#noteOrder(view, orderKey);
@@ -300,7 +298,7 @@ class Planner {
     const { orderKey } = unit;
     if (orderKey === NO_ORDER) return false;
     if (!this.#isWanted(unit)) return true;
-    return order.waiting(orderKey) !== null || !order.mayTake(orderKey, this.#options.taker);
+    return order.waiting(orderKey) !== null || !order.mayTake(orderKey);
   }
 
   #noteOrder(view: QueueView, orderKey: number): void {

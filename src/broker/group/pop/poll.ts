@@ -12,7 +12,6 @@ import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.t
 import { AUTO_RENEW } from '../../common/limits/consume.ts';
 import type { Reader } from '../../common/readable-bodies.ts';
 import type { Matcher } from '../consume/matcher.ts';
-import type { Taker } from './turn-order.ts';
 
 export interface PollOptions {
   readonly request: ReceiveRequest;
@@ -46,12 +45,11 @@ export function nameOf({
   return `${clientId.length} ${clientId}${attemptId}`;
 }
 
-export class Poll implements Taker {
+export class Poll {
   readonly request: ReceiveRequest;
   readonly matcher: Matcher;
   /** See `nameOf`. */
   readonly name: string;
-  readonly consumesInOrder = false;
   readonly #options: PollOptions;
   readonly #timer: Timer | null;
   readonly #onAbort = () => this.deliver([]);

@@ -224,7 +224,6 @@ export class PopDispatcher {
         matcher,
         lookAhead: this.#scan.lookAhead,
         countMax: poll.countMax,
-        taker: poll,
         isInQueueOrder: poll.request.isInQueueOrder === true,
         only: this.#options.lite.orderKeysFor(poll.request),
         startQueue: this.#startQueue + planned.length,

@@ -2,20 +2,12 @@
  * The order of message groups in one queue during one turn. A message is delivered only when no earlier message of its
  * message group is in flight or waiting. A blocked message is passed and recorded as waiting, so later scans do not
  * meet it again.
- *
- * A consumer that handles an answer sequentially, and continues only after success, may get several messages of a
- * message group in one answer. It never gets them in two answers, since answers are handled concurrently.
  */
 import { advance, type QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight } from '../../../store/state/derived-state.ts';
 import type { QueueOrderView } from '../../../store/state/tables/consumers/queue-order.ts';
 import type { WaitingMessages } from '../../../store/state/tables/consumers/waiting-messages.ts';
-
-/** One poll in one turn. */
-export interface Taker {
-  readonly consumesInOrder: boolean;
-}
 
 export class TurnOrder {
   readonly #state: Pick<DerivedState, 'nextInOrder'>;
@@ -26,7 +18,7 @@ export class TurnOrder {
   readonly #isInvisible: (queueOffset: QueueOffset) => boolean;
   /** Waiting messages by order key. */
   readonly #waiting = new Map<number, WaitingMessages>();
-  readonly #takenBy = new Map<number, Taker>();
+  readonly #taken = new Set<number>();
 
   constructor(
     state: Pick<DerivedState, 'nextInOrder'>,
@@ -77,11 +69,9 @@ export class TurnOrder {
   }
 
   /** Whether the message group's first waiting message, or else its next new one, may be taken. */
-  mayTake(orderKey: number, taker: Taker): boolean {
+  mayTake(orderKey: number): boolean {
     if (orderKey === NO_ORDER) return true;
-    if (this.#before.inFlight(orderKey).length > 0) return false;
-    const takenBy = this.#takenBy.get(orderKey);
-    return takenBy === undefined || (takenBy === taker && taker.consumesInOrder);
+    return this.#before.inFlight(orderKey).length === 0 && !this.#taken.has(orderKey);
   }
 
   /**
@@ -94,8 +84,8 @@ export class TurnOrder {
     return first === queueOffset && (attempt > 0 || !others.some(this.#isInvisible));
   }
 
-  take(orderKey: number, taker: Taker): void {
-    if (orderKey !== NO_ORDER) this.#takenBy.set(orderKey, taker);
+  take(orderKey: number): void {
+    if (orderKey !== NO_ORDER) this.#taken.add(orderKey);
   }
 
   /** Records the message as waiting. */
