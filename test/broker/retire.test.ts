@@ -12,7 +12,7 @@ import { NodeDirectory } from '../../src/client/node-directory.ts';
 import { brokerGroups } from '../../src/store/state/features/placement/broker-groups.ts';
 import { listedGroups } from '../../src/store/state/features/placement/listed-groups.ts';
 import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
-import { GROUP, receiveRequest, TOPIC } from './broker-fixture.ts';
+import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { pullAt } from './follower-scene.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { finished, keyOfQueue } from './moved-scene.ts';
@@ -255,4 +255,25 @@ test('the moves of a page share their rounds with the other broker groups', asyn
   const calls = groups.calls.filter(({ to }) => to === 'broker-c');
   const count = calls.filter(({ request }) => request.kind === 'topicHoldings').length;
   ok(count < MOVES.topicsPerPageMax / 2, `${count} rounds`);
+});
+
+test('a retry goes where its first try went, although the retirement has ended in between', async (t) => {
+  const { a, ask, b, c, carryOut, consume, create, progress, run, send } = await aCluster(t);
+  await create(1, false);
+  await send(b);
+  match((await carryOut(B)) ?? '', /1 message of payments in broker-b/);
+  const sendAll = async (ids: string) => {
+    for (const messageId of ids)
+      await ask({ kind: 'send', clientId: 'shop', messages: [outgoing({ messageId })] }, b);
+    return [a, c].map(({ replica }) => replica.state.queueRange(TOPIC, 0).next);
+  };
+  deepEqual(await sendAll('01234567'), [4, 4]);
+  await consume(b);
+  await run();
+  equal((await progress(B)).heir, 'broker-a');
+  deepEqual(await sendAll('01234567'), [4, 4]);
+  await consume(c);
+  equal(await carryOut(retire('broker-c')), null);
+  ok(b.replica.state.listedGroup('broker-c')?.heir, 'a retired broker group follows the catalogue');
+  deepEqual(await sendAll('abcdefgh'), [12, 4]);
 });

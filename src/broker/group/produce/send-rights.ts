@@ -46,7 +46,9 @@ export class SendRights {
       return brokerError('topicBecomingFixed', { topic });
     }
     const closed = layout?.placement.closed ?? [];
-    if (this.#successor !== '') return topicClosed(topic, this.#successor);
+    // A retry that comes after the end of the retirement must go where its first try went.
+    const isPassedByHash = closed.includes(groupId) && !isOrderedSend(send);
+    if (this.#successor !== '' && !isPassedByHash) return topicClosed(topic, this.#successor);
     const wouldCreate = this.#isLeaving && state.topic(topic) === null;
     if (!wouldCreate && !closed.includes(groupId)) return null;
     if (isOrderedSend(send)) {
@@ -56,7 +58,7 @@ export class SendRights {
     // The hash makes each retry choose the same broker group.
     const open = this.#open(closed);
     const hash = crc32(Buffer.from(wouldCreate ? topic : (send.attempts[0]?.messageId ?? '')));
-    return topicClosed(topic, open[hash % open.length] ?? '');
+    return topicClosed(topic, open[hash % open.length] ?? this.#successor);
   }
 
   #refusalOfFixed(send: PendingSend, layout: TopicLayout): BrokerError | null {
