@@ -42,7 +42,7 @@ interface OpenProposal {
   readonly resolve: (outcome: ProposeOutcome) => void;
 }
 
-interface Payload {
+interface Payload extends Pick<CommittedEntry, 'term' | 'type'> {
   readonly index: LogIndex;
   readonly at: PhysicalOffset;
   readonly bytes: Uint8Array;
@@ -336,8 +336,8 @@ export class MemoryReplica implements Replica {
   }
 
   #apply(entry: CommittedEntry): readonly RecordResult[] {
-    const { index, payloadOffset: at, payload: bytes } = entry;
-    this.#payloads.push({ index, at, bytes });
+    const { index, term, type, payloadOffset: at, payload: bytes } = entry;
+    this.#payloads.push({ index, term, type, at, bytes });
     this.applied.push(entry);
     const results = this.state.apply(entry);
     if (results.some((each) => each.kind === 'idsChecked' && each.refusedCount > 0))
@@ -394,12 +394,12 @@ export class MemoryReplica implements Replica {
   }
 }
 
-function entryOf({ index, at, bytes }: Payload): StoredEntry {
+function entryOf({ index, term, type, at, bytes }: Payload): StoredEntry {
   const header = new Uint8Array(ENTRY_HEADER_SIZE_BYTES);
   const physicalOffset = advance(at, -header.length);
   const sizeBytes = entrySizeBytes(bytes.length);
-  const place = { index, term: Term(1), physicalOffset, sizeBytes };
-  const desc = { ...place, type: 'data', payloadSizeBytes: bytes.length, payloadCrc: 0 } as const;
+  const place = { index, term, physicalOffset, sizeBytes };
+  const desc = { ...place, type, payloadSizeBytes: bytes.length, payloadCrc: 0 };
   return { desc, bytes: Buffer.concat([header, bytes]) };
 }
 
