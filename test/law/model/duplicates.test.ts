@@ -109,3 +109,16 @@ test('an uncommitted try of a lost log is resent too only if the try before it h
   };
   deepEqual([verdictOf(false), verdictOf(true)], [['twice'], []]);
 });
+
+test('a lost try is resent beside an earlier one that commits late, but not beside its retry', () => {
+  const verdictOf = (lostAt: number) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-b');
+    Object.assign(send, { port: 'grpc', asked: ['broker-a', 'broker-b'] });
+    const [lost, kept] = [copies[lostAt]!, copies[1 - lostAt]!];
+    story.happen(lost, 'siteLoss');
+    Object.assign(kept, { storedMs: 4_000 });
+    send.copies.push({ ...lost, brokerGroup: kept.brokerGroup, events: [], storedMs: 5_000 });
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual([verdictOf(1), verdictOf(0)], [[], ['twice']]);
+});

@@ -115,18 +115,19 @@ function doubtOf(send: Send, resent: Stored, retry: Stored): Excuse | null {
   return lostTries.size > 1 && !lostTries.has(retry.first.bornMs) ? 'lostMoreThanOnce' : null;
 }
 
-/** Two broker groups had each stored a try before the loss. The heir of one takes its copy, which is then beside the other. */
+/** Two broker groups had each taken a try before the loss. The heir of one takes its copy, which is then beside the other. */
 function wereApart({ copies }: Send, ...both: readonly [Stored, Stored]): boolean {
   const [a, b] = both.map(({ first }) => copies.find(({ bornMs }) => bornMs === first.bornMs)!) as [
     Copy,
     Copy,
   ];
   const lostMs = Math.min(lostMsOf(a), lostMsOf(b));
-  return (
-    a.brokerGroup !== b.brokerGroup &&
-    lostMs < Infinity &&
-    Math.max(a.storedMs, b.storedMs) <= lostMs
-  );
+  // The earlier try was under way by then, but a stalled broker group may commit it afterwards.
+  const laterMs =
+    a.bornMs === b.bornMs
+      ? Math.max(a.storedMs, b.storedMs)
+      : (a.bornMs > b.bornMs ? a : b).storedMs;
+  return a.brokerGroup !== b.brokerGroup && lostMs < Infinity && laterMs <= lostMs;
 }
 
 function lostMsOf({ events }: Copy): number {

@@ -116,6 +116,24 @@ function hasNewOrderHome(ledger: Ledger, earlier: Send, later: Send): boolean {
   );
 }
 
+/**
+ * Whether a failover has lost the conversion under which a selector's queue had moved between the two. The topic is spread
+ * again, so they are resent into the queues of two broker groups.
+ */
+function isSplitByLoss(ledger: Ledger, earlier: Send, later: Send, cameMs: number): boolean {
+  const areApart = (copiesOf: typeof keptCopiesOf) =>
+    new Set([earlier, later].flatMap((each) => copiesOf(each)[0]?.brokerGroup ?? [])).size > 1;
+  const resentMs = keptCopiesOf(later)[0]?.storedMs ?? Infinity;
+  return (
+    later.key?.by === 'selector' &&
+    later.isLate &&
+    resentMs <= cameMs &&
+    areApart(queuedCopiesOf) &&
+    areApart(keptCopiesOf) &&
+    ledger.fixingOf(later.topic, resentMs, resentMs) === undefined
+  );
+}
+
 function queueIdsOf(...sends: readonly Send[]): ReadonlySet<number> {
   return new Set(
     sends.flatMap(({ places, receipt }) =>
@@ -171,6 +189,10 @@ function judgeConsumption(
   const inTopic = came.filter((each) => !isDeletedBetween(ledger, earlier, each));
   const [later] = inTopic
     .filter((each) => cameMs(each) < lostMs || isBehind(each))
+    .filter(
+      (each) =>
+        !isSplitByLoss(ledger, earlier, each, cameMs(each)) || ledger.judges(CONSUMED, 'resent'),
+    )
     .sort((a, b) => cameMs(a) - cameMs(b));
   if (later === undefined) {
     ledger.judges(CONSUMED, inTopic.length === 0 ? 'topicMadeAnew' : 'resent');
