@@ -156,7 +156,8 @@ export function putInFront(
   protocol: ApplicationProtocol = 'h2',
 ): void {
   const [accept, ...others] = server.listeners('connection');
-  assert(accept !== undefined && others.length === 0, 'one listener accepts the connections');
+  assert(accept !== undefined, 'a listener accepts the connections');
+  assert(others.length === 0, 'only one listener accepts the connections');
   const open = acceptor.open((connection) => accept.call(server, connection), protocol);
   server.removeAllListeners('connection');
   server.on('connection', (connection) => open.receive(connection));

@@ -93,7 +93,7 @@ export class EntryColumns {
     const slot = row % CHUNK_ENTRY_COUNT; // below the length of every array
     return {
       type: ENTRY_TYPES[chunk.type[slot]!]!, // pushed from this list
-      physicalOffset: chunk.physicalOffset[slot]! as PhysicalOffset, // pushed as one
+      physicalOffset: PhysicalOffset(chunk.physicalOffset[slot]!), // below the length
       sizeBytes: chunk.sizeBytes[slot]!,
       payloadSizeBytes: chunk.payloadSizeBytes[slot]!,
       payloadCrc: chunk.payloadCrc[slot]!,

@@ -30,7 +30,8 @@ import { holdsTwoSites, twoSiteIndex } from './sites.ts';
 
 export function becomeLeader(state: CoreState): void {
   assert(state.role.kind === 'candidate', 'only a candidate becomes leader (Raft 5.2)');
-  assert(state.votedFor === state.self && state.isHardStateDurable, 'our own vote is durable');
+  assert(state.votedFor === state.self, 'a leader has voted for itself');
+  assert(state.isHardStateDurable, 'our own vote is durable');
 
   const { log, nowTicks } = state;
   const leader: LeaderState = {

@@ -77,7 +77,7 @@ export class LogView {
 
   /** The base index if the log is empty. */
   get lastIndex(): LogIndex {
-    return this.#columns.endRow as LogIndex; // the row of the entry to come is one below its index
+    return LogIndex(this.#columns.endRow); // the row of the entry to come is one below its index
   }
 
   /** The term of the base for an empty log. */

@@ -47,7 +47,8 @@ export function fixedView(
 ): Promise<BrokerResponse> | null {
   const name = traitsOf(request).fixedView;
   if (name === undefined) return null;
-  assert('topic' in request && typeof request.topic === 'string', 'a view names its topic');
+  assert('topic' in request, 'a view names its topic');
+  assert(typeof request.topic === 'string', 'the topic of a view is a text');
   const layout = options.layout(request.topic);
   const answer: View['answer'] = VIEWS[name];
   return isFixed(layout) ? answer(options, layout, request, context) : null;

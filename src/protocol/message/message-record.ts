@@ -398,7 +398,8 @@ export function bodyCrcOf(body: Uint8Array): number {
 
 function assertWithinLimits(topicBytes: number, propertiesBytes: number, bodyBytes: number): void {
   const limits = MESSAGE_RECORD_LIMITS;
-  assert(topicBytes > 0 && topicBytes <= limits.topicSizeBytesMax, 'a topic fits its length');
+  assert(topicBytes > 0, 'a topic has a name');
+  assert(topicBytes <= limits.topicSizeBytesMax, 'a topic fits its length');
   assert(propertiesBytes <= limits.propertiesSizeBytesMax, 'properties fit their length');
   assert(bodyBytes <= limits.bodySizeBytesMax, 'a body fits in a record');
 }

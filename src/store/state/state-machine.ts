@@ -277,7 +277,8 @@ export class StateMachine extends StateReader implements DerivedState {
       if (touch !== null) noteTouch(this.tables, touch, crc32(bytes.subarray(at, at + sizeBytes)));
       at += sizeBytes;
       for (let left = result.kind === 'idsChecked' ? result.refusedCount : 0; left > 0; left--) {
-        assert(at < payload.length && !isMessageAt(view, at), 'only commands are refused');
+        assert(at < payload.length, 'a refused item is inside its entry');
+        assert(!isMessageAt(view, at), 'only commands are refused');
         applied.results.push(result);
         applied.rules.push(rules);
         at += recordPlaceAt(view, at).sizeBytes;

@@ -112,7 +112,8 @@ class FencedProposer extends Proposer {
     const ids = idsOf(source, request);
     const check = commandRecord({ kind: 'idCheck', ids, commandCount: records.length });
     const [verdict, first, ...others] = await super.propose(term, [check, ...records], onQueued);
-    assert(verdict.kind === 'idsChecked' && first !== undefined, 'a check precedes its commands');
+    assert(verdict.kind === 'idsChecked', 'a check precedes its commands');
+    assert(first !== undefined, 'a check has a command');
     if (verdict.refusedCount === 0) return [first, ...others] as const;
     requireSameItems(source, request);
     // The later item was deleted too, or the request targets it as well. A retry determines which.

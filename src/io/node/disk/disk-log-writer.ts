@@ -117,7 +117,7 @@ export class NodeLogWriter implements LogWriter {
   }
 
   open(path: string): WriterFile {
-    assert(this.#state !== 'closing' && this.#state !== 'stopped', 'the log writer is open');
+    this.#assertOpen();
     const fileId = this.#nextFileId++;
     const step: Step = { kind: 'open', fileId, bytes: new TextEncoder().encode(path) };
     this.#enqueue({ steps: [step], alone: false, onDone: null });
@@ -125,13 +125,13 @@ export class NodeLogWriter implements LogWriter {
   }
 
   closeFile(file: WriterFile): void {
-    assert(this.#state !== 'closing' && this.#state !== 'stopped', 'the log writer is open');
+    this.#assertOpen();
     const step: Step = { kind: 'close', fileId: file.id };
     this.#enqueue({ steps: [step], alone: false, onDone: null });
   }
 
   submit(batch: WriteBatch): void {
-    assert(this.#state !== 'closing' && this.#state !== 'stopped', 'the log writer is open');
+    this.#assertOpen();
     assert(batch.writes.length <= BATCH_WRITES_MAX, 'a batch has a bounded number of writes');
     assert(dataSizeOf(batch.writes) <= BATCH_SIZE_BYTES_MAX, 'a batch has a bounded size');
     const operation = this.#operationOf(batch);
@@ -146,6 +146,11 @@ export class NodeLogWriter implements LogWriter {
       this.#state = 'closing';
     }
     return this.#stopped;
+  }
+
+  #assertOpen(): void {
+    assert(this.#state !== 'closing', 'the log writer is not closing');
+    assert(this.#state !== 'stopped', 'the log writer is open');
   }
 
   #operationOf({ append }: WriteBatch): number {

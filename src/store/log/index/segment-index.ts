@@ -114,7 +114,8 @@ export class SegmentIndex implements IndexHead {
   /** @param pageSpanSizeBytes a page that covers this much of the segment is full */
   add(span: IndexedRange, pageSpanSizeBytes: number): void {
     const pages = this.#pages;
-    assert(pages !== null && !this.isComplete, 'only an incomplete index grows');
+    assert(pages !== null, 'a growing index has its pages');
+    assert(!this.isComplete, 'only an incomplete index grows');
     let page = pages.at(-1);
     if (page === undefined || this.#last.end - page.at(0).end >= pageSpanSizeBytes) {
       page = new Marks(this.#last);

@@ -407,7 +407,8 @@ function grownRegions(
 ): readonly Region[] {
   const first = entries[0];
   const last = entries.at(-1);
-  assert(first !== undefined && last !== undefined, 'something is adopted');
+  assert(first !== undefined, 'something is adopted');
+  assert(last !== undefined, 'an adoption has a last entry');
   const start = regionOf(first.header, first.bytes);
   const named = right.kind === 'region' ? right.region : null;
   const tip = named?.tip ?? last.tip;

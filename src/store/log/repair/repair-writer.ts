@@ -54,7 +54,8 @@ export class RepairWriter {
       this.#isMarked = true;
     }
     const [first, last] = [batch[0], batch.at(-1)];
-    assert(first !== undefined && last !== undefined, 'a batch has an entry');
+    assert(first !== undefined, 'a batch has an entry');
+    assert(last !== undefined, 'a batch has a last entry');
     const from = first.desc.physicalOffset;
     const segment = segmentStartOf(from, segmentSizeBytes);
     await this.#complete(segment);

@@ -1,5 +1,5 @@
 /** Names inside a store's directory. */
-import type { PhysicalOffset } from '../../../base/units.ts';
+import { PhysicalOffset } from '../../../base/units.ts';
 import { segmentFileName } from './segment.ts';
 
 const DATA_NAME = /^data(?:-([1-9]\d{0,14}))?$/;
@@ -54,7 +54,7 @@ export class LogPaths {
 }
 
 export function segmentStartOf(offset: PhysicalOffset, segmentSizeBytes: number): PhysicalOffset {
-  return (offset - (offset % segmentSizeBytes)) as PhysicalOffset;
+  return PhysicalOffset(offset - (offset % segmentSizeBytes));
 }
 
 /** @returns the generation that a data directory with this name holds; null for any other name */

@@ -38,7 +38,7 @@
  *
  * Source: Alagappan et al., Protocol-Aware Recovery (FAST'18).
  */
-import { LogIndex, type PhysicalOffset } from '../../../base/units.ts';
+import { LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import type { Tip } from '../commit-log.ts';
 import { UNSYNCED_SPAN_SIZE_BYTES_MAX } from '../limits.ts';
 import type { EntryTable } from '../segments/entry-table.ts';
@@ -137,7 +137,7 @@ export function rewriteStart(
 ): PhysicalOffset | null {
   if (evidence.superblock.cleanEnd !== null) return null;
   const assumed = end - UNSYNCED_SPAN_SIZE_BYTES_MAX;
-  const start = Math.max(base, evidence.note?.end ?? assumed) as PhysicalOffset;
+  const start = PhysicalOffset(Math.max(base, evidence.note?.end ?? assumed));
   return start < end ? start : null;
 }
 

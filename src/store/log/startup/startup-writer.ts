@@ -122,7 +122,8 @@ export class StartupWriter {
    */
   async writeEntries(entries: readonly StoredEntry[]): Promise<void> {
     const [first, last] = [entries[0], entries.at(-1)];
-    assert(first !== undefined && last !== undefined, 'something is written');
+    assert(first !== undefined, 'something is written');
+    assert(last !== undefined, 'a write has a last entry');
     const { file, position } = this.#placeOf(first.desc.physicalOffset);
     const runs = adjacentRuns(entries.map(({ bytes }) => bytes));
     const parts = runs.length < BATCH_WRITES_MAX ? runs : [concatBytes(runs)];

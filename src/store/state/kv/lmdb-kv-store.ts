@@ -164,7 +164,8 @@ export class LmdbKvStore implements KvStore {
     const stats: { readonly lastPageNumber?: number; readonly pageSize?: number } =
       this.#database.getStats();
     const { lastPageNumber, pageSize } = stats;
-    assert(lastPageNumber !== undefined && pageSize !== undefined, 'LMDB tells its size');
+    assert(lastPageNumber !== undefined, 'LMDB reports its last page');
+    assert(pageSize !== undefined, 'LMDB reports its page size');
     return READER_LIFE.baseMs + (READER_LIFE.perMibMs * lastPageNumber * pageSize) / MIB;
   }
 

@@ -41,7 +41,8 @@ export function assertPlacementStep(before: TopicPlacement | null, after: TopicP
     const isTail = kept.every((span, at) => isSame(span, old[old.length - kept.length + at]));
     assert(isTail, 'a span keeps its owner, and only the oldest spans go', details);
     const isNext = added.every(({ epoch }) => epoch === lastEpoch + 1);
-    assert(added.length <= 1 && isNext, 'the next span has the next epoch, and one owner', details);
+    assert(added.length <= 1, 'the next span has one owner', details);
+    assert(isNext, 'the next span has the next epoch', details);
   }
 }
 

@@ -142,7 +142,8 @@ export class LossTable {
     if (number < 1) return droppedUntilMs;
     const key = this.keyOf(number);
     const loss = key && this.#losses.get(key);
-    assert(key !== null && loss !== null, 'the kept losses have no gap', () => ({ number }));
+    assert(key !== null, 'the kept losses have no gap', () => ({ number }));
+    assert(loss !== null, 'a kept loss has its row', () => ({ number }));
     this.#losses.delete(key);
     this.#numbers.delete({ number });
     if (loss.cause === 'purge') this.#details.clear({ number });

@@ -48,7 +48,8 @@ export class QuotaTable implements QuotaView {
     for (const row of this.#rows.rows()) {
       const scope = QUOTA_SCOPES.find((known) => known === row.scope);
       const measure = QUOTA_MEASURES.find((known) => known === row.measure);
-      assert(scope !== undefined && measure !== undefined, 'a quota row holds known words');
+      assert(scope !== undefined, 'a quota row has a known scope');
+      assert(measure !== undefined, 'a quota row has a known measure');
       this.#remember({ ...row, scope, measure });
     }
   }
