@@ -1,10 +1,9 @@
 /** Settings and schemas that both server processes have. */
 import * as z from 'zod';
+import { PORT_MAX } from '../base/port.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
-
-const PORT_MAX = 65_535;
 
 export const word = z
   .string('must be a word')

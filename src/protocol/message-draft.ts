@@ -6,13 +6,9 @@ import { assert } from '../base/assert.ts';
 import { writeBinary } from '../base/binary-string.ts';
 import { type ByteBuilder, copyShort } from '../base/byte-builder.ts';
 import { readU64, tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
+import { PORT_MAX } from '../base/port.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
-import {
-  formatHostAddress,
-  type HostAddress,
-  IPV4_SIZE_BYTES,
-  PORT_MAX,
-} from './message/host-address.ts';
+import { formatHostAddress, type HostAddress, IPV4_SIZE_BYTES } from './message/host-address.ts';
 import type { ByteRange } from './message/message-index-fields.ts';
 import { parseProperties } from './message/message-properties.ts';
 import {

@@ -3,11 +3,11 @@
  * because a restored copy has the settings of the original and must not register with its name servers.
  */
 import { clusterNameOf } from '../base/cluster-name.ts';
+import { PORT_MAX } from '../base/port.ts';
 import { field, text, type ValueOf } from './wire/record-fields.ts';
 
 export const NAME_SERVER_COUNT_MAX = 16;
 const ENTRY = /^((?:[\w.-]{1,253}|\[[0-9A-Fa-f:.]+\]):(\d{1,5}))(?:\/([\w-]{1,64}))?$/;
-const PORT_MAX = 65_535;
 
 /** An empty region means that the region is unknown. */
 export const nameServerPlace = { address: field(1, text), region: field(2, text) };

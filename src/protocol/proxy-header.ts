@@ -3,6 +3,7 @@
  * the connection comes from.
  */
 import { isIP, SocketAddress } from 'node:net';
+import { PORT_MAX } from '../base/port.ts';
 
 export interface Source {
   /** The address in the form in which a socket reports it. */
@@ -22,7 +23,6 @@ const V1_SIGNATURE = Buffer.from('PROXY ');
 const V1_SIZE_BYTES_MAX = 107;
 const V1_ADDRESSES = /^PROXY TCP([46]) ([\da-fA-F:.]+) ([\da-fA-F:.]+) (\d{1,5}) (\d{1,5})$/;
 const V1_UNKNOWN = /^PROXY UNKNOWN( |$)/;
-const PORT_MAX = 65_535;
 
 const V2_SIGNATURE = Buffer.from('\r\n\r\n\0\r\nQUIT\n');
 /** signature │ u8 version and command │ u8 family and transport │ u16 size of the rest, which bounds the header at 64 KiB */

@@ -1,10 +1,10 @@
 /** The options of `mq-raft dev`. The implementation is in node/dev, which may start processes. */
 import { type Command, Option } from 'commander';
+import { PORT_MAX } from '../../base/port.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { parseCount, type Run } from '../invocation/invocation.ts';
 
-const PORT_MAX = 65_535;
 const GROUP_COUNT_MAX = 3;
 /** Three groups of five nodes with four ports each, and two name servers. */
 const PORT_COUNT_MAX = 62;

@@ -5,6 +5,7 @@
  * The local cluster precedes the current context, because the working directory is the more recent choice.
  */
 import { oddCharacterIn } from '../../base/odd-characters.ts';
+import { PORT_MAX } from '../../base/port.ts';
 import { usageError } from './cli-error.ts';
 import { type Context, contextNamed, readContexts } from './contexts.ts';
 import type { CliEnvironment, Target } from './environment.ts';
@@ -101,7 +102,7 @@ export function parseAddresses(name: string, text: string): readonly string[] {
     if (/\s/.test(address))
       throw usageError(`${name}: '${address}' has a space`, 'separate addresses with commas');
     const port = Number(/:(\d{1,5})$/.exec(address)?.[1] ?? 0);
-    if (port >= 1 && port <= 65_535 && address.lastIndexOf(':') > 0) continue;
+    if (port >= 1 && port <= PORT_MAX && address.lastIndexOf(':') > 0) continue;
     throw usageError(`${name}: '${address}' is not host:port`, 'for example 127.0.0.1:9876');
   }
   return addresses;

@@ -3,6 +3,7 @@
 import { BROKER_GROUP_NAME } from '../../base/broker-group-name.ts';
 import type { Property } from '../../base/java-properties.ts';
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
+import { PORT_MAX } from '../../base/port.ts';
 import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { ACCESS_KEY_FILE } from '../access-settings.ts';
@@ -183,8 +184,6 @@ export function importNamesrv(properties: readonly Property[]): Imported {
   file.setTls();
   return file.imported([]);
 }
-
-const PORT_MAX = 65_535;
 
 /** The next port, as in RocketMQ. */
 function besides(port: number): number {

@@ -1,8 +1,8 @@
 /** Free ports of this machine, found by listening on them for a moment. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { PORT_MAX } from '../../base/port.ts';
 
-const PORT_MAX = 65_535;
 /** Ports tried above the preferred one. */
 const TRY_COUNT_MAX = 1_000;
 

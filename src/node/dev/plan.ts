@@ -3,6 +3,7 @@
  * where they are free: members of a group are known by their addresses.
  */
 import { isAbsolute, join, relative } from 'node:path';
+import { PORT_MAX } from '../../base/port.ts';
 import type { DevNodeRecord, DevRecord } from '../../cli/invocation/dev-record.ts';
 
 export const HOST = '127.0.0.1';
@@ -161,5 +162,5 @@ function preferredPorts(options: PlanOptions): readonly PreferredPort[] {
 
 function portOf(address: string | undefined): number | null {
   const port = Number(/:(\d{1,5})$/.exec(address ?? '')?.[1] ?? 0);
-  return port >= 1 && port <= 65_535 ? port : null;
+  return port >= 1 && port <= PORT_MAX ? port : null;
 }

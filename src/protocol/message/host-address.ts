@@ -3,6 +3,7 @@
  * 32-bit number. Text form of IPv6 is `[2001:db8::1]:port` (RFC 5952); unbracketed input is read too.
  */
 import { assert } from '../../base/assert.ts';
+import { PORT_MAX } from '../../base/port.ts';
 
 export interface HostAddress {
   /** 4 bytes for IPv4, 16 for IPv6. */
@@ -13,7 +14,6 @@ export interface HostAddress {
 export const IPV4_SIZE_BYTES = 4;
 export const IPV6_SIZE_BYTES = 16;
 const IPV6_WORD_COUNT = 8;
-export const PORT_MAX = 0xffff;
 const DIGIT_ZERO = 0x30;
 const IPV4_DIGITS_MAX = 3;
 

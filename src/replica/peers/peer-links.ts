@@ -4,6 +4,8 @@
  *
  * The transport provides the links; this module opens and closes them.
  */
+
+import { PORT_MAX } from '../../base/port.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { Member } from '../../raft/membership.ts';
@@ -38,7 +40,6 @@ interface Place<Link> {
 }
 
 export const NOT_A_MEMBER = 'it is no longer a member of the broker group';
-const PORT_MAX = 65_535;
 
 export class PeerLinks<Link extends ManagedLink> {
   readonly #options: PeerLinksOptions<Link>;

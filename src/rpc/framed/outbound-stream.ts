@@ -4,12 +4,12 @@
  */
 import { connect, type Socket } from 'node:net';
 import { type ChannelOptions, Metadata, status } from '@grpc/grpc-js';
+import { PORT_MAX } from '../../base/port.ts';
 import { nodeClient, nodeCredentials, nodeHeaders } from '../../io/node-channel.ts';
 import { FRAMED_MARK, FramedSocket } from './framed-socket.ts';
 
 /** The time allowed for connecting, TLS and the answer to the opening. */
 const OPENING_MS_MAX = 6_000;
-const PORT_MAX = 65_535;
 
 export interface OutboundStreamOptions {
   /** `host:port` */

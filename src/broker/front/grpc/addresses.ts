@@ -1,12 +1,12 @@
 /** Network addresses as text, and the form in which routes tell them to clients. */
 
+import { PORT_MAX } from '../../../base/port.ts';
 import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2/enums.ts';
 import type { Endpoints } from '../../../protocol/grpc-v2/types.ts';
 import { knownHostAddress, parseHostAddress } from '../../../protocol/message/host-address.ts';
 
 const IPV4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/;
 const IPV4_PEER = /^[\d.]+:[1-9]\d*$/;
-const PORT_MAX = 65_535;
 const MAPPED_IPV4 = '::ffff:';
 /** The address that is stored if the socket closed before its address could be read. */
 const UNKNOWN_PEER = '0.0.0.0:0';

@@ -1,6 +1,7 @@
 /** Parses the text of a cluster file into its description, or reports all of its mistakes. */
 
 import { BROKER_GROUP_NAME, BROKER_GROUP_NAME_RULE } from '../../../base/broker-group-name.ts';
+import { PORT_MAX } from '../../../base/port.ts';
 import { parseNumber } from '../../../base/quantities.ts';
 import { settingValueOf } from '../../../config/cluster-settings.ts';
 import { type LineProblem, parseYaml } from '../../../config/yaml-file.ts';
@@ -30,7 +31,6 @@ import { parseTopics } from './topics.ts';
 /** This limit is far above the file size of the largest cluster. */
 const SIZE_CHARACTERS_MAX = 256 * 1024;
 const VOTER_COUNT_MAX = 9;
-const PORT_MAX = 65_535;
 const WORD_RULE = '1 to 64 of A-Z a-z 0-9 _ -';
 const KEYS = [
   'cluster',

@@ -1,5 +1,6 @@
 /** The checks of a change that adds, promotes, replaces or removes members. */
 
+import { PORT_MAX } from '../../../../base/port.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
@@ -207,7 +208,7 @@ function newcomerChecks(nodeId: NodeId, raftAddress: string, view: GroupView): r
 function isAddress(text: string): boolean {
   const parts = /^(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):(\d{1,5})$/.exec(text);
   const port = Number(parts?.[1]);
-  return text.length <= ADDRESS_LENGTH_MAX && port >= 1 && port <= 65_535;
+  return text.length <= ADDRESS_LENGTH_MAX && port >= 1 && port <= PORT_MAX;
 }
 
 /** Another voter must be able to lead. */
