@@ -119,7 +119,7 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
       isHit = true;
       stage.ledger.tell(null, `a follower loses an answer to ${program.host}`);
       program.abandoned.add(request.attemptId);
-      stage.linger(() => expectNoRenewal(stage, brokers.options, request, handle));
+      stage.linger(() => expectNoRenewal(stage, brokers.options, program, { request, handle }));
       return true;
     };
     for (const node of nodes) node.loses = loses;
@@ -132,8 +132,8 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
 async function expectNoRenewal(
   stage: Stage,
   { log: { state }, name: brokerGroup }: { log: MemoryReplica; name: string },
-  request: ReceiveRequest,
-  handle: string,
+  { lostDeadlinesMs }: Program,
+  { request, handle }: { request: ReceiveRequest; handle: string },
 ): Promise<void> {
   const { ledger, timeline } = stage;
   const lostMs = ledger.nowMs();
@@ -142,10 +142,11 @@ async function expectNoRenewal(
     const inFlight = name === null ? 'gone' : deliveryOf(state, name);
     return typeof inFlight === 'string' ? 0 : inFlight.invisibleUntilMs;
   };
-  const givenUntilMs = deadlineMs();
+  // The follower's repeat of the poll gets a new deadline, and its answer can be lost too.
+  lostDeadlinesMs.set(handle, deadlineMs());
   await timeline.sleep(AUTO_RENEW.invisibleMs);
   ledger.judges('a lost answer is not renewed', null);
-  if (name === null || deadlineMs() <= givenUntilMs) return;
+  if (name === null || deadlineMs() <= (lostDeadlinesMs.get(handle) ?? 0)) return;
   // The follower repeats a poll that has timed out, so the same delivery can still arrive.
   const { deliveryId, group, queueId, topic } = name;
   const queueOffset = state.shownQueue(topic, queueId).shown(name.queueOffset);
