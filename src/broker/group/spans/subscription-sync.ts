@@ -67,6 +67,8 @@ export class SubscriptionSync implements LeaderTask {
       // A broker group that begins to leave knows the subscriptions already.
       if (results.some((each) => each.kind === 'brokerGroupPut' && !each.isLeaving))
         this.#noteAll();
+      // A broker group that rejoins has lost the end of its log, and the subscriptions in it.
+      if (results.some(({ kind }) => kind === 'historyPut')) this.#noteAll();
     });
   }
 
