@@ -10,6 +10,7 @@ import { spanReleaseOf } from '../../src/store/state/features/placement/span-rel
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { aCluster, moveTo } from './move-scene.ts';
+import { aRestorableCluster, backUp } from './restore-scene.ts';
 
 async function open(t: TestContext) {
   const scene = await aCluster(t);
@@ -215,3 +216,43 @@ test('a reader from before the deletion of its group does not keep a broadcastin
   await consume(b);
   equal(await lagAfterCorrection(b, -60_000), 1, 'a reader with offsets here counts');
 });
+
+test('a restored broker group learns again of stopped consumers', async (t) => {
+  const { a, c, consume, create, rejoin, restore, run } = await aRestorableCluster(t);
+  await create(1, false);
+  const backup = backUp(c);
+  await consume(a);
+  await run();
+  const restored = await restore(c, backup);
+  await rejoin(restored);
+  await run();
+  equal(restored.replica.state.pulling.isBroadcasting(GROUP, TOPIC), false);
+});
+
+for (const form of ['fixed', 'spread']) {
+  test(`the move of a ${form} topic does not bring back a consumer group whose deletion its source has missed`, async (t) => {
+    const { a, ask, b, carryOut, consume, create, groups, progress, run, send } = await open(t);
+    await create(1, form === 'fixed');
+    await ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, a);
+    if (form === 'fixed') await carryOut(moveTo('broker-b'));
+    await send(b);
+    await consume(b);
+    await run();
+    const { intercept } = groups;
+    groups.intercept = async ({ from, request }, pass) => {
+      const answer = await pass();
+      if (from === b.groupId && request.kind === 'catalogueRead')
+        throw new BrokerError('timeout', '');
+      return answer;
+    };
+    await run(30_000);
+    await ask({ kind: 'groupDelete', group: GROUP, withOffsets: true, withTopics: false }, a);
+    notEqual(b.replica.state.group(GROUP), null);
+    await carryOut(moveTo('broker-a'));
+    equal(a.replica.state.group(GROUP), null);
+    groups.intercept = intercept;
+    await run(10_000);
+    equal(a.replica.state.group(GROUP), null);
+    equal((await progress(moveTo('broker-a'))).isDone, true);
+  });
+}

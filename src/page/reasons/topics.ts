@@ -22,6 +22,7 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   topicJustFixed: '请求等待期间，该主题已变为固定主题。请重试。',
   topicReplaced:
     '主题“{topic}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新主题未被更改。',
+  groupDeletionPending: '消费者组“{group}”的删除尚未同步到所有 Broker 组。',
   groupReplaced:
     '消费者组“{group}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新的消费者组未被更改。',
   topicNotReadable:

@@ -45,6 +45,10 @@ export const TOPICS = {
     'topicNotFound',
     'Topic "{topic}" was deleted and created again after it was looked up, or has only just reached this broker group. The new topic was not changed.',
   ],
+  groupDeletionPending: [
+    'groupNotFound',
+    'The deletion of consumer group "{group}" has not reached all broker groups yet.',
+  ],
   groupReplaced: [
     'groupNotFound',
     'Consumer group "{group}" was deleted and created again after it was looked up, or has only just reached this broker group. The new consumer group was not changed.',

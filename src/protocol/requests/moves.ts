@@ -176,6 +176,8 @@ const holding = {
       lag: field(2, u64),
       /** In a closed group: messages that pull consumers have sent back. They are behind the offset, so `lag` omits them. */
       retryCount: field(3, optional(u64)),
+      /** The consumer group's number in the catalogue. */
+      groupId: field(4, optional(u64)),
     }),
   ),
   delayedCount: field(15, u64),

@@ -115,6 +115,8 @@ export const subscribe = defineRequest('subscribe', 83, {
     pulledQueueIds: field(3, optional(u32List)),
     /** Fixed queues that are about to move here, with a reset that no member has taken up. */
     resetQueueIds: field(4, optional(u32List)),
+    /** Set by a move: the consumer group's number in the catalogue, as the topic's source knows it. */
+    groupId: field(5, optional(u64)),
   },
   answer: answer('subscribed', 83, {}),
   routeBy: 'askedGroup',

@@ -38,6 +38,20 @@ export function itemIdOf(state: DerivedState, kind: ItemId['of'], name: string):
   return row?.standing === STANDING.same || row?.standing === STANDING.kept ? row.id : 0;
 }
 
+/**
+ * Keeps a broker group whose copy of the catalogue is behind from bringing a deleted consumer group back.
+ * @param id what `itemIdOf` gave there, which is the version at which the item entered the catalogue
+ * @throws BrokerError groupNotFound
+ */
+export function requireNotDeleted(state: DerivedState, group: string, id: number): void {
+  if (id === 0 || (catalogueHeadOf(state.tables)?.version ?? 0) < id) return;
+  checkNameSizes({ group });
+  const ownId = state.rows(catalogueItems).get({ key: itemKey('group', group) })?.id ?? 0;
+  // A consumer group that only this broker group has configured can stand in for the item, and has no number.
+  if (ownId === 0 ? state.group(group) === null : ownId !== id)
+    throw brokerError('groupDeletionPending', { group });
+}
+
 /** The present ids of the topic and the consumer group that a request names. @throws BrokerError illegalGroup */
 export function idsOf({ groupId: brokerGroup, state }: Source, named: Named): readonly ItemId[] {
   checkNameSizes({ group: named.group });

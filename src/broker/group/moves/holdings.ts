@@ -21,6 +21,7 @@ import { firstStoredFrom } from '../messages/queues.ts';
 import { unexportedCountOf } from '../metadata/export-backlog.ts';
 import { describeQueues } from '../metadata/group-description.ts';
 import { beganAfterFixing, groupsConsuming, groupsReading } from '../metadata/group-topics.ts';
+import { itemIdOf } from '../metadata/item-ids.ts';
 import { hasOrderHere } from '../metadata/order-election.ts';
 import { keysKeptMs, periodMsOf } from '../once/period.ts';
 import { pendingRetryCount } from '../pull/pending-retries.ts';
@@ -248,9 +249,10 @@ async function consumerOf(
     const { next } = state.queueRange(topic, queueId);
     return Math.min(lag, next - (fixed[queueId]?.own[0]?.localFirst ?? next));
   });
-  const lag = sum(lags);
-  if (!isClosed) return { group, lag };
-  return { group, lag, retryCount: await pendingRetryCount(context, group, topic) };
+  const groupId = itemIdOf(state, 'group', group);
+  const consumer = { group, lag: sum(lags), ...(groupId !== 0 && { groupId }) };
+  if (!isClosed) return consumer;
+  return { ...consumer, retryCount: await pendingRetryCount(context, group, topic) };
 }
 
 function takesDeadLetters({ tables }: DerivedState, topic: string): boolean {

@@ -95,14 +95,14 @@ export class SpreadSteps {
     targets: readonly string[],
   ): Promise<readonly Wait[]> {
     const { brokerGroups, catalogue } = this.#context;
-    const groupsIn = (brokerGroup: string) =>
-      held.get(brokerGroup)?.consumers.map(({ group }) => group) ?? [];
-    const all = new Set([...held.keys()].flatMap(groupsIn));
+    const ids = new Map<string, number>();
+    for (const { group, groupId = 0 } of [...held.values()].flatMap(({ consumers }) => consumers))
+      ids.set(group, Math.max(groupId, ids.get(group) ?? 0));
     const { silences } = await askEach(membersOf(this.#context), async (brokerGroup) => {
       await catalogue.reached(brokerGroup);
-      const known = new Set(groupsIn(brokerGroup));
-      for (const group of targets.includes(brokerGroup) ? all : []) {
-        const request = { kind: 'subscribe', group, topics: [topic] } as const;
+      const known = new Set(held.get(brokerGroup)?.consumers.map(({ group }) => group));
+      for (const [group, groupId] of targets.includes(brokerGroup) ? ids : []) {
+        const request = { kind: 'subscribe', group, groupId, topics: [topic] } as const;
         if (!known.has(group)) await brokerGroups().ask(brokerGroup, request, MOVES.callMs);
       }
     });

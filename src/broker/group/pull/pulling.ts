@@ -17,6 +17,7 @@ import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read, type ServeContext } from '../leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../messages/queues.ts';
 import { shownOffsetOf } from '../messages/shown-message.ts';
+import { requireNotDeleted } from '../metadata/item-ids.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { ClusterStarts } from './cluster-starts.ts';
 import { takesCopy } from './copy-source.ts';
@@ -112,7 +113,9 @@ export class Pulling {
         answer: (request, call) => this.#pull(request, call),
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
-      subscribe: decided(async ({ group, topics, pulledQueueIds = [], resetQueueIds = [] }) => {
+      subscribe: decided(async (request) => {
+        const { group, groupId = 0, topics, pulledQueueIds = [], resetQueueIds = [] } = request;
+        requireNotDeleted(state, group, groupId);
         await subscribers.announce(group, topics);
         const [topic = ''] = topics;
         for (const queueId of new Set(pulledQueueIds))

@@ -35,9 +35,10 @@ export async function shareSubscriptions(
       const resetQueueIds = queueIds.filter(
         (queueId) => state.pulling.reset({ group, topic, queueId }) !== null,
       );
+      const groupId = itemIdOf(state, 'group', group);
       return brokerGroups().ask(
         to,
-        { kind: 'subscribe', group, topics: [topic], pulledQueueIds, resetQueueIds },
+        { kind: 'subscribe', group, groupId, topics: [topic], pulledQueueIds, resetQueueIds },
         LIMITS.callMs,
       );
     });
