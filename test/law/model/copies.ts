@@ -130,13 +130,16 @@ export function takingsOf(
     each.queueId === copy.queueId &&
     each.fromOffset <= copy.queueOffset &&
     copy.queueOffset < each.toOffset;
+  // For a converted topic, the answer names only the broker group of the last span. The log shows the other spans.
+  const isSkippedSince = ({ fromMs }: Decision) =>
+    movesOf(copy, reader).some(({ atMs, kind }) => kind === 'skip' && atMs >= fromMs);
   const isResetOver = (each: Decision) =>
     each.kind === 'reset' &&
     each.group === reader.group &&
     each.topic === topic &&
     each.to.some(
       ({ brokerGroup = copy.brokerGroup, queueId, queueOffset }) =>
-        brokerGroup === copy.brokerGroup &&
+        (brokerGroup === copy.brokerGroup || isSkippedSince(each)) &&
         queueId === copy.queueId &&
         copy.queueOffset < queueOffset,
     );

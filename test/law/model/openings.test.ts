@@ -21,3 +21,20 @@ test('a reset between two copies of a message takes the first and owes the secon
   deepEqual(verdictOf(true, true), []);
   deepEqual([verdictOf(false, true), verdictOf(true, false)], [['unaccounted'], ['unaccounted']]);
 });
+
+test('a reset passes a message of an earlier span only if it had expired at that time', () => {
+  const verdictOf = (undoneMs: number, isSkipped: boolean) => {
+    const times = { fromMs: 2_500, untilMs: 2_600, beforeMs: -10_000 };
+    const to = [{ brokerGroup: 'broker-c', queueId: 0, queueOffset: 1 }];
+    const story = new Story([
+      EXPIRY,
+      { kind: 'reset', group: READER.group, topic: TOPIC, ...times, to },
+    ]);
+    const { events } = story.store(story.begin(), 0);
+    events.push({ kind: 'expiry', group: null, atMs: 2_000, undoneMs });
+    if (isSkipped) events.push({ kind: 'skip', group: READER.group, atMs: 4_000 });
+    return story.verdictOf((ledger) => judgeMessages(ledger, 0));
+  };
+  deepEqual(verdictOf(3_000, true), []);
+  deepEqual([verdictOf(2_400, true), verdictOf(3_000, false)], [['unaccounted'], ['unaccounted']]);
+});
