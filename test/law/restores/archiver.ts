@@ -6,6 +6,7 @@ import { StoreError } from '../../../src/io/object-store.ts';
 import { rowsOfValues } from '../../../src/protocol/cluster-settings.ts';
 import { BackupNodeFailure } from '../../../src/protocol/nodes/backup.ts';
 import { Archive } from '../../../src/store/archive/archive.ts';
+import { FOLDER, streamOf, streamOfName } from '../../../src/store/archive/format/records.ts';
 import { ArchiveRefusal } from '../../../src/store/archive/format/seal.ts';
 import { ARCHIVE_LIMITS, ARCHIVE_POLL_MS } from '../../../src/store/archive/limits.ts';
 import { agreedCuts } from '../../../src/store/archive/read/links.ts';
@@ -49,6 +50,8 @@ export class Archiver {
   readonly #store = new MemoryObjectStore();
   /** The last entry of each broker group's present log that is archived. */
   readonly #archived = new WeakMap<BrokerGroup['options']['log'], number>();
+  /** By stream: the manifests that the store has truncated since the last whole one. */
+  readonly #torn = new Map<string, readonly string[]>();
   #processCount = 0;
   /** The time of the newest entries in any broker group. */
   #activeMs = 0;
@@ -64,8 +67,12 @@ export class Archiver {
     const writer = await ArchiveWriter.open(this.#store, this.#clusterName, KEYS);
     for (const row of rowsOfValues({ archive: this.#url }))
       await operator.ask({ kind: 'settingPut', ...row, isDryRun: false });
-    this.#store.faultOf = () =>
-      !this.#stage.isCalm && random.chance(1, WRITES_PER_FAULT) ? random.pick(WRITE_FAULTS) : null;
+    this.#store.faultOf = (name) => {
+      const isHit = !this.#stage.isCalm && random.chance(1, WRITES_PER_FAULT);
+      const fault = isHit ? random.pick(WRITE_FAULTS) : null;
+      if (name.startsWith(FOLDER.manifests)) this.#noteManifest(name, fault);
+      return fault;
+    };
     const followed = new Set<BrokerGroup>();
     for (; this.#isWanted; await timeline.sleep(ARCHIVE_POLL_MS)) {
       for (const group of cluster.groups.filter((each) => !followed.has(each))) {
@@ -125,8 +132,30 @@ export class Archiver {
       }
     }
     const asked = { expected: [], hasKey: true, signal: NEVER, onBytes: () => {} };
-    for (const problem of (await Verification.of(await this.#read(), asked)).problems)
+    const { problems } = await Verification.of(await this.#read(), asked);
+    for (const name of this.#lastingDamage()) {
+      this.#stage.saw('a torn manifest at the end of a history');
+      if (!problems.delete(`${name} was modified`))
+        ledger.violate('unsaved', `archive verify misses ${name}`, null, null);
+    }
+    for (const problem of problems)
       ledger.violate('unsaved', `archive verify finds ${JSON.stringify(problem)}`, null, null);
+  }
+
+  #noteManifest(name: string, fault: WriteFault | null): void {
+    const stream = streamOfName(name);
+    if (fault === 'truncate') this.#torn.set(stream, [...(this.#torn.get(stream) ?? []), name]);
+    if (fault === null || fault === 'storeAndFail') this.#torn.delete(stream);
+  }
+
+  /** Only the next manifest of its history can disown a torn one. If the history has ended, verification must report it. */
+  #lastingDamage(): ReadonlySet<string> {
+    const live = this.#stage.cluster.groups.map(({ clusterId, options }) =>
+      streamOf({ clusterId, groupId: options.name }),
+    );
+    return new Set(
+      [...this.#torn].flatMap(([stream, names]) => (live.includes(stream) ? [] : names)),
+    );
   }
 
   get #url(): string {
