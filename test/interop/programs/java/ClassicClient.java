@@ -3,6 +3,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -16,6 +17,8 @@ import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.exception.MQClientException;
+import org.apache.rocketmq.client.hook.SendMessageContext;
+import org.apache.rocketmq.client.hook.SendMessageHook;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.client.producer.SendStatus;
@@ -76,6 +79,8 @@ public final class ClassicClient {
   /** Sends in lanes until told to stop, and consumes until its input ends. */
   private void load() throws Exception {
     DefaultMQProducer producer = startProducer();
+    FailedTries failedTries = new FailedTries();
+    producer.getDefaultMQProducerImpl().registerSendMessageHook(failedTries);
     DefaultMQPushConsumer consumer = startConsumer();
     AtomicInteger next = new AtomicInteger();
     CountDownLatch stopped = new CountDownLatch(1);
@@ -84,11 +89,12 @@ public final class ClassicClient {
       lanes[i] = new Thread(() -> {
         while (stopped.getCount() > 0) {
           String body = topic + " " + next.getAndIncrement();
+          failedTries.ofThread.remove();
           try {
             send(producer, new Message(topic, "load", body.getBytes(UTF_8)));
             LockSupport.parkNanos(SEND_PAUSE_NANOS);
           } catch (Exception e) {
-            say("failed", body, String.valueOf(e).replace('\n', ' '));
+            say("failed", body, (e + "; tries: " + failedTries.ofThread.get()).replace('\n', ' '));
             pause();
           }
         }
@@ -97,6 +103,27 @@ public final class ClassicClient {
     runUntilTold(lanes, stopped);
     consumer.shutdown();
     producer.shutdown();
+  }
+
+  /**
+   * Why each try failed. The exception of a send has only its last try, which can hide a timeout: the client goes on
+   * trying for the rest of the millisecond in which its time ran out (RocketMQ DefaultMQProducerImpl#sendDefaultImpl).
+   */
+  private static final class FailedTries implements SendMessageHook {
+    final ThreadLocal<List<String>> ofThread = ThreadLocal.withInitial(ArrayList::new);
+
+    @Override
+    public String hookName() {
+      return "failed-tries";
+    }
+
+    @Override
+    public void sendMessageBefore(SendMessageContext context) {}
+
+    @Override
+    public void sendMessageAfter(SendMessageContext context) {
+      if (context.getException() != null) ofThread.get().add(context.getMq().getBrokerName() + " " + context.getException());
+    }
   }
 
   /** Each lane sends the messages of one key to the queue that the key's hash selects. An orderly consumer takes them, and says their places. */
