@@ -22,6 +22,20 @@ async function open(t: TestContext) {
       const { group } = await at.serve({ kind: 'groupDescribe', group: GROUP }, 'group');
       return group.queues.length === 0 ? null : group.queues.reduce((sum, { lag }) => sum + lag, 0);
     },
+    /** The broker group's copy of the catalogue stays behind until the returned function is called. */
+    holdCopyOf: ({ groupId }: BrokerGroup) => {
+      const { groups } = scene;
+      const { intercept } = groups;
+      groups.intercept = async ({ from, request }, pass) => {
+        const answer = await pass();
+        if (from === groupId && request.kind === 'catalogueRead')
+          throw new BrokerError('timeout', '');
+        return answer;
+      };
+      return () => {
+        groups.intercept = intercept;
+      };
+    },
   };
 }
 
@@ -131,7 +145,7 @@ for (const [before, after] of [
 }
 
 test('a copy that misses the deletion of a consumer group still withdraws its releases', async (t) => {
-  const { a, ask, b, carryOut, consume, create, groups, run, send } = await open(t);
+  const { a, ask, b, carryOut, consume, create, holdCopyOf, run, send } = await open(t);
   const createGroup = () => ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, a);
   const releasedEpoch = () => spanReleaseOf(b.replica.state.tables, GROUP, TOPIC, 0).releasedEpoch;
   await create(1);
@@ -141,17 +155,11 @@ test('a copy that misses the deletion of a consumer group still withdraws its re
   await consume(b);
   await run(1_000);
   notEqual(releasedEpoch(), 0);
-  const { intercept } = groups;
-  groups.intercept = async ({ from, request }, pass) => {
-    const answer = await pass();
-    if (from === b.groupId && request.kind === 'catalogueRead')
-      throw new BrokerError('timeout', '');
-    return answer;
-  };
+  const release = holdCopyOf(b);
   await run();
   await ask({ kind: 'groupDelete', group: GROUP, withOffsets: true, withTopics: false }, a);
   await createGroup();
-  groups.intercept = intercept;
+  release();
   await run();
   equal(releasedEpoch(), 0);
 });
@@ -231,28 +239,60 @@ test('a restored broker group learns again of stopped consumers', async (t) => {
 
 for (const form of ['fixed', 'spread']) {
   test(`the move of a ${form} topic does not bring back a consumer group whose deletion its source has missed`, async (t) => {
-    const { a, ask, b, carryOut, consume, create, groups, progress, run, send } = await open(t);
+    const { a, ask, b, carryOut, consume, create, holdCopyOf, progress, run, send } = await open(t);
     await create(1, form === 'fixed');
     await ask({ kind: 'groupChange', group: GROUP, mayCreate: true }, a);
     if (form === 'fixed') await carryOut(moveTo('broker-b'));
     await send(b);
     await consume(b);
     await run();
-    const { intercept } = groups;
-    groups.intercept = async ({ from, request }, pass) => {
-      const answer = await pass();
-      if (from === b.groupId && request.kind === 'catalogueRead')
-        throw new BrokerError('timeout', '');
-      return answer;
-    };
+    const release = holdCopyOf(b);
     await run(30_000);
     await ask({ kind: 'groupDelete', group: GROUP, withOffsets: true, withTopics: false }, a);
     notEqual(b.replica.state.group(GROUP), null);
     await carryOut(moveTo('broker-a'));
     equal(a.replica.state.group(GROUP), null);
-    groups.intercept = intercept;
+    release();
     await run(10_000);
     equal(a.replica.state.group(GROUP), null);
     equal((await progress(moveTo('broker-a'))).isDone, true);
+  });
+}
+
+for (const first of ['broker-a', 'broker-b']) {
+  test(`a move from ${first} through broker-c to broker-b during the deletion of an automatic consumer group makes its successor skip nothing`, async (t) => {
+    const { a, ask, b, c, carryOut, create, run, send } = await open(t);
+    const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+    const pullAll = async (member: string) => {
+      let at = (await ask({ kind: 'offsetGet', ...queue })).queueOffset ?? QueueOffset(0);
+      const pulledOffsets: number[] = [];
+      for (let pulls = 0; pulls < 8; pulls++) {
+        const limits = { filter: { tags: [] }, countMax: 8, waitMs: 0 };
+        const pull = { kind: 'pull', ...queue, ...limits, member, queueOffset: at } as const;
+        const { nextOffset, records } = await ask(pull);
+        pulledOffsets.push(...decodeMessageRecords(records).map(({ queueOffset }) => queueOffset));
+        at = nextOffset;
+      }
+      await ask({ kind: 'offsetPut', ...queue, member, queueOffset: at });
+      return pulledOffsets;
+    };
+    const deletion = {
+      kind: 'groupDelete',
+      group: GROUP,
+      withOffsets: true,
+      withTopics: false,
+    } as const;
+    await create(1);
+    if (first !== a.groupId) await carryOut(moveTo(first));
+    await send(a);
+    await carryOut(moveTo('broker-c'));
+    await send(a);
+    deepEqual(await pullAll('former'), [0, 1]);
+    await run(PULL_LIMITS.silenceMsMax);
+    for (const at of [a, b]) await ask(deletion, at);
+    equal(await carryOut(moveTo('broker-b')), null);
+    await ask(deletion, c);
+    await send(a);
+    deepEqual(await pullAll('next'), [0, 1, 2]);
   });
 }
