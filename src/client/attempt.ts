@@ -15,6 +15,10 @@ import { shortFailure } from './short-reason.ts';
 const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
   'topicList',
   'groupList',
+  'groupDescribe',
+  'groupDetails',
+  'groupChange',
+  'topicPurgePlan',
   'groupLags',
   'retentionOutlook',
   'groupUsages',

@@ -52,6 +52,16 @@ test('a topic that is deleted or asked about, and a client that leaves, read no 
   equal(await rowsReadWith(100), await rowsReadWith(1));
 });
 
+test("a request about all topics of a consumer group, or all groups of a topic, gets half of the caller's time", () => {
+  const requests = [
+    { kind: 'groupDescribe', group: GROUP },
+    { kind: 'groupDetails', group: GROUP },
+    { kind: 'groupChange', group: GROUP, mayCreate: false },
+    { kind: 'topicPurgePlan', topic: 'orders' },
+  ] as const;
+  for (const request of requests) equal(attemptMsOf(request, 60_000), 30_000, request.kind);
+});
+
 test("a long list gets half of the caller's time, and ends when the caller gives up", async () => {
   equal(attemptMsOf({ kind: 'topicList' }, 60_000), 30_000);
   const search = { kind: 'messageFind', by: 'key', id: 'k', topic: '', countMax: 1 } as const;
