@@ -212,7 +212,9 @@ async function convertBehindBacklog(stage: Stage): Promise<Outcome> {
     isEachOnce &&
     places[0]?.brokerGroup !== home &&
     !ledger.isDeleted(topic, fromMs, ledger.nowMs());
-  for (const send of outcome === 'done' && isJudged ? sends : []) {
+  // A move also ends when another command cancels it, which `topic move` reports as a failure.
+  const isConverted = outcome === 'done' && placement()?.fixedCount !== 0;
+  for (const send of isConverted && isJudged ? sends : []) {
     send.key = { name: `key of ${fromMs}`, by: 'selector' };
     // The two broker groups count their offsets separately.
     send.receipt = null;
