@@ -11,34 +11,13 @@ import type { KnownNode } from './node-directory.ts';
 import type { Attempt, AttemptOutcome } from './retry-rounds.ts';
 import { shortFailure } from './short-reason.ts';
 
-/** Requests whose work grows with the number of topics or consumer groups. A retry with the same timeout would fail again. */
-const WHOLE_LISTS: readonly BrokerRequest['kind'][] = [
-  'topicList',
-  'groupList',
-  'groupDescribe',
-  'groupDetails',
-  'groupChange',
-  'topicPurgePlan',
-  'groupLags',
-  'retentionOutlook',
-  'groupUsages',
-  'activity',
-  'messageFind',
-  'transactionList',
-  'movePlan',
-  'moveBegin',
-  'lossPlan',
-  'lossDeclare',
-  'topicLoads',
-  'topicsInUse',
-];
-
 /** @param leftMs the rest of the caller's time */
 export function attemptMsOf(request: BrokerRequest, leftMs: number): number {
   if ((request.kind === 'receive' || request.kind === 'pull') && request.waitMs > 0)
     return request.waitMs + LONG_POLL_SLACK_MS;
+  const { isLong } = BROKER_CALLS.formOf(request).traits;
   // Half of the time is left for another node.
-  return Math.max(ATTEMPT_TIMEOUT_MS, WHOLE_LISTS.includes(request.kind) ? leftMs / 2 : 0);
+  return Math.max(ATTEMPT_TIMEOUT_MS, isLong ? leftMs / 2 : 0);
 }
 
 /** @throws BrokerError if no other attempt can help */

@@ -87,6 +87,7 @@ export const groupDetails = defineRequest('groupDetails', 57, {
     silentNodes: field(3, listOf(text)),
   }),
   routeBy: 'askedGroup',
+  isLong: true,
 });
 
 const groupActivity = {
@@ -119,6 +120,7 @@ export const activity = defineRequest('activity', 58, {
     topics: field(4, list(topicActivity)),
   }),
   routeBy: 'askedGroup',
+  isLong: true,
 });
 
 const diagnosticFile = { name: field(1, text), text: field(2, text) };

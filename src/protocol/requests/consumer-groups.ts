@@ -85,6 +85,7 @@ export const groupDescribe = defineRequest('groupDescribe', 20, {
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, group: mergeGroups(a.group, b.group) }),
   locate: locateGroup,
+  isLong: true,
 });
 
 /** Creates or changes a consumer group, as `topicChange` does a topic. */
@@ -125,6 +126,7 @@ export const groupChange = defineRequest('groupChange', 43, {
     group,
     topic: deadLetterTopic,
   }),
+  isLong: true,
 });
 
 /** Lists the consumer groups, without their queues. */
@@ -138,6 +140,7 @@ export const groupList = defineRequest('groupList', 44, {
     ...a,
     groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeGroups),
   }),
+  isLong: true,
 });
 
 /** Refused while the consumer group has consumers. */

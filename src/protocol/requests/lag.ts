@@ -33,6 +33,7 @@ export const groupLags = defineRequest('groupLags', 98, {
     ...((a.ageMs ?? 0) >= (b.ageMs ?? 0) ? a : b),
     groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeLags),
   }),
+  isLong: true,
 });
 
 /** Samples of one group since the asked node started, for at most an hour, oldest first. */

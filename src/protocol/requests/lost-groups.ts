@@ -48,6 +48,7 @@ const lossPlan = defineRequest('lossPlan', 2080, {
   fields: { brokerGroups: field(1, listOf(text)) },
   answer: answer('lossPlanned', 2080, plan),
   routeBy: 'namedGroup',
+  isLong: true,
 });
 
 /** Records the loss, which the heir's leader then settles. A repetition reports the progress. */
@@ -61,6 +62,7 @@ const lossDeclare = defineRequest('lossDeclare', 2081, {
     waits: field(3, list(wait)),
   }),
   routeBy: 'namedGroup',
+  isLong: true,
 });
 
 /** From its answer on, the asked broker group takes no call, catalogue change or queue from the lost ones, and gives them no queue. */

@@ -62,6 +62,7 @@ export const messageFind = defineRequest('messageFind', 90, {
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, ...b, messages: [...a.messages, ...b.messages].sort(newestFirst) }),
   locate: (part, mark) => ({ ...part, messages: mark(part.messages) }),
+  isLong: true,
 });
 
 /** Reads one queue from an offset on. */

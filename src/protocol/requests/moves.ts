@@ -74,6 +74,7 @@ const movePlan = defineRequest('movePlan', 1040, {
   fields: wish,
   answer: answer('movePlanned', 1040, plan),
   routeBy: 'catalogue',
+  isLong: true,
 });
 
 /** Records the plan. The leader of the catalogue's group carries it out. */
@@ -89,6 +90,7 @@ const moveBegin = defineRequest('moveBegin', 1041, {
   },
   answer: answer('moveBegun', 1041, {}),
   routeBy: 'catalogue',
+  isLong: true,
 });
 
 const moveProgress = defineRequest('moveProgress', 1042, {
@@ -251,6 +253,7 @@ const topicsInUse = defineRequest('topicsInUse', 1045, {
     orderedCount: field(2, u32),
   }),
   routeBy: 'namedGroup',
+  isLong: true,
 });
 
 const topicLoad = {
@@ -272,6 +275,7 @@ const topicLoads = defineRequest('topicLoads', 1046, {
     restCount: field(2, u64),
   }),
   routeBy: 'namedGroup',
+  isLong: true,
 });
 
 export const MOVE_REQUESTS = [

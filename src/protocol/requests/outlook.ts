@@ -65,6 +65,7 @@ export const retentionOutlook = defineRequest('retentionOutlook', 1028, {
       holderCount: a.holderCount + b.holderCount - (allHolders.length - holders.length),
     };
   },
+  isLong: true,
 });
 
 function rankOf({ isOverdue }: Holder): number {

@@ -42,6 +42,7 @@ export const topicPurgePlan = defineRequest('topicPurgePlan', 73, {
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, plans: [...a.plans, ...b.plans] }),
   locate: (part, mark) => ({ ...part, plans: mark(part.plans) }),
+  isLong: true,
 });
 
 /** Takes the offset from a plan, so a repeated request never removes messages that were sent meanwhile. */

@@ -14,6 +14,11 @@ export interface RequestTraits<R> {
   readonly fixedView?: 'describe' | 'reset' | 'browse';
   /** The catalogue items that the request changes; null if the change is local (broker/group/catalogue/changes.ts). */
   catalogueItems?(request: R): readonly ItemName[] | null;
+  /**
+   * The work grows with the number of topics, queues or consumer groups. One attempt gets a share of the caller's
+   * time, because a retry with the usual timeout would fail again (client/attempt.ts).
+   */
+  readonly isLong?: true;
   /** A resource whose permissions only the broker can determine (broker/front/access/indirect-needs.ts). */
   reaches?(request: R): ReachedMessage | ReachedTopic | null;
   /** The OpenTelemetry span for each message of the request (broker/front/opentelemetry/message-spans.ts). */

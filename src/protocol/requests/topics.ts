@@ -163,6 +163,7 @@ export const topicList = defineRequest('topicList', 18, {
     ...part,
     topics: part.topics.map((each) => ({ ...each, queues: withOwners(mark(each.queues)) })),
   }),
+  isLong: true,
 });
 
 /** Creates or changes a topic atomically. An omitted field or an empty list leaves that setting unchanged. */

@@ -135,6 +135,7 @@ export const transactionList = defineRequest('transactionList', 53, {
       transactionId: name(each.transactionId),
     })),
   }),
+  isLong: true,
 });
 
 export type TransactionEndRequest = RequestOf<typeof transactionEnd>;

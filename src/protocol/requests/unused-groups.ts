@@ -42,6 +42,7 @@ export const groupUsages = defineRequest('groupUsages', 54, {
     ...a,
     groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeUsages),
   }),
+  isLong: true,
 });
 
 /** Deletes the group with its offsets and its own topics. Refused unless its verdict is `unused` at that moment. */
