@@ -4,11 +4,13 @@ import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { PullRequest } from '../../src/broker/common/broker-api.ts';
 import { PULL_LIMITS, READERS } from '../../src/broker/common/limits/pull.ts';
+import { CLI_EXIT } from '../../src/cli/invocation/exit-codes.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
-import { runAt } from './broker-terminal.ts';
+import { runAt, terminalAt } from './broker-terminal.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
+import { finished } from './moved-scene.ts';
 
 const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 } as const;
 const CONVERSION = moveTo('broker-a', { makesFixed: true });
@@ -77,6 +79,41 @@ test('an orderly POP consumer waits too, and a cancel ends the wait', async (t) 
   await run();
   equal(groups.named('broker-a').replica.state.layout(TOPIC)?.placement.home, '');
   deepEqual(await pop(GROUP, true), ['A0']);
+});
+
+for (const command of [
+  ['topic', 'move', TOPIC],
+  ['cluster', 'rebalance'],
+]) {
+  test(`${command.join(' ')} --cancel warns before it ends a conversion, and asks on a terminal`, async (t) => {
+    const { a, ask, carryOut, groups, progress } = await openSpread(t);
+    await ask({ kind: 'subscribe', group: GROUP, topics: [TOPIC] });
+    const cancel = async (typed: string[] | null, ...flags: readonly string[]) => {
+      await carryOut(CONVERSION);
+      const terminal = terminalAt(a);
+      terminal.answers = typed;
+      const exit = await finished(groups, terminal.run(...command, '--cancel', ...flags));
+      match(terminal.stderr.text, new RegExp(`stops ${TOPIC} from becoming fixed`));
+      return [exit, (await progress(CONVERSION)).isDone];
+    };
+    deepEqual(await cancel(['no']), [CLI_EXIT.declined, false]);
+    deepEqual(await cancel(['cancel']), [CLI_EXIT.ok, true]);
+    deepEqual(await cancel(['no'], '--yes'), [CLI_EXIT.ok, true]);
+    deepEqual(await cancel(null), [CLI_EXIT.ok, true], 'without a terminal');
+  });
+}
+
+test('cancelling a retirement warns only while it makes a topic fixed', async (t) => {
+  const { a, ask, carryOut, groups } = await openSpread(t);
+  const cancel = () => finished(groups, runAt(a, 'cluster', 'retire', 'broker-b', '--cancel'));
+  const stdout = 'nothing to do: it is not under way\n';
+  deepEqual(await cancel(), { exit: CLI_EXIT.ok, stdout, stderr: '' });
+  await ask({ kind: 'subscribe', group: GROUP, topics: [TOPIC] });
+  await carryOut(retire('broker-b'));
+  equal((await cancel()).stderr, '');
+  await ask({ kind: 'queueLock', ...QUEUE, queueIds: [0], clientId: 'c1', isLocked: true });
+  await carryOut(retire('broker-b'));
+  match((await cancel()).stderr, new RegExp(`stops ${TOPIC} from becoming fixed`));
 });
 
 test('a move or a retirement makes a topic fixed once a consumer has locked a queue', async (t) => {

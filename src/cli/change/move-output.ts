@@ -138,6 +138,11 @@ export function doneText({ action, topic, to, brokerGroup }: Wish, successor: st
   return `${brokerGroup} has retired${successor === '' ? '' : `; ${successor} answers to its name`}`;
 }
 
+export function cancelWarningText(converting: readonly string[]): string {
+  const topics = printable(converting.join(', '));
+  return `warning: cancelling stops ${topics} from becoming fixed. If producers select queues, messages sent since the move began can then be delivered before earlier ones with the same key. No message is lost.`;
+}
+
 export function afterRetirementText(brokerGroup: string): string {
   return `Before you stop the nodes of ${brokerGroup}:
   - wait a minute, so that clients have refreshed their routes;

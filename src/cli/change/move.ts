@@ -15,6 +15,7 @@ import { plainPaint } from '../output/text.ts';
 import {
   actionOf,
   afterRetirementText,
+  cancelWarningText,
   doneText,
   hashOf,
   type MoveState,
@@ -76,7 +77,7 @@ export async function runMove(
   flags: MoveFlags,
 ): Promise<CliExit> {
   const { environment, output, paint, print } = invocation;
-  if (flags.cancel === true) return cancel(invocation, wish);
+  if (flags.cancel === true) return cancel(invocation, wish, flags);
   const plan = await planOf(invocation, wish);
   const planHash = hashOf(wish, plan);
   if (plan.state === 'new' && (flags.ifPlan ?? planHash) !== planHash) {
@@ -219,8 +220,31 @@ async function requireArrived(invocation: Invocation, wish: Wish): Promise<void>
   });
 }
 
-async function cancel(invocation: Invocation, wish: Wish): Promise<CliExit> {
-  const { client, environment, output, print } = invocation;
+async function convertingTopics(invocation: Invocation, wish: Wish): Promise<readonly string[]> {
+  const request = { kind: 'moveProgress', ...wish } as const;
+  try {
+    return (await invocation.client().askCatalogue(request, longCall(invocation))).converting ?? [];
+  } catch (error) {
+    // The broker group is not being retired, which the cancellation reports.
+    if (error instanceof BrokerError && error.code === 'forbidden') return [];
+    throw error;
+  }
+}
+
+async function cancel(invocation: Invocation, wish: Wish, { yes }: MoveFlags): Promise<CliExit> {
+  const { client, environment, note, output, print } = invocation;
+  const converting = await convertingTopics(invocation, wish);
+  if (converting.length > 0) {
+    note(cancelWarningText(converting));
+    await typedConfirmation(invocation, {
+      what: `${actionOf(wish)} --cancel`,
+      word: 'cancel',
+      isAgreed: yes === true,
+      // Scripts written for 0.4.0 cancel without --yes.
+      isAgreedWithoutTerminal: true,
+      details: () => '',
+    });
+  }
   const request = { kind: 'moveCancel', ...wish, actor: environment.actor } as const;
   const { wasUnderWay } = await client().askCatalogue(request, longCall(invocation));
   const text = wasUnderWay

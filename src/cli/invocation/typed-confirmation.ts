@@ -10,6 +10,7 @@ export interface Destruction {
   /** Why the action needs confirmation, if not because it destroys something. */
   readonly risk?: string;
   readonly isAgreed: boolean;
+  readonly isAgreedWithoutTerminal?: true;
   /** Shown before the question, on standard error. */
   readonly details: () => string;
 }
@@ -17,13 +18,20 @@ export interface Destruction {
 /** @throws CliError unless the user confirms */
 export async function typedConfirmation(
   { environment, context, where }: Pick<Invocation, 'environment' | 'context' | 'where'>,
-  { what, word, isAgreed, details, risk = 'it is destructive' }: Destruction,
+  {
+    what,
+    word,
+    isAgreed,
+    isAgreedWithoutTerminal,
+    details,
+    risk = 'it is destructive',
+  }: Destruction,
 ): Promise<void> {
   const isProtected = context?.isProtected === true;
   if (isAgreed && !isProtected) return;
   environment.stderr.write(details());
   const answer = await environment.ask(`${where}: type ${word} to continue: `);
-  if (answer === word) return;
+  if (answer === word || (answer === null && isAgreedWithoutTerminal)) return;
   const why = isProtected
     ? `context ${context.name} is protected, and --yes is not enough`
     : `${risk}, and there is no terminal to ask on`;

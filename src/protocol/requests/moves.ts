@@ -66,6 +66,8 @@ const progress = {
   waits: field(3, list(wait)),
   /** Set when a broker group has retired. */
   heir: field(4, text),
+  /** Some of the topics that are becoming fixed and have a closed broker group. A cancel can reorder their keys. */
+  converting: field(5, optional(listOf(text))),
 };
 
 const movePlan = defineRequest('movePlan', 1040, {

@@ -23,6 +23,13 @@ export function topicsOf({ state }: GroupContext, { action, topic }: Wish): read
   return moving.filter((each) => plannedMoveOf(state.tables, each)?.actor === '');
 }
 
+/** Once a broker group is closed, a key continues in the home, and only the conversion keeps its readers in order. */
+export function isConverting({ state }: GroupContext, topic: string): boolean {
+  const placement = state.layout(topic)?.placement;
+  if (placement === undefined || placement.fixedCount > 0) return false;
+  return placement.closed.length > 0 && plannedMoveOf(state.tables, topic)?.makesFixed === true;
+}
+
 /** Call within `exclusively`. @returns whether a topic was moving */
 export async function cancelMoves(
   context: GroupContext,

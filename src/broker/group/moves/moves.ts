@@ -23,7 +23,7 @@ import type { GroupContext, LeaderTask } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { handOverHandlers } from '../placement/hand-over.ts';
 import { recordAcceptance, tellAcceptance } from './accepted-skips.ts';
-import { cancelMoves, topicsOf } from './cancel.ts';
+import { cancelMoves, isConverting, topicsOf } from './cancel.ts';
 import {
   checkedRebalance,
   planTopicMove,
@@ -241,16 +241,20 @@ export class Moves {
 
   #progress(wish: Wish): MoveProgress {
     const topics = topicsOf(this.#context, wish);
-    const topicCount = topics.length;
+    const converting = topics.filter((topic) => isConverting(this.#context, topic));
+    const moving = {
+      topicCount: topics.length,
+      ...(converting.length > 0 && { converting: converting.slice(0, MOVES.waitsMax) }),
+    };
     if (wish.action !== 'retire') {
       const waits = distinct(topics.flatMap((topic) => this.#mover.waitsOf(topic)));
-      return { isDone: topicCount === 0, topicCount, waits, heir: '' };
+      return { isDone: topics.length === 0, ...moving, waits, heir: '' };
     }
     const { isLeaving, heir } = requireMember(this.#context, wish.brokerGroup);
     if (!isLeaving)
       throw new BrokerError('forbidden', `Broker group ${wish.brokerGroup} is not being retired.`);
     const waits = heir === '' ? this.#retirer.waitsOf(wish.brokerGroup) : [];
-    return { isDone: heir !== '', topicCount, waits, heir };
+    return { isDone: heir !== '', ...moving, waits, heir };
   }
 
   #cancel(request: MoveCancelRequest): Promise<boolean> {
