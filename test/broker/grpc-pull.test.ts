@@ -144,6 +144,26 @@ test('a group has an offset when one was saved, and members that receive go on t
   deepEqual(ids(await receive()), ['c']);
 });
 
+test("a client's position in a deleted topic stays void although it reads the new one through another entry of the route", async (t) => {
+  const { ask, pull, send, serve } = await start(t);
+  const through = (name: string) => ({ messageQueue: { ...QUEUE, broker: { name } } });
+  const [first, second] = [through('broker-a-n1'), through('broker-b-n4')];
+  await send({}, {});
+  await pull(0, 2, second);
+  await ask('updateOffset', { ...second, offset: 2 });
+  await serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+  await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  await send({ messageId: 'a' }, { messageId: 'b' }, { messageId: 'c' });
+  // The client never gets this answer.
+  deepEqual((await pull(0, 1, first)).ids, ['a']);
+  for (const offset of [2, 9])
+    deepEqual(await pull(offset, 1, second), { code: 40019, properties: [], ids: [], next: 0 });
+  equal((await ask('updateOffset', { ...second, offset: 2 })).status?.code, 40300);
+  deepEqual((await pull(0, 2, second)).ids, ['a', 'b']);
+  equal((await ask('updateOffset', { ...second, offset: 2 })).status?.code, 20000);
+  equal((await ask('getOffset')).offset, 2);
+});
+
 test('the ends of a queue and the place of a time are found', async (t) => {
   const { ask, clock, send } = await start(t);
   await send({});

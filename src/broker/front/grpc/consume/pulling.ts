@@ -3,6 +3,7 @@
  * the same requests as classic pulls.
  */
 
+import { createHash } from 'node:crypto';
 import { QueueOffset } from '../../../../base/units.ts';
 import { QUERY_OFFSET_POLICY } from '../../../../protocol/grpc-v2/enums.ts';
 import { wireTimeToMs } from '../../../../protocol/grpc-v2/time.ts';
@@ -98,7 +99,7 @@ async function answerPull(environment: Environment, call: PullCall): Promise<voi
 }
 
 function pull(
-  { clock, gateway }: Environment,
+  { clock, gateway, groupId }: Environment,
   call: PullCall,
   caller: Caller,
   signal: AbortSignal,
@@ -113,7 +114,7 @@ function pull(
   const { waitMs, totalMs } = pollBudget(wantedMs, leftMs, REQUEST_TIMEOUT_MS_DEFAULT);
   const pulling: PullRequest = {
     kind: 'pull',
-    member: caller.clientId,
+    member: memberOf(request, caller, groupId),
     ...queueOf(request, caller),
     queueOffset: offsetOf(request.offset),
     filter: messageFilterOf(request.filterExpression),
@@ -136,13 +137,17 @@ function pulledMessageOf(
 }
 
 export async function updateOffset(
-  { gateway }: Environment,
+  { gateway, groupId }: Environment,
   request: UpdateOffsetRequest,
   caller: Caller,
   context: CallContext,
 ): Promise<UnaryResponse> {
   const queueOffset = offsetOf(request.offset);
-  const save = { ...queueOf(request, caller), queueOffset, member: caller.clientId };
+  const save = {
+    ...queueOf(request, caller),
+    queueOffset,
+    member: memberOf(request, caller, groupId),
+  };
   const { isFenced } = await ask(gateway, { kind: 'offsetPut', ...save }, context);
   if (isFenced === true) throw fencedSaveRefusal(save);
   return { status: OK };
@@ -203,6 +208,20 @@ function queueOf(
     topic: storageName(messageQueue?.topic ?? null, namespace),
     queueId: queueIdOf(messageQueue),
   };
+}
+
+/**
+ * The name under which a position passes the fence (common/pull-fence.ts). A route lists a queue once for each node, and
+ * a program may keep a position for each entry. One that is current must not vouch for another from before a reset or
+ * from a deleted topic. Without a broker name, the broker group that was asked tells them apart. The hash bounds the length.
+ */
+function memberOf(
+  { messageQueue }: GetOffsetRequest,
+  { clientId }: Caller,
+  groupId: string,
+): string {
+  const entry = JSON.stringify([clientId, messageQueue?.broker?.name || groupId]);
+  return createHash('sha256').update(entry).digest('base64url');
 }
 
 function queueIdOf(queue: MessageQueue | null): number {
