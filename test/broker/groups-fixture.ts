@@ -201,7 +201,7 @@ export class Groups {
             return { group, topic: known, nodes: [], hasLeader: !isSilent };
           }),
         ),
-      refresh: async () => undefined,
+      refresh: async () => true,
       forget: () => undefined,
       close: () => undefined,
     };

@@ -17,7 +17,7 @@ export function loneGateway(own: Gateway, { broker, clock, replica }: Node): Clu
     isKnown: true,
     ask: () => Promise.reject(new Error('no other broker group')),
     routes: async () => [],
-    refresh: async () => {},
+    refresh: async () => true,
     forget: () => {},
     close: () => {},
   };

@@ -53,6 +53,7 @@ function aAcceptor(here: Group, there: Group) {
     },
     refresh: async () => {
       view.isKnown = view.isNameServerUp;
+      return view.isNameServerUp;
     },
     ask: async <R extends BrokerRequest>(_: string, request: R): Promise<AnswerTo<R>> => {
       if (view.isSilent) throw new BrokerError('timeout', 'No answer.');

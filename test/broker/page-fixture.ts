@@ -38,7 +38,7 @@ interface Page {
 function clusterOf({ broker, clock }: Fixture, other?: Fixture): WholeCluster {
   const others: ConstructorParameters<typeof WholeCluster>[0]['others'] = {
     isKnown: true,
-    refresh: async () => undefined,
+    refresh: async () => true,
     names: other === undefined ? [] : ['g2', 'g3'],
     ask: (group, request) =>
       other !== undefined && group === 'g2'

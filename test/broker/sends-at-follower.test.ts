@@ -27,7 +27,7 @@ async function openScene(t: TestContext) {
       isKnown: true,
       ask: (_, request) => other.call(request),
       routes: async () => [{ ...route, nodes: [], hasLeader: true }],
-      refresh: async () => undefined,
+      refresh: async () => true,
       forget: () => undefined,
       close: () => undefined,
     },

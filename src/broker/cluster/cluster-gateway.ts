@@ -37,7 +37,13 @@ import {
 } from '../common/broker-api.ts';
 import { draftsOf, isOneSend, plainIdIn } from '../common/drafts.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
-import { hasNamedHandle, issuerKeyOf, orAtFounder, withIssuers } from './earlier-handles.ts';
+import {
+  hasNamedHandle,
+  issuerKeyOf,
+  namedIssuersOf,
+  orAtFounder,
+  withIssuers,
+} from './earlier-handles.ts';
 import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
@@ -73,6 +79,8 @@ export class ClusterGateway implements Gateway {
   readonly #sends: SendBatcher;
   readonly #acks: JointAcks;
   #pollCount = 0;
+  /** All requests with an unknown issuer share one lookup at a time. */
+  #issuerLookup: Promise<boolean> | null = null;
 
   constructor(options: ClusterGatewayOptions) {
     this.#options = options;
@@ -243,6 +251,7 @@ export class ClusterGateway implements Gateway {
   ): Promise<BrokerResponse> {
     const ordered = this.#orderedTopicOf(request);
     if (ordered !== null && this.#mayBeElsewhere(ordered)) await this.#learnGroups(ordered);
+    if (namedIssuersOf(request).some((issuer) => !this.#knows(issuer))) await this.#learnIssuer();
     const { clock, groupId, others, own } = this.#options;
     const usual = (each: BrokerRequest) => this.#routeAsDeclared(askOwn, each, context);
     // This applies to every topic: the acknowledgement may reach a group that did not deliver the message, and has others
@@ -297,6 +306,27 @@ export class ClusterGateway implements Gateway {
   async #learnGroups(topic: string): Promise<void> {
     await this.#options.others.refresh();
     if (this.#mayBeElsewhere(topic)) throw orderHomeUnknown(topic, worded('nameServerAnswers'));
+  }
+
+  #knows(brokerGroup: string): boolean {
+    const { groupId, others, own } = this.#options;
+    return (
+      brokerGroup === groupId ||
+      others.names.includes(brokerGroup) ||
+      own.listed(brokerGroup) !== null
+    );
+  }
+
+  /** A node that is behind has not heard of a new broker group. If it called the handle invalid, the client would give up. */
+  async #learnIssuer(): Promise<void> {
+    this.#issuerLookup ??= this.#options.others.refresh().finally(() => {
+      this.#issuerLookup = null;
+    });
+    if (await this.#issuerLookup) return;
+    throw new BrokerError(
+      'timeout',
+      'The handle is from a broker group that this node does not know, and no name server answers. Repeat the request.',
+    );
   }
 
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {

@@ -1,5 +1,5 @@
 /** Handles outlive the shape of the cluster: they are bare while it has one broker group, and name their issuer otherwise. */
-import { nameHandle } from '../../protocol/message/named-handle.ts';
+import { isNumberedHandle, nameHandle } from '../../protocol/message/named-handle.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import { BrokerError, type BrokerRequest, type BrokerResponse } from '../common/broker-api.ts';
 import { issuerOfReceipt } from '../common/receipt-handle.ts';
@@ -9,9 +9,19 @@ const isNamed = (handle: string): boolean => handle.includes('.');
 
 /** The last remaining broker group still has to remove its name from a named handle. */
 export function hasNamedHandle(request: BrokerRequest): boolean {
-  if (request.kind === 'ack' || request.kind === 'renew') return request.handles.some(isNamed);
+  return handlesOf(request).some(isNamed);
+}
+
+/** The broker groups that the request's handles name, whether they exist or not. */
+export function namedIssuersOf(request: BrokerRequest): readonly string[] {
+  const named = handlesOf(request).filter((each) => isNamed(each) && !isNumberedHandle(each));
+  return named.map((handle) => handle.slice(handle.lastIndexOf('.') + 1));
+}
+
+function handlesOf(request: BrokerRequest): readonly string[] {
+  if (request.kind === 'ack' || request.kind === 'renew') return request.handles;
   const { handleField } = BROKER_CALLS.formOf(request).routing;
-  return handleField !== undefined && isNamed(String(Reflect.get(request, handleField)));
+  return handleField === undefined ? [] : [String(Reflect.get(request, handleField))];
 }
 
 /** Receipt handles with equal results go to the same broker group. */

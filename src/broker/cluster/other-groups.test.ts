@@ -47,8 +47,9 @@ test('the other groups of the cluster are known, and stay so while the name serv
 test('the groups are unknown until a name server has answered', async () => {
   const { nameServer, others } = await aView(false);
   equal(others.isKnown, false);
+  equal(await others.refresh(), false);
   nameServer.isUp = true;
-  await others.refresh();
+  equal(await others.refresh(), true);
   deepEqual([others.isKnown, others.names], [true, ['b']]);
   others.close();
 });

@@ -103,9 +103,9 @@ export class OtherGroups {
     return this.#isKnown;
   }
 
-  /** Asks the name servers again. */
-  async refresh(): Promise<void> {
-    if (!this.#isClosed) await this.#poll();
+  /** Asks the name servers again. @returns false if there are some, and none has answered */
+  async refresh(): Promise<boolean> {
+    return !this.#isClosed && (await this.#poll());
   }
 
   /** Asks the name servers again for the nodes of these groups. */
@@ -196,13 +196,15 @@ export class OtherGroups {
     }
   }
 
-  async #poll(): Promise<void> {
+  async #poll(): Promise<boolean> {
     const { client, clock, clusterId, groupId, onOwnGroup } = this.#options;
     const askedAtMs = clock.monotonicMs();
     client.directory.forget();
     let found: readonly KnownGroup[] = [];
+    let isComplete = !this.#options.hasNameServers;
     try {
       found = await client.directory.groups();
+      isComplete = true;
       this.#isKnown = true;
     } catch (error) {
       if (!(error instanceof NoNodesKnown)) throw error;
@@ -219,6 +221,7 @@ export class OtherGroups {
     }
     this.#seen = [...new Set([...this.#seen, ...others.map(({ group }) => group)])];
     this.#names = null;
+    return isComplete;
   }
 }
 
