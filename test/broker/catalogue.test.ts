@@ -356,6 +356,8 @@ test('a fixed topic begins in every group, but hides no messages of an automatic
   ok(b.replica.state.layout(TOPIC)?.queues[0]?.open);
   equal(placementOf(c.replica.state.tables, TOPIC), null);
   match((await differencesOf(c))[`topic ${TOPIC}`] ?? '', /has messages here/);
+  const differing = { code: 'forbidden', message: /broker-c has a differing topic/ };
+  await rejects(c.call({ ...CREATE, queueCount: 1, isFixed: true }), differing);
 });
 
 test('a group that keeps its own settings for a topic still gets all its fixed queues', async (t) => {

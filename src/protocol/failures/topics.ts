@@ -98,6 +98,10 @@ export const TOPICS = {
   ],
   systemTopicFixed: ['illegalTopic', 'Topic "{topic}" belongs to the broker, and cannot be fixed.'],
   noGroupForQueue: ['busy', 'No broker group can take a queue now. See: mq-raft check'],
+  topicDiffers: [
+    'forbidden',
+    'Topic "{topic}" was changed in the catalogue, but broker group {brokerGroup} has a differing topic of that name, which cannot take the change. See: mq-raft catalogue show',
+  ],
   topicNotFixed: [
     'forbidden',
     'Topic "{topic}" exists and is not fixed. Make it fixed with: mq-raft topic move {topic} --fixed --to GROUP',

@@ -62,13 +62,13 @@ export class Topics {
    * @returns whether the topic is new
    */
   async change(change: TopicChangeRequest): Promise<boolean> {
-    const { state, proposer, capacity, catalogue, gate, refusePolls, wakePulls } = this.#context;
+    const { state, proposer, capacity, gate, refusePolls, wakePulls } = this.#context;
     const { topic, permission, queueCount = DEFAULT_QUEUE_COUNT } = change;
     checkTopicName(topic);
     const hasPeriod = (change.onceMs ?? 0) > 0;
     const mayFix = (change.isFixed === true || hasPeriod) && change.mayCreate;
     checkTopicSettings(change, this.#context.groupId, state.featureLevel);
-    if (mayFix || hasPeriod) await catalogue.requireHere();
+    if (mayFix || hasPeriod) await this.#requireCatalogue(topic);
     if (TOPIC_SETTING_LIST.some(({ name }) => change[name])) await this.#checkOtherLevels(change);
     const isNew = await this.#serialized(topic, async () => {
       const isNewFixed = mayFix && state.topic(topic) === null;
@@ -124,6 +124,13 @@ export class Topics {
       ...(commands.some(({ kind }) => kind === 'placementPut') && { isFixed: true }),
       ...topicSettingsOf(this.#context.state, change.topic, change),
     };
+  }
+
+  /** A broker group that copies the catalogue applies a change itself only to its own form of the topic (catalogue/changes.ts). */
+  async #requireCatalogue(topic: string): Promise<void> {
+    const { catalogue, groupId } = this.#context;
+    if (catalogue.home === null || catalogue.home === groupId) return catalogue.requireHere();
+    throw brokerError('topicDiffers', { topic, brokerGroup: groupId });
   }
 
   /** A broker group at a lower feature level would copy a setting without enforcing it. */
