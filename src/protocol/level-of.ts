@@ -73,6 +73,8 @@ export const LEVEL_OF = {
   purgeUndo: 5,
   /** A delayed or transactional message in a queue names its held record, and is indexed under it. */
   releasedHolds: 5,
+  /** Every broker group reserves the name of a new fixed topic. */
+  reservations: 5,
   /** A restore records which subscriptions the restored log has. */
   restoredReaders: 5,
   /** A restore records which spans had ended before it. */

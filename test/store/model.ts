@@ -201,7 +201,8 @@ export class Model {
       case 'lossPut':
       case 'countsPut':
       case 'overridesPut':
-        // lost-group.test.ts and classic-scope.test.ts in test/broker/ look at what follows from them.
+      case 'reservationPut':
+        // lost-group.test.ts, fixed-creation.test.ts and classic-scope.test.ts in test/broker/ look at what follows from them.
         return { kind: command.kind };
       case 'lossesMend':
         // test/broker/purge-undo.test.ts looks at what follows from it.

@@ -193,6 +193,7 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
     PLAIN,
   ),
   fc.record({ kind: fc.constant('overridesPut' as const), key: aName, json: aName }, PLAIN),
+  fc.record({ kind: fc.constant('reservationPut' as const), topic: aName, id: fc.nat(2) }, PLAIN),
   fc.record({ kind: fc.constant('liteReaderPut' as const), group: aName, topic: aName }, PLAIN),
   fc.record(
     {

@@ -44,6 +44,10 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   deadLetterTopicFixed: '主题“{topic}”用于存放某个消费者组的死信，不能使用固定队列。请换一个名称。',
   systemTopicFixed: '主题“{topic}”属于 Broker，不能使用固定队列。',
   noGroupForQueue: '目前没有 Broker 组可以接收队列。见：mq-raft check',
+  topicBeingCreated: '主题“{topic}”正在创建。请重试。',
+  nameNotReserved:
+    '固定队列主题“{topic}”未创建，因为 Broker 组 {brokerGroup} 尚未确认该名称未被使用。<why>',
+  joinedDuringCreation: '固定队列主题“{topic}”未创建，因为刚有 Broker 组加入。请重试。',
   topicDiffers:
     '目录中的主题“{topic}”已更改，但 Broker 组 {brokerGroup} 有一个同名但不同的主题，无法应用此更改。见：mq-raft catalogue show',
   topicNotFixed:

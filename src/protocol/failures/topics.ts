@@ -98,6 +98,15 @@ export const TOPICS = {
   ],
   systemTopicFixed: ['illegalTopic', 'Topic "{topic}" belongs to the broker, and cannot be fixed.'],
   noGroupForQueue: ['busy', 'No broker group can take a queue now. See: mq-raft check'],
+  topicBeingCreated: ['busy', 'Topic "{topic}" is being created. Try again.'],
+  nameNotReserved: [
+    'timeout',
+    'Fixed topic "{topic}" was not created, because broker group {brokerGroup} has not confirmed that the name is free. <why>',
+  ],
+  joinedDuringCreation: [
+    'busy',
+    'Fixed topic "{topic}" was not created, because a broker group has just joined. Try again.',
+  ],
   topicDiffers: [
     'forbidden',
     'Topic "{topic}" was changed in the catalogue, but broker group {brokerGroup} has a differing topic of that name, which cannot take the change. See: mq-raft catalogue show',

@@ -314,6 +314,27 @@ export const catalogueOverride = defineRequest('catalogueOverride', 2085, {
   routeBy: 'catalogue',
 });
 
+/** The catalogue is about to create this topic as a fixed one. */
+const topicReserve = defineRequest('topicReserve', 2086, {
+  needs: 'operator',
+  since: LEVEL_OF.reservations,
+  fields: { topic: field(1, text) },
+  answer: answer('topicReserved', 2086, {
+    /** false: the broker group has used a topic of that name. */
+    isFree: field(1, flag),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** The catalogue answers when each creation of the topic that began before the request has succeeded or failed for good. */
+const creationAwait = defineRequest('creationAwait', 2087, {
+  needs: 'operator',
+  since: LEVEL_OF.reservations,
+  fields: { topic: field(1, text) },
+  answer: answer('creationEnded', 2087, {}),
+  routeBy: 'namedGroup',
+});
+
 export const CATALOGUE_REQUESTS = [
   catalogueState,
   catalogueStanding,
@@ -328,6 +349,8 @@ export const CATALOGUE_REQUESTS = [
   catalogueDetach,
   catalogueShare,
   catalogueOverride,
+  topicReserve,
+  creationAwait,
 ] as const;
 
 export type CatalogueKind = (typeof CATALOGUE_REQUESTS)[number]['kind'];

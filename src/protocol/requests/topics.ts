@@ -241,4 +241,5 @@ function locateTopic<A extends { readonly topic: TopicDescription }>(part: A, ma
 
 export type TopicChangeRequest = RequestOf<typeof topicChange>;
 export type TopicDescription = ValueOf<typeof topic>;
+export type TopicPutRequest = RequestOf<typeof topicPut>;
 export type TopicListRequest = RequestOf<typeof topicList>;

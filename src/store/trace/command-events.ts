@@ -205,5 +205,5 @@ type NotAboutQueued = Listed<`
   standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretRotate
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut overridesPut
+  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut
 `>;

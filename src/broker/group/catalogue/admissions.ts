@@ -29,6 +29,9 @@ import { haveLevel } from './override-writer.ts';
 import { differing, overrideCommands, settingsIn } from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
+/** Held while a broker group becomes a member. */
+export const JOIN_LOCK = 'catalogue: join';
+
 export class Admissions {
   readonly #context: Surroundings;
 
@@ -42,7 +45,7 @@ export class Admissions {
    */
   join({ brokerGroup, topics, number: former }: CatalogueJoinRequest): Promise<void> {
     const { locks, state } = this.#context;
-    return locks.withLock('catalogue: join', async () => {
+    return locks.withLock(JOIN_LOCK, async () => {
       const members = this.#members();
       const known = members.find((member) => member.brokerGroup === brokerGroup);
       if (known?.heir === '') return;

@@ -30,6 +30,7 @@ import { OverrideWriter } from './override-writer.ts';
 import { hasBase, overridesOf } from './overrides.ts';
 import { checkKeys, readCatalogue, readCopy } from './reads.ts';
 import { Recovery, type Standings } from './recovery.ts';
+import { Reservations } from './reservations.ts';
 import { TopicShares } from './topic-shares.ts';
 
 export class Catalogue implements CatalogueAccess, LeaderTask {
@@ -41,6 +42,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly #forming: Forming;
   readonly #tools: CopyTools;
   readonly #shares: TopicShares;
+  readonly #reservations: Reservations;
   /** Catch-up calls by broker group. Topics that move together share these calls. */
   readonly #catchUps = new Map<string, () => Promise<unknown>>();
   readonly #rounds: PeriodicTask;
@@ -58,6 +60,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     this.#forming = new Forming(context, this.head);
     this.#tools = tools;
     this.#shares = new TopicShares(context);
+    this.#reservations = new Reservations(context, this.head, this.copy);
+    context.metadata.onReservedName((topic) => this.#reservations.end(topic));
     context.gate.alsoRequire(() => this.#requireCurrent());
     context.metadata.beforeFirstCreation(async () => {
       const { home } = this;
@@ -215,7 +219,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   }
 
   handlers(): Handlers<CatalogueKind> {
-    const { state } = this.#context;
+    const { locks, state } = this.#context;
     return {
       catalogueState: decided(() => ({ kind: 'catalogueState', ...this.#state() })),
       catalogueStanding: read(({ withDifferences }) => ({
@@ -261,6 +265,15 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
       catalogueCopyRead: read(({ from }) => {
         checkKeys([from]);
         return readCopy(state, this.head.row, from);
+      }),
+      topicReserve: read(async ({ topic }) => ({
+        kind: 'topicReserved',
+        isFree: await this.#reservations.reserve(topic),
+      })),
+      creationAwait: read(async ({ topic }) => {
+        checkTopicName(topic);
+        await this.requireHere();
+        return locks.withLock(topic, async () => ({ kind: 'creationEnded' }) as const);
       }),
       ...this.#scopeHandlers(),
     };
@@ -357,6 +370,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
       if (this.isHere) await this.requireSole();
       else await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
       await this.copy.takeSkippedSettings();
+      if (this.home !== null) await this.#reservations.endAll();
       this.#lastError = null;
       if (isJoined()) return 0;
     } catch (error) {

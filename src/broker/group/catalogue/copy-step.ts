@@ -249,7 +249,7 @@ function clashOf(
     : null;
 }
 
-function wasUsed(state: DerivedState, topic: string): boolean {
+export function wasUsed(state: DerivedState, topic: string): boolean {
   const queueIds = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id);
   return (
     queueIds.some((queueId) => state.queueRange(topic, queueId).next > 0) ||

@@ -26,6 +26,7 @@ import { outboundJobOf } from './outbound-job.ts';
 import type { Proposer } from './proposer.ts';
 import type { QueueFence } from './queue-fence.ts';
 import { type EncodedRecord, RecordBatch } from './record-batch.ts';
+import { ReservedNames } from './reserved-names.ts';
 
 export interface Drafts {
   readonly view: DataView;
@@ -87,6 +88,7 @@ export class QueueAppender {
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
   readonly #fence: QueueFence;
+  readonly #reserved: ReservedNames;
   readonly #lanes = new InFlightMap<string, Lane>();
   /** Topics that are being deleted, with the number of lanes that still run. */
   readonly #closing = new Map<string, { onIdle: () => void }>();
@@ -96,9 +98,12 @@ export class QueueAppender {
     this.#proposer = proposer;
     this.#time = time;
     this.#fence = fence;
+    this.#reserved = new ReservedNames(state);
   }
 
   append(topic: string, queueId: number, job: AppendJob): Promise<Appended> {
+    if (this.#reserved.has(topic))
+      return Promise.reject(brokerError('topicBeingCreated', { topic }));
     const key = laneKey(topic, queueId);
     let lane = this.#lanes.get(key);
     if (lane === undefined) {
@@ -122,14 +127,14 @@ export class QueueAppender {
     });
     this.#closing.set(topic, { onIdle });
     try {
-      if (this.#isAppending(topic)) await idle;
+      if (this.isAppending(topic)) await idle;
       return await act();
     } finally {
       this.#closing.delete(topic);
     }
   }
 
-  #isAppending(topic: string): boolean {
+  isAppending(topic: string): boolean {
     const prefix = laneKey(topic, '');
     for (const key of this.#lanes.keys()) if (key.startsWith(prefix)) return true;
     return false;
@@ -148,7 +153,7 @@ export class QueueAppender {
       },
       () => {
         this.#lanes.delete(key);
-        if (!this.#isAppending(topic)) this.#closing.get(topic)?.onIdle();
+        if (!this.isAppending(topic)) this.#closing.get(topic)?.onIdle();
       },
       LANE_OPEN_MAX,
     );

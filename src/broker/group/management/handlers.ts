@@ -32,9 +32,9 @@ export function metadataHandlers(
   const topics = new Topics(context);
   return {
     topicPut: changed(
-      async ({ topic, queueCount }) => ({
+      async (request) => ({
         kind: 'topicPut',
-        created: await topics.put(topic, queueCount),
+        created: await topics.put(request),
       }),
       ({ created }) => created,
     ),

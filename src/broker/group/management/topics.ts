@@ -1,11 +1,16 @@
 /** Operator requests on topics: put, change, delete, describe and list. */
 
 import { assert } from '../../../base/assert.ts';
-import { QueueOffset } from '../../../base/units.ts';
+import { QueueOffset, type Term } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../protocol/message/message-types.ts';
-import { messageCountOf, type TopicListRequest } from '../../../protocol/requests/topics.ts';
+import {
+  messageCountOf,
+  type TopicListRequest,
+  type TopicPutRequest,
+} from '../../../protocol/requests/topics.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import {
   ALL_TOPIC_SETTINGS,
   type AllTopicSettings,
@@ -35,7 +40,7 @@ import {
   topicSettingCommands,
   topicSettingsOf,
 } from '../metadata/topic-settings.ts';
-import { checkFixedCreation, fixedPlacement, ownersOfNew } from '../moves/create-fixed.ts';
+import { checkFixedCreation, fixedPlacement, withReservedName } from '../moves/create-fixed.ts';
 import { chosenTypes, isClassicExempt } from '../produce/message-type.ts';
 import { periodCommands, untilOwnerKnows } from './period-change.ts';
 
@@ -47,14 +52,16 @@ export class Topics {
   }
 
   /** @returns whether the topic is new */
-  async put(topic: string, queueCount: number): Promise<boolean> {
-    const { proposer, metadata, gate } = this.#context;
+  async put({ topic, queueCount, isAutomatic }: TopicPutRequest): Promise<boolean> {
+    const { proposer, metadata, gate, state } = this.#context;
     checkTopicName(topic);
-    this.#checkQueueCount(topic, queueCount);
-    gate.requireRoom();
-    return this.#serialized(topic, () =>
-      metadata.putTopic(proposer.requireTerm(), topic, queueCount),
-    );
+    await metadata.reservationEnd(topic);
+    return this.#serialized(topic, async () => {
+      if (isAutomatic === true && isFixed(state.layout(topic))) return false;
+      this.#checkQueueCount(topic, queueCount);
+      gate.requireRoom();
+      return metadata.putTopic(proposer.requireTerm(), topic, queueCount);
+    });
   }
 
   /**
@@ -62,8 +69,8 @@ export class Topics {
    * @returns whether the topic is new
    */
   async change(change: TopicChangeRequest): Promise<boolean> {
-    const { state, proposer, capacity, gate, refusePolls, wakePulls } = this.#context;
-    const { topic, permission, queueCount = DEFAULT_QUEUE_COUNT } = change;
+    const { state, proposer } = this.#context;
+    const { topic } = change;
     checkTopicName(topic);
     const hasPeriod = (change.onceMs ?? 0) > 0;
     const mayFix = (change.isFixed === true || hasPeriod) && change.mayCreate;
@@ -71,38 +78,44 @@ export class Topics {
     if (mayFix || hasPeriod) await this.#requireCatalogue(topic);
     if (TOPIC_SETTING_LIST.some(({ name }) => change[name])) await this.#checkOtherLevels(change);
     const isNew = await this.#serialized(topic, async () => {
-      const isNewFixed = mayFix && state.topic(topic) === null;
-      const owners = isNewFixed ? await ownersOfNew(this.#context, topic) : null;
-      const before = state.topic(topic);
-      if (before === null && !change.mayCreate) throw topicNotFound(topic);
-      const placing =
-        owners === null
-          ? []
-          : [
-              fixedPlacement(
-                this.#context,
-                topic,
-                queueCount,
-                hasPeriod ? owners.slice(0, 1) : owners,
-              ),
-            ];
-      const commands = [...this.#commandsFor(change, before), ...placing];
-      if (commands.length === 0) return false;
-      // A change of retention or of the read permission may be what frees a full disk.
-      const addsQueues = commands.some(
-        (each) => each.kind === 'topicPut' && each.queueCount > (before?.queueCount ?? 0),
+      const term = proposer.requireTerm();
+      if (!mayFix || state.topic(topic) !== null) return this.#write(term, change, null);
+      // An invalid change must not reserve the name.
+      this.#commandsFor(change, null);
+      return withReservedName(this.#context, topic, (owners) =>
+        this.#write(term, change, hasPeriod ? owners.slice(0, 1) : owners),
       );
-      if (addsQueues) gate.requireRoom();
-      const [term, records] = [proposer.requireTerm(), commands.map(commandRecord)];
-      await capacity.holding('topics-max', topic, () => proposer.propose(term, records));
-      if (permission !== undefined && (permission & PERMISSION.read) === 0) {
-        refusePolls(topic);
-        wakePulls(topic);
-      }
-      return before === null;
     });
     if (change.onceMs !== undefined) await untilOwnerKnows(this.#context, topic);
     return isNew;
+  }
+
+  /** @param owners null unless the topic is new and fixed @returns whether the topic is new */
+  async #write(
+    term: Term,
+    change: TopicChangeRequest,
+    owners: readonly string[] | null,
+  ): Promise<boolean> {
+    const { state, proposer, capacity, gate, refusePolls, wakePulls } = this.#context;
+    const { topic, permission, queueCount = DEFAULT_QUEUE_COUNT } = change;
+    const before = state.topic(topic);
+    if (before === null && !change.mayCreate) throw topicNotFound(topic);
+    const placing =
+      owners === null ? [] : [fixedPlacement(this.#context, topic, queueCount, owners)];
+    const commands = [...this.#commandsFor(change, before), ...placing];
+    if (commands.length === 0) return false;
+    // A change of retention or of the read permission may be what frees a full disk.
+    const addsQueues = commands.some(
+      (each) => each.kind === 'topicPut' && each.queueCount > (before?.queueCount ?? 0),
+    );
+    if (addsQueues) gate.requireRoom();
+    const records = commands.map(commandRecord);
+    await capacity.holding('topics-max', topic, () => proposer.propose(term, records));
+    if (permission !== undefined && (permission & PERMISSION.read) === 0) {
+      refusePolls(topic);
+      wakePulls(topic);
+    }
+    return before === null;
   }
 
   /** The topic with the settings that the change would give it. @throws BrokerError as `change` does */

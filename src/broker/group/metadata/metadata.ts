@@ -18,11 +18,12 @@ import {
   DEFAULT_QUEUE_COUNT,
   METADATA_LIMITS,
 } from '../../common/limits/metadata.ts';
-import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
+import { isReservedKind, liteHomeOf, retryTopicOf, topicOfLiteHome } from '../../common/names.ts';
 import type { DiskSpaceGate } from '../leader/disk-space-gate.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { liteHomeKey, type MessageLocks } from '../leader/message-locks.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { ReservedNames } from '../leader/reserved-names.ts';
 import type { Capacity } from './capacity.ts';
 import type { GroupUses } from './group-uses.ts';
 import type { KeepDefault } from './keep-default.ts';
@@ -60,6 +61,8 @@ export class Metadata {
   readonly #settings: Settings;
   /** Creations in progress, keyed by a letter for their kind and the name. */
   readonly #creating = new Map<string, Promise<void>>();
+  readonly #reserved: ReservedNames;
+  #endReservation: ((topic: string) => Promise<void>) | null = null;
   #beforeFirst: (() => Promise<void>) | null = null;
 
   constructor(options: MetadataOptions) {
@@ -73,6 +76,7 @@ export class Metadata {
     this.#uses = options.uses;
     this.#locks = options.locks;
     this.#settings = options.settings;
+    this.#reserved = new ReservedNames(options.state);
   }
 
   /** While there is no topic or consumer group, `check` runs before a client creates one or a send misses one. It may throw BrokerError. */
@@ -80,8 +84,23 @@ export class Metadata {
     this.#beforeFirst = check;
   }
 
+  /** `end` runs when a client needs a reserved name, and resolves when the reservation has ended. It may throw BrokerError. */
+  onReservedName(end: (topic: string) => Promise<void>): void {
+    this.#endReservation = end;
+  }
+
+  /** @returns null unless the name is reserved for a new fixed topic */
+  reservationEnd(topic: string): Promise<void> | null {
+    if (!this.#reserved.has(topic)) return null;
+    const end = this.#endReservation;
+    assert(end !== null, 'the catalogue ends reservations');
+    return this.#createOnce(`r${topic}`, () => end(topic));
+  }
+
   /** @throws BrokerError topicNotFound, unless the topic may be created */
   async topicForSend(topic: string): Promise<TopicConfig> {
+    const reserved = this.reservationEnd(topic);
+    if (reserved !== null) await reserved;
     const known = this.#state.topic(topic);
     if (known !== null) return known;
     const mayCreate = topic === TRACE_TOPIC || this.#settings.get('auto-create-topics');
@@ -90,7 +109,12 @@ export class Metadata {
       return this.#createdTopic(topic);
     }
     this.#gate.requireRoom();
-    await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, DEFAULT_QUEUE_COUNT));
+    await this.#createOnce(`t${topic}`, (term) =>
+      this.#locks.withLock(topic, async () => {
+        if (this.#state.topic(topic) === null)
+          await this.putTopic(term, topic, DEFAULT_QUEUE_COUNT);
+      }),
+    );
     return this.#createdTopic(topic);
   }
 
@@ -192,6 +216,8 @@ export class Metadata {
   ): Promise<boolean> {
     const command = this.topicPut(topic, queueCount, undefined, reserveCount);
     if (command === null) return false;
+    const name = topicOfLiteHome(topic) ?? topic;
+    if (this.#reserved.has(name)) throw brokerError('topicBeingCreated', { topic: name });
     const keeping = this.keepDefault.commandsFor(topic, undefined);
     return this.#capacity.holding('topics-max', topic, () => this.#put(term, command, ...keeping));
   }
@@ -248,7 +274,7 @@ export class Metadata {
     return result.created;
   }
 
-  async #createOnce(key: string, create: (term: Term) => Promise<boolean>): Promise<void> {
+  async #createOnce(key: string, create: (term: Term) => Promise<unknown>): Promise<void> {
     const term = this.#proposer.requireTerm();
     const running = this.#creating.get(key);
     if (running !== undefined) return running;

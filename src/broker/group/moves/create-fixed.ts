@@ -1,12 +1,17 @@
 /** Places the queues of a new fixed topic. */
 
+import { mapBounded } from '../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
-import type { BrokerError } from '../../common/broker-api.ts';
+import { BrokerError } from '../../common/broker-api.ts';
 import { isReservedKind } from '../../common/names.ts';
+import { JOIN_LOCK } from '../catalogue/admissions.ts';
 import { openPlacement } from '../catalogue/items.ts';
 import { isChosenForDeadLetters } from '../catalogue/overrides.ts';
 import type { GroupContext } from '../context.ts';
+import { MOVES } from './limits.ts';
 import { askMembers, fitGroups, membersOf } from './survey.ts';
 
 /** @throws BrokerError if the topic cannot be created as a fixed one */
@@ -21,11 +26,44 @@ export function checkFixedCreation({ state }: GroupContext, topic: string): void
     throw existsSpread(topic);
 }
 
-/** The broker groups that get the queues in turn. Hold the topic's lock. @throws BrokerError */
-export async function ownersOfNew(
+/**
+ * Runs `create` while no other broker group can use the name (catalogue/reservations.ts). The caller holds the topic's
+ * lock, and proposes in the term in which it called: the reservations end with either.
+ *
+ * @param create gets the broker groups that take the queues in turn
+ * @throws BrokerError
+ */
+export async function withReservedName<T>(
   context: GroupContext,
   topic: string,
-): Promise<readonly string[]> {
+  create: (owners: readonly string[]) => Promise<T>,
+): Promise<T> {
+  const members = membersOf(context);
+  await mapBounded(members, GROUPS_AT_ONCE_MAX, (each) => reserveIn(context, each, topic));
+  const owners = await ownersOfNew(context, topic);
+  // A later member finds the topic in its first copy of the catalogue.
+  return context.locks.withLock(JOIN_LOCK, async () => {
+    if (membersOf(context).every((each) => members.includes(each))) return create(owners);
+    throw brokerError('joinedDuringCreation', { topic });
+  });
+}
+
+async function reserveIn(context: GroupContext, brokerGroup: string, topic: string): Promise<void> {
+  const { brokerGroups, groupId, state } = context;
+  if (brokerGroup === groupId || state.featureLevel < LEVEL_OF.reservations) return;
+  try {
+    const request = { kind: 'topicReserve', topic } as const;
+    if ((await brokerGroups().ask(brokerGroup, request, MOVES.callMs)).isFree) return;
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    // A group below the feature level is only surveyed.
+    if (error.code === 'unsupported') return;
+    throw brokerError('nameNotReserved', { topic, brokerGroup, why: error });
+  }
+  throw existsSpread(topic);
+}
+
+async function ownersOfNew(context: GroupContext, topic: string): Promise<readonly string[]> {
   if (membersOf(context).length === 1) return [context.groupId];
   const request = { kind: 'topicHoldings', topics: [topic], withBacklog: false } as const;
   const survey = await askMembers(context, request);

@@ -235,6 +235,8 @@ export class SendMessage {
   #waitsOf(send: PendingSend, keySearches?: Promise<void>[]): readonly Promise<unknown>[] {
     const { metadata, state } = this.#options;
     const { topic } = send;
+    const reserved = metadata.reservationEnd(topic);
+    if (reserved !== null) return [...(keySearches ?? []), reserved];
     const config = state.topic(topic);
     if (config === null) {
       if (!send.mayCreateTopic) throw topicNotFound(topic);

@@ -162,5 +162,5 @@ type WithoutHold = Listed<`
   spanRelease spanReset standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
   topicTypesPut userDelete userPut userSecretPut userSecretRotate
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut overridesPut
+  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut
 `>;

@@ -133,5 +133,5 @@ type OutsideCatalogue = Listed<`
   offsetSave orderBegin originalNote popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
   subscriptionPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut
+  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut
 `>;

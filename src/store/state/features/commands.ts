@@ -60,6 +60,7 @@ import { countsPut, lossPut } from './placement/lost-groups.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';
 import { retirementPut, topicMoveEnd, topicMovePut } from './placement/planned-moves.ts';
+import { reservationPut } from './placement/reservations.ts';
 import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
 import { resendAdvance } from './reconcile/resent-ranges.ts';
@@ -159,6 +160,7 @@ const DECLARATIONS = [
   lossPut,
   countsPut,
   overridesPut,
+  reservationPut,
   catalogueBegin,
   catalogueEnter,
   catalogueClose,

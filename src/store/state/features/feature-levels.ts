@@ -35,7 +35,7 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     level: 5,
     version: '0.5.0',
     brings:
-      'classic POP handles that name their delivery; deliveries that use no attempt; deliveries that share a row; ids of topics and consumer groups that the log compares; which dead letters are older than a reset; the epochs of pull consumers; old messages that another broker group has to store; held messages that are passed on again after a restore; broker groups that are declared lost; overrides in the catalogue; delay levels; lists of retry delays; wildcard groups',
+      'classic POP handles that name their delivery; deliveries that use no attempt; deliveries that share a row; ids of topics and consumer groups that the log compares; which dead letters are older than a reset; the epochs of pull consumers; old messages that another broker group has to store; held messages that are passed on again after a restore; broker groups that are declared lost; overrides in the catalogue; reserved topic names; delay levels; lists of retry delays; wildcard groups',
   },
 ];
 

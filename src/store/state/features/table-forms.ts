@@ -66,6 +66,7 @@ import { knownCounts, lostGroups } from './placement/lost-groups.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
 import { formerlyOpen, queueMoves, retirements, topicMoves } from './placement/planned-moves.ts';
+import { reservations } from './placement/reservations.ts';
 import { spanReleases } from './placement/span-releases.ts';
 import { resentRanges } from './reconcile/resent-ranges.ts';
 import { termRuns } from './reconcile/term-runs.ts';
@@ -334,6 +335,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   knownCounts,
   keyRepeats,
   catalogueOverrides,
+  reservations,
   catalogueHead,
   catalogueItems,
   catalogueJournal,

@@ -2,6 +2,7 @@
  * The catalogue's record of where a topic's queues are. A broker group's copy can be behind, so it only finds a queue's
  * owner. The right to write comes from own-spans.ts.
  */
+
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { placement, type TopicPlacement } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
@@ -10,6 +11,7 @@ import { defineTable, textColumn, u32Column, u64Column } from '../../tables/defi
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 import { beginFirstSpans, dropExpiredSpans } from './own-spans.ts';
+import { endReservation } from './reservations.ts';
 
 /** A topic without a row is spread, and open in every broker group that has it. */
 export const placements = defineTable({
@@ -81,6 +83,7 @@ export const placementPut = defineCommand(placementPutFormat, {
     for (const brokerGroup of closed) tables.of(closedGroups).put({ topicNumber, brokerGroup });
     tables.of(stoppedGroups).clear({ topicNumber });
     for (const each of stopped) tables.of(stoppedGroups).put({ topicNumber, ...each });
+    if (fixedCount > 0) endReservation(tables, topic);
     beginFirstSpans(tables, topicNumber, spans, here);
     dropExpiredSpans(tables, topicNumber, spans);
     tables.changes.push({ kind: 'topic', name: topic });
