@@ -74,16 +74,20 @@ export const CLUSTER_FEATURES: readonly Feature[] = [
     name: 'groups cut apart',
     perMinute: 0.7,
     act: async (stage) => {
-      const { cluster, random } = stage;
+      const { cluster, ledger, random } = stage;
       const pair = [cluster.pick(), cluster.pick()].map(({ options }) => options.name);
       if (cluster.groups.length < 2) return false;
       // The same one twice: it reaches no other group.
       const isAlone = pair[0] === pair[1];
-      const barrier: Barrier = (from, to) =>
+      const parts = (from: string, to: string) =>
         from !== '' &&
         (isAlone ? [from, to].includes(pair[0]!) : pair.includes(from) && pair.includes(to));
       const what = `${pair[0]} is cut off from ${isAlone ? 'all' : pair[1]}`;
-      await asFault(stage, () => withBarrier(stage, what, barrier, random.pick(CUTS_MS)));
+      await asFault(stage, () => {
+        const [fromMs, forMs] = [ledger.nowMs(), random.pick(CUTS_MS)];
+        ledger.cuts.push({ fromMs, untilMs: fromMs + forMs, parts });
+        return withBarrier(stage, what, parts, forMs);
+      });
       return true;
     },
   },

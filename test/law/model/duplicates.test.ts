@@ -24,6 +24,25 @@ test('a try that a later one has overtaken is stored, also if the OK of that was
   deepEqual([verdictOf(1_500), verdictOf(2_500)], [['twice', 'twice'], []]);
 });
 
+test('a classic retry is stored after waiting for a broker group that is cut off (seed 1312594400)', () => {
+  const verdictOf = ({ waitedMs = 1_500, cutOff = 'broker-a', untilMs = 4_000, ...sent }) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-a');
+    Object.assign(send, { asked: ['broker-a', 'broker-b'] }, sent);
+    Object.assign(copies[1]!, { storedMs: copies[1]!.storedMs + waitedMs });
+    story.ledger.cuts.push({ fromMs: 0, untilMs, parts: (_, to) => to === cutOff });
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual(verdictOf({}), []);
+  for (const other of [
+    { waitedMs: 1_499 },
+    { cutOff: 'broker-c' },
+    { untilMs: 500 },
+    { port: 'grpc' },
+    { asked: ['broker-a', 'broker-a'] },
+  ])
+    deepEqual(verdictOf(other), ['twice'], JSON.stringify(other));
+});
+
 test('tries at one broker group reach two only in a fixed topic', () => {
   const verdictOf = (isFixed: boolean, second: string) => {
     const { send, story } = storedIn('broker-a', second);

@@ -8,6 +8,8 @@ import { type Ledger, storedUntilMs } from './ledger.ts';
 const HALF_RETRY_MS = 3_000;
 /** `site reconcile` looks for the classic retries of this last part of a lost log. */
 const RECENT_LOSS_MS = 3_000;
+/** How long the broker group of a classic retry waits for that of the first try. */
+const CLAIM_MS = 1_500;
 
 /** What the manual promises for a send. Each is a check. */
 type Promised =
@@ -51,7 +53,8 @@ export function judgeDuplicates(ledger: Ledger): void {
     const lostTwice = spares.length > 0 ? 'firstCopyRemoved' : null;
     const late = lateTriesOf(send, all);
     const overtaken = late.length > 0 ? 'tryOvertaken' : null;
-    const [unproven = null] = all.flatMap((a) => all.flatMap((b) => doubtOf(send, a, b) ?? []));
+    const doubt = (a: Stored, b: Stored) => doubtOf(send, a, b) ?? cutOf(ledger, send, [a, b]);
+    const [unproven = null] = all.flatMap((a) => all.flatMap((b) => doubt(a, b) ?? []));
     const excuse = excuseOf(ledger, send, all[0]!, lastMs) ?? lostTwice ?? overtaken ?? unproven;
     ledger.judges(promised, excuse);
     const judged = withoutSpares(all, spares);
@@ -60,7 +63,7 @@ export function judgeDuplicates(ledger: Ledger): void {
         if (promised === 'no try stored twice' && earlier.first.bornMs !== later.first.bornMs)
           return false;
         if (late.includes(later) && earlier.first.bornMs !== later.first.bornMs) return false;
-        if (doubtOf(send, earlier, later) || doubtOf(send, later, earlier)) return false;
+        if (doubt(earlier, later) || doubtOf(send, later, earlier)) return false;
         // One request can be stored twice, if the node that passes it on repeats it.
         const { storedMs } = later.first === earlier.first ? later.copy : later.first;
         return excuseOf(ledger, send, earlier, storedMs) === null;
@@ -113,6 +116,19 @@ function doubtOf(send: Send, resent: Stored, retry: Stored): Excuse | null {
     lostMsOf(copy) === lostMsOf(lost);
   const lostTries = new Set(send.copies.filter(isLostWithIt).map(({ bornMs }) => bornMs));
   return lostTries.size > 1 && !lostTries.has(retry.first.bornMs) ? 'lostMoreThanOnce' : null;
+}
+
+/** A classic retry has waited in vain for the broker group of the earlier try, which was cut off from its own. */
+function cutOf({ cuts }: Ledger, send: Send, both: readonly [Stored, Stored]): Excuse | null {
+  const [{ first: earlier }, { first: retry }] = both;
+  const tries = [...send.triedMs.keys()];
+  const [to = '', from = ''] = both.map(({ first }) => send.asked[tries.indexOf(first.bornMs)]);
+  const askedMs = Math.max(send.triedMs.get(retry.bornMs)!, earlier.storedMs);
+  if (!isClassic(send) || from === to || retry.storedMs - askedMs < CLAIM_MS) return null;
+  const isCut = cuts.some(
+    ({ fromMs, untilMs, parts }) => parts(from, to) && fromMs < retry.storedMs && untilMs > askedMs,
+  );
+  return isCut ? 'entryGroupCutOff' : null;
 }
 
 /** Two broker groups had each taken a try before the loss. The heir of one takes its copy, which is then beside the other. */

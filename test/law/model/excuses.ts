@@ -83,6 +83,10 @@ export const EXCUSES = {
   },
   retryInDoubt: { when: 'a classic retry followed a try in doubt', row: IN_DOUBT },
   nodeCutOff: { when: 'a try went through a node that was cut off', row: IN_DOUBT },
+  entryGroupCutOff: {
+    when: 'the broker group of the first try could not be asked about its answer',
+    row: IN_DOUBT,
+  },
   retryElsewhere: { when: 'the retry went to another broker group', row: OTHER_GROUP },
   firstCopyLeftBehind: {
     when: 'the first copy was left behind before the retry',

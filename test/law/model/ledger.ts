@@ -53,6 +53,8 @@ export class Ledger {
   readonly openings: (Interval & { readonly topic: string })[] = [];
   /** While a broker group copied nothing from the catalogue. No send may fail for that. */
   readonly staleCopies: Interval[] = [];
+  /** Broker groups could not reach each other. */
+  readonly cuts: (Interval & { readonly parts: (from: string, to: string) => boolean })[] = [];
   readonly laggings: Lagging[] = [];
   readonly leaderlessPulls: LeaderlessPull[] = [];
   readonly polls: Poll[] = [];
