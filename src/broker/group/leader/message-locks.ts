@@ -111,7 +111,7 @@ export function holdKey({
   return `${topic} ${holdId}`;
 }
 
-/** The lock that is held while a reset is on its way into the log. */
+/** The lock that is held while a reset, or a save that may move a consumer group back, is on its way into the log. */
 export function resetKey(group: string, topic: string): string {
   return `reset of ${group} in ${topic}`;
 }

@@ -20,8 +20,15 @@ import { firstLeftOf, hasOffset, resetOf } from './pull-scan.ts';
 
 type LocalSave = WithLocalOffsets<OffsetPutRequest>;
 
+interface OpenSave {
+  readonly queueOffset: LocalOffset;
+  readonly applied: Promise<void>;
+}
+
 export class GroupOffsets {
   readonly #context: GroupContext;
+  /** By queue: the last forward save, until it is applied. */
+  readonly #lastOpen = new Map<string, OpenSave>();
 
   constructor(context: GroupContext) {
     this.#context = context;
@@ -39,12 +46,29 @@ export class GroupOffsets {
   /**
    * Saves a member's offset, unless the epoch has been raised since the fence accepted it. A reset that is on its way into
    * the log goes first, so no save in the log is older than the reset before it.
+   *
+   * A save that may move the group back keeps the lock until it is applied, as a reset does. A reset or a redelivery that
+   * was planned meanwhile would move the group forward again, past the deliveries that the save has ended.
    */
   async putInEpoch(request: LocalSave, judged: Judged): Promise<void> {
     const { locks, state } = this.#context;
-    const key = resetKey(request.group, request.topic);
-    if (locks.isLocked(key)) (await locks.lock(key))();
-    if (isCurrent(state, request, judged)) await this.put(request);
+    const { group, topic, queueId, queueOffset } = request;
+    const [key, queueKey] = [resetKey(group, topic), `${group} ${topic} ${queueId}`];
+    const release = locks.tryLock(key) ?? (await locks.lock(key));
+    let save: OpenSave;
+    try {
+      const earlier = this.#lastOpen.get(queueKey);
+      if (earlier !== undefined && queueOffset < earlier.queueOffset) await earlier.applied;
+      if (!isCurrent(state, request, judged)) return;
+      if (mayMoveBack(state, request)) return await this.put(request);
+      save = { queueOffset, applied: this.put(request) };
+      this.#lastOpen.set(queueKey, save);
+    } finally {
+      release();
+    }
+    await save.applied.finally(() => {
+      if (this.#lastOpen.get(queueKey) === save) this.#lastOpen.delete(queueKey);
+    });
   }
 
   /**
@@ -65,6 +89,13 @@ export class GroupOffsets {
     const records = commands.map((command) => commandRecord({ ...command, ...when }));
     await proposer.propose(proposer.requireTerm(), records);
   }
+}
+
+function mayMoveBack(state: DerivedState, request: LocalSave): boolean {
+  const { group, topic, queueId, queueOffset } = request;
+  // Pop consumers may have deliveries past the offset on their way into the log.
+  if (!state.pulling.isPulled(request)) return hasOffset(state, request);
+  return queueOffset < state.progress(group, topic, queueId).consumerOffset;
 }
 
 /**

@@ -64,7 +64,7 @@ export async function resetOffset(
   });
 }
 
-/** Waits for an earlier reset to end, since what a reset writes depends on where the consumer group stands. */
+/** Waits for an earlier reset or backward save, since what a reset writes depends on where the consumer group stands. */
 export function applyReset(
   context: GroupContext,
   { turns, sendingBack }: ResetServices,
@@ -72,12 +72,14 @@ export function applyReset(
   planNow: () => Plan,
 ): Promise<readonly QueueReset[]> {
   return context.locks.withLock(`whole reset of ${group} in ${topic}`, async () => {
-    const first = planNow();
     // Retries are skipped first: once the offsets have moved, a repeated request could not tell that it skips messages.
     const hasRetries = context.state.topic(retryTopicOf(group)) !== null;
-    if (hasRetries) await skipRetries(context, turns, first);
-    const plan = hasRetries ? planNow() : first;
-    await move(context, sendingBack, plan);
+    if (hasRetries) await skipRetries(context, turns, planNow());
+    const plan = await context.locks.withLock(resetKey(group, topic), async () => {
+      const current = planNow();
+      await move(context, sendingBack, current);
+      return current;
+    });
     // This second pass covers the messages that members sent back meanwhile.
     await skipRetries(context, turns, plan);
     return plan.resets;
@@ -118,7 +120,7 @@ function planOf({ state, time }: GroupContext, request: ResetOffsetRequest): Pla
 }
 
 async function move(
-  { locks, state, proposer, time, wake, wakePulls }: GroupContext,
+  { state, proposer, time, wake, wakePulls }: GroupContext,
   sendingBack: SendBack,
   { group, topic: name, resets, ends, also, actor, pulledElsewhere = [] }: Plan,
 ): Promise<void> {
@@ -164,12 +166,7 @@ async function move(
   }
   commands.push(...also);
   if (commands.length === 0) return;
-  const release = locks.tryLock(resetKey(group, name)) ?? (await locks.lock(resetKey(group, name)));
-  try {
-    await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
-  } finally {
-    release();
-  }
+  await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   wake(group, name);
   if (queues.length > 0) wakePulls(name);
 }
