@@ -210,6 +210,25 @@ test('skipped retries are not handed over to members that receive', async () => 
   deepEqual(received, ['refunds0', 'refunds1']);
 });
 
+test('a hand-over that is under way does not undo a reset of the retry topic', async () => {
+  const fixture = await failed();
+  const { clock, member, receive, replica } = fixture;
+  await member.save(member.retryTopic, 1);
+  await clock.advanceSettling(4 * 60_000);
+  let moved: readonly QueueReset[] = [];
+  replica.beforeRead = async () => {
+    replica.beforeRead = null;
+    moved = await reset(fixture, { kind: 'earliest' }, { topic: member.retryTopic });
+  };
+  const received: string[] = [];
+  for (const topic of [TOPIC, OTHER, TOPIC, OTHER, TOPIC, OTHER]) {
+    received.push(...ids(await receive({ topic })));
+    await clock.advanceSettling(100);
+  }
+  deepEqual(moved, one(1, 0));
+  deepEqual(received.sort(), ['payments0', 'payments1', 'refunds0', 'refunds1']);
+});
+
 test('a poll that waits hears of it at once', async () => {
   const fixture = await consumed();
   await fixture.receive();

@@ -30,6 +30,7 @@ import { checkGroupName, deadLetterTopicOf, retryTopicOf } from '../../common/na
 import type { GroupContext } from '../context.ts';
 import { accountTime } from '../leader/account-fields.ts';
 import { runInBackground } from '../leader/background.ts';
+import { resetKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { readMessage } from '../messages/message-reader.ts';
@@ -159,13 +160,14 @@ export class RetryHandOver {
 
   /** @returns false if the next copy has to wait */
   async #handOver(queue: GroupQueue): Promise<boolean> {
-    const { proposer, replica } = this.#context;
+    const { locks, proposer, replica } = this.#context;
     if (this.#next(queue.group) === null) return false;
     const term = proposer.requireTerm();
     const { group, topic, queueId } = queue;
     const { next: end } = replica.state.queueRange(topic, queueId);
     const copies: Copy[] = [];
-    let at = this.#firstOf(queue);
+    const from = this.#firstOf(queue);
+    let at = from;
     for (; at < end && copies.length < LIMITS.countMax; at = advance(at, 1)) {
       const copy = await this.#read(queue, at);
       if (copy === null) continue;
@@ -183,12 +185,12 @@ export class RetryHandOver {
       at = copy.queueOffset;
       break;
     }
-    if (at === this.#firstOf(queue)) return false;
-    await proposer.proposeCommand(term, {
-      kind: 'offsetSave',
-      ...queue,
-      queueOffset: at,
-      ...accountTime(this.#context),
+    if (at === from) return false;
+    await locks.withLock(resetKey(group, topic), async () => {
+      // The save would undo a reset. The next round starts at the new offset, and passes the copies that have a mark.
+      if (this.#firstOf(queue) !== from) return;
+      const save = { kind: 'offsetSave', ...queue, queueOffset: at } as const;
+      await proposer.proposeCommand(term, { ...save, ...accountTime(this.#context) });
     });
     return true;
   }
