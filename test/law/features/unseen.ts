@@ -119,6 +119,7 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
       isHit = true;
       stage.ledger.tell(null, `a follower loses an answer to ${program.host}`);
       program.abandoned.add(request.attemptId);
+      for (const tell of program.onAnswered) tell(handle);
       stage.linger(() => expectNoRenewal(stage, brokers.options, program, { request, handle }));
       return true;
     };
@@ -132,7 +133,7 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
 async function expectNoRenewal(
   stage: Stage,
   { log: { state }, name: brokerGroup }: { log: MemoryReplica; name: string },
-  { lostDeadlinesMs }: Program,
+  { onAnswered }: Program,
   { request, handle }: { request: ReceiveRequest; handle: string },
 ): Promise<void> {
   const { ledger, timeline } = stage;
@@ -142,11 +143,16 @@ async function expectNoRenewal(
     const inFlight = name === null ? 'gone' : deliveryOf(state, name);
     return typeof inFlight === 'string' ? 0 : inFlight.invisibleUntilMs;
   };
-  // The follower's repeat of the poll gets a new deadline, and its answer can be lost too.
-  lostDeadlinesMs.set(handle, deadlineMs());
+  // The follower's repeat of the poll gets a new deadline, and its answer can be lost too: at the follower, or after it.
+  let answeredUntilMs = deadlineMs();
+  const noteAnswer = (each: string) => {
+    if (each === handle) answeredUntilMs = deadlineMs();
+  };
+  onAnswered.add(noteAnswer);
   await timeline.sleep(AUTO_RENEW.invisibleMs);
+  onAnswered.delete(noteAnswer);
   ledger.judges('a lost answer is not renewed', null);
-  if (name === null || deadlineMs() <= (lostDeadlinesMs.get(handle) ?? 0)) return;
+  if (name === null || deadlineMs() <= answeredUntilMs) return;
   // The follower repeats a poll that has timed out, so the same delivery can still arrive.
   const { deliveryId, group, queueId, topic } = name;
   const queueOffset = state.shownQueue(topic, queueId).shown(name.queueOffset);
