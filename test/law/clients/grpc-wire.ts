@@ -17,7 +17,6 @@ const HEARTBEAT_MS = 10_000;
 const REOPEN_MS = 3_000;
 
 type Method = keyof Server['grpc'];
-type WithHandle = { message?: { systemProperties: { receiptHandle: string } } };
 type Connection = NonNullable<ReturnType<Program['connect']>>;
 
 export const resource = (name: string) => ({ resourceNamespace: '', name });
@@ -141,16 +140,8 @@ export class GrpcWire {
       const call = Object.assign(this.#newCall(), {
         request: codec.requestDeserialize(codec.requestSerialize(request)),
         getDeadline: () => node.clock.monotonicMs() + untilMs - program.nowMs,
-        write: (element: object) => {
-          if (call.cancelled) return true;
-          const bytes = Buffer.from(codec.responseSerializeShared(element, 0));
-          elements.push(bytes);
-          for (const tell of program.onAnswered) {
-            const { message } = codec.responseDeserialize(bytes) as WithHandle;
-            if (message) tell(message.systemProperties.receiptHandle);
-          }
-          return true;
-        },
+        write: (element: object) =>
+          call.cancelled || elements.push(Buffer.from(codec.responseSerializeShared(element, 0))),
         end: () => {
           call.onCancel = null;
           hasEnded = true;

@@ -29,8 +29,6 @@ export class Program {
   beforeMessages: (() => void) | null = null;
   /** The attempt ids of polls that a push consumer does not repeat, as when its node has left the assignments. */
   readonly abandoned = new Set<string>();
-  /** These get the handle of each delivery in an answer to this client, even if the answer is then lost. */
-  readonly onAnswered = new Set<(handle: string) => void>();
   /** The deliveries that it has asked to make dead letters, and has no final answer about. */
   readonly givingUp = new Set<Delivery>();
   /** Wall times at which it lost a connection and lived on. A broker cannot tell that from its death. */

@@ -14,6 +14,7 @@ import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import type { Program } from '../clients/program.ts';
 import { isAt } from '../model/copies.ts';
 import { type Delivery, type Send, SKEW_MS_MAX } from '../model/facts.ts';
+import type { BrokerGroup } from '../world/broker-group.ts';
 import type { Feature, Stage } from './feature.ts';
 
 /** How long a fault waits for a delivery that it can hit. */
@@ -119,8 +120,7 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
       isHit = true;
       stage.ledger.tell(null, `a follower loses an answer to ${program.host}`);
       program.abandoned.add(request.attemptId);
-      for (const tell of program.onAnswered) tell(handle);
-      stage.linger(() => expectNoRenewal(stage, brokers.options, program, { request, handle }));
+      stage.linger(() => expectNoRenewal(stage, brokers, { request, handle }));
       return true;
     };
     for (const node of nodes) node.loses = loses;
@@ -132,27 +132,27 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
 
 async function expectNoRenewal(
   stage: Stage,
-  { log: { state }, name: brokerGroup }: { log: MemoryReplica; name: string },
-  { onAnswered }: Program,
+  { onPollEnd, options }: BrokerGroup,
   { request, handle }: { request: ReceiveRequest; handle: string },
 ): Promise<void> {
   const { ledger, timeline } = stage;
+  const [{ state }, brokerGroup] = [options.log, options.name];
   const lostMs = ledger.nowMs();
   const name = handleFor(state, request, handle);
   const deadlineMs = () => {
     const inFlight = name === null ? 'gone' : deliveryOf(state, name);
     return typeof inFlight === 'string' ? 0 : inFlight.invisibleUntilMs;
   };
-  // The follower's repeat of the poll gets a new deadline, and its answer can be lost too: at the follower, or after it.
-  let answeredUntilMs = deadlineMs();
-  const noteAnswer = (each: string) => {
-    if (each === handle) answeredUntilMs = deadlineMs();
+  // The follower's repeat of the poll gets a new deadline, and its answer can be lost too, anywhere on its way.
+  let polledUntilMs = deadlineMs();
+  const noteRepeat = (attemptId: string) => {
+    if (attemptId === request.attemptId) polledUntilMs = deadlineMs();
   };
-  onAnswered.add(noteAnswer);
+  onPollEnd.add(noteRepeat);
   await timeline.sleep(AUTO_RENEW.invisibleMs);
-  onAnswered.delete(noteAnswer);
+  onPollEnd.delete(noteRepeat);
   ledger.judges('a lost answer is not renewed', null);
-  if (name === null || deadlineMs() <= answeredUntilMs) return;
+  if (name === null || deadlineMs() <= polledUntilMs) return;
   // The follower repeats a poll that has timed out, so the same delivery can still arrive.
   const { deliveryId, group, queueId, topic } = name;
   const queueOffset = state.shownQueue(topic, queueId).shown(name.queueOffset);

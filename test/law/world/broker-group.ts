@@ -42,6 +42,8 @@ export abstract class BrokerGroup {
   lagging: { readonly node: BrokerNode; readonly isCutOff: boolean } | null = null;
   /** Its copy of the catalogue does not advance before. */
   staleUntilMs = 0;
+  /** Told the attempt id of each poll that a broker has finished serving. */
+  readonly onPollEnd = new Set<(attemptId: string) => void>();
 
   constructor(cluster: Cluster, options: BrokerGroupOptions) {
     this.cluster = cluster;

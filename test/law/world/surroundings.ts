@@ -80,6 +80,12 @@ function counting({ group, nodeId: node, view }: BrokerNode, broker: Broker): Br
   const serve: Broker['serve'] = (request, context) => {
     saw(`request ${request.kind}`);
     const serving = broker.serve(request, context);
+    if (request.kind === 'receive') {
+      const ended = () => {
+        for (const tell of group.onPollEnd) tell(request.attemptId);
+      };
+      serving.then(ended, ended);
+    }
     if (view.leadership() !== null || !allowsFollower(request)) return serving;
     const pull = request.kind === 'pull' && view.leader() === null ? request : null;
     const knewPause = pull !== null && view.state.group(pull.group)?.isPaused === true;
