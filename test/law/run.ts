@@ -6,6 +6,7 @@ import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
 import type { StackBugs } from '../stack/stack-bugs.ts';
 import { auditAccounts, judgeAccounts } from './account/audit.ts';
+import type { Seat } from './clients/consumer-group.ts';
 import { ABSENCE } from './features/absence.ts';
 import { FEATURES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
@@ -26,10 +27,15 @@ import { storyOf } from './model/story.ts';
 import { countUndone } from './model/undone.ts';
 import { type Act, type Script, type ScriptOptions, scriptOf } from './script.ts';
 import { SMALL_FEATURES } from './small/actions.ts';
+import { watchClosedTopics } from './small/closed-topics.ts';
+import { focusOf } from './small/own-actions.ts';
+import { judgeQueueOrder } from './small/queue-order.ts';
 import type { SmallScript } from './small/script.ts';
 import { Steps } from './small/steps.ts';
+import { killAtTheWorstMoment } from './small/worst-moment.ts';
 import { openStage, withStream } from './stage.ts';
 import { NO_BUG, type Plant } from './world/broker-node.ts';
+import { patience } from './world/patience.ts';
 
 const AUDIT_MS = 10_000;
 const SMALL_AUDIT_MS = 3_000;
@@ -39,6 +45,8 @@ const QUIET_MS_MAX = 200_000;
 const DRAIN_MS_MAX = 600_000;
 /** What was excluded, and must not come, has this time to come. */
 const DRAIN_MS_MIN = 40_000;
+/** Longer than the delays of a small world, and than the time between two checks of a transaction. */
+const SMALL_DRAIN_MS_MIN = 12_000;
 /** Several times what a run needs. */
 const EVENTS_MAX = { one: 100_000, several: 400_000 };
 const REPLICA_EVENTS_FACTOR = 5;
@@ -124,17 +132,26 @@ function settingOf(script: AnyScript) {
 
 async function play(stage: Stage, script: AnyScript, options: PlayOptions): Promise<void> {
   const { extra = [], skipsDrain = false } = options;
-  const { groups, operator, timeline } = stage;
+  const { cluster, groups, operator, timeline } = stage;
   const random = new Prng(script.seed, 'starts');
   // The nodes register, and the broker groups find each other.
-  await timeline.sleep((stage.cluster.hasSeveral ? OTHER_GROUPS.pollPeriodMs : 0) + 1_000);
+  if (stage.isSmall) await catalogueFounded(stage);
+  else await timeline.sleep((cluster.hasSeveral ? OTHER_GROUPS.pollPeriodMs : 0) + 1_000);
   for (const topic of stage.topics) await operator.createTopic(topic);
-  stage.cluster.noteFounder();
+  cluster.noteFounder();
   if (stage.has(KEYED.name)) await setPeriod(stage);
   for (const group of groups) await operator.createGroup(group);
   if ('acts' in script) await playActs(stage, script, random, [...extra, ...FEATURES]);
   else await playSteps(stage, script, [...extra, ...SMALL_FEATURES]);
   return drain(stage, random, skipsDrain);
+}
+
+async function catalogueFounded({ cluster, timeline }: Stage): Promise<void> {
+  const goOn = patience(timeline);
+  do {
+    goOn('the broker groups have no common catalogue');
+    await timeline.sleep(1_000);
+  } while (cluster.groups.length > 1 && !cluster.hasCatalogue);
 }
 
 async function playActs(stage: Stage, script: Script, random: Prng, features: readonly Feature[]) {
@@ -157,6 +174,9 @@ async function playActs(stage: Stage, script: Script, random: Prng, features: re
 
 async function playSteps(stage: Stage, script: SmallScript, features: readonly Feature[]) {
   const group = stage.groups[0]!;
+  stage.cluster.focus = () => focusOf(stage);
+  killAtTheWorstMoment(stage);
+  watchClosedTopics(stage);
   for (const at of script.shape.running) group.start(group.seats[at]!);
   await stage.timeline.sleep(new Prng(script.seed, 'first step').pick(FIRST_STEP_MS));
   await new Steps(stage, script, features).run();
@@ -172,8 +192,7 @@ async function drain(stage: Stage, random: Prng, skipsDrain: boolean): Promise<v
   for (const work of stage.afterFaults) stage.linger(work);
   for (const group of groups) {
     // One member is enough, whichever port it uses.
-    const kept =
-      group.reader.isBroadcasting || random.chance(1, 2) ? null : random.pick(group.seats);
+    const kept = group.reader.isBroadcasting ? null : keptSeatOf(stage, group.seats, random);
     for (const seat of group.seats) group[seat === (kept ?? seat) ? 'start' : 'stop'](seat);
   }
   const fromMs = ledger.nowMs();
@@ -204,6 +223,7 @@ async function drain(stage: Stage, random: Prng, skipsDrain: boolean): Promise<v
     judgeAcknowledged(ledger);
     judgeLag(ledger);
     judgeOrder(ledger);
+    if (stage.isSmall) judgeQueueOrder(ledger);
     judgeFixedQueues(ledger);
     judgeRefusals(ledger);
     judgeAccounts(stage);
@@ -225,10 +245,19 @@ async function act(
   if (await feature.act(withStream(stage, seed, `${name} at ${atMs}`))) stage.saw(name);
 }
 
+/** @returns null: all members run */
+function keptSeatOf({ isSmall }: Stage, seats: readonly Seat[], random: Prng): Seat | null {
+  // A new member would hide what the one that runs has got wrong.
+  const running = seats.filter(({ program }) => program !== null);
+  if (isSmall && running.length > 0 && random.chance(3, 4)) return random.pick(running);
+  return random.chance(1, 2) ? null : random.pick(seats);
+}
+
 function drainMsMinOf({ isSmall, ledger }: Stage): number {
   const isWithdrawn = ({ recall, transaction }: Send) =>
     recall !== null || transaction?.outcome === 'rollback';
-  return isSmall && !ledger.sends.some(isWithdrawn) ? 0 : DRAIN_MS_MIN;
+  if (!isSmall) return DRAIN_MS_MIN;
+  return ledger.sends.some(isWithdrawn) ? SMALL_DRAIN_MS_MIN : 0;
 }
 
 async function audit(stage: Stage, pauseMs = AUDIT_MS) {

@@ -29,6 +29,7 @@ import { Timeline } from './world/timeline.ts';
 import { clientPeriodMs, OFFICIAL_SETTINGS, TOPICS, type World } from './world/world.ts';
 
 const GROUP_COUNT = 4;
+const REGISTERED_MS = 50;
 /** Real replicas take a few thousand to start. */
 const START_EVENTS_MAX = 50_000;
 
@@ -69,6 +70,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
     random,
     logs,
     logSizeBytesMax: shape === undefined ? 4 * MIB : MIB / 2,
+    listFromMs: shape === undefined ? 0 : REGISTERED_MS,
     autoCreateTopics,
     plant,
     replicas,

@@ -24,7 +24,13 @@ export interface Member {
   meet(delivery: Delivery): void;
 }
 
+/** With failing listeners, most messages always fail. */
+export const POISON = 'poison';
+/** The first message of a queue is finished after those behind it, so a saved offset has something to pass. */
+export const SLOW_HEADS = 'slow heads';
+
 const WORK_MS_MAX = 40;
+const HEAD_MS = 300;
 /** Longer than any invisible time that the consumers ask for. */
 const SLOW_MS = 12_000;
 /** One message in so many always fails, and one delivery in so many fails once. */
@@ -64,11 +70,13 @@ export async function consume(
   const isSlow =
     world.has('slow listeners') && !world.isCalm && random.chance(1, world.isSmall ? 3 : 60);
   if (isSlow) world.saw('slow listeners');
-  await program.sleep(isSlow ? SLOW_MS : random.below(WORK_MS_MAX));
+  const isHead = world.has(SLOW_HEADS) && delivery.place?.queueOffset === 0;
+  await program.sleep(isSlow ? SLOW_MS : random.below(WORK_MS_MAX) + (isHead ? HEAD_MS : 0));
   const odds = world.isSmall ? FAILURE_ODDS.small : FAILURE_ODDS.full;
   const isPoison =
     new Prng(send.amount, `${send.token} ${reader.name}`).chance(1, odds.always) ||
-    send.amount === 0;
+    send.amount === 0 ||
+    (world.has(POISON) && send.amount % 4 > 0);
   const fails =
     world.has('failing listeners') && (isPoison || (!world.isCalm && random.chance(1, odds.once)));
   if (fails && mayFail) {

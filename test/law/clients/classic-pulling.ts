@@ -16,6 +16,9 @@ import { jsonOf } from './classic-wire.ts';
 
 export type PullStyle = 'concurrent' | 'orderly' | 'broadcasting' | 'litePull';
 
+/** The application has taken the names of its queues from the results of sends, which may name a relay. */
+export const RELAY_NAMES = 'relay names';
+
 const REBALANCE_MS = 20_000;
 const PERSIST_MS = 5_000;
 const SUSPEND_MS = 15_000;
@@ -201,9 +204,13 @@ export class ClassicPulling {
     return answer?.code === CODE.success ? Number(answer.fields.get('offset')) : null;
   }
 
+  #nameOf({ brokerName }: MessageQueue): string {
+    return this.#member.program.world.has(RELAY_NAMES) ? `${brokerName}-relay` : brokerName;
+  }
+
   #persist(queue: Queue): void {
     const { localOffsets, reader } = this.#member;
-    const { brokerName: bname, topic, queueId } = queue;
+    const [{ topic, queueId }, bname] = [queue, this.#nameOf(queue)];
     const commitOffset = consumedOf(queue);
     const fields = { consumerGroup: reader.group, topic, queueId, commitOffset, bname };
     const { wire } = this.#listener;
@@ -218,8 +225,11 @@ export class ClassicPulling {
     const { brokerName, topic, queueId } = queue;
     const isLite = this.#style === 'litePull';
     const { wire } = this.#listener;
-    const { has, onlooker } = program.world;
-    const isAtSlave = this.#atSlave.has(keyOf(queue));
+    const { has, isCalm, isSmall, onlooker, random } = program.world;
+    // A client also goes to a slave while its route has no master. A small world has no time for a backlog.
+    const isAtSlave =
+      this.#atSlave.has(keyOf(queue)) ||
+      (isSmall && !isCalm && has('follower reads') && random.chance(1, 2));
     const to = isAtSlave ? wire.routes.slave(brokerName) : wire.routes.master(brokerName);
     const commitOffset = reader.isBroadcasting || isLite || isAtSlave ? 0 : consumedOf(queue);
     const flags = isLite ? PULL_FLAG.subscription : commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
@@ -227,7 +237,7 @@ export class ClassicPulling {
       consumerGroup: reader.group,
       topic,
       queueId,
-      bname: brokerName,
+      bname: this.#nameOf(queue),
       queueOffset: queue.next,
       maxMsgNums: has('follower reads') ? SMALL_BATCH : 32,
       sysFlag: PULL_FLAG.suspend | flags,

@@ -43,7 +43,7 @@ export class ClassicWire {
     this.program = program;
     this.routes = new ClassicRoutes(program.world);
     program.every(program.periodMs(ROUTE_MS), async () => this.routes.refresh());
-    program.after(1, () => program.every(HEARTBEAT_MS, () => this.heartbeat()));
+    program.after(1, () => program.every(program.periodMs(HEARTBEAT_MS), () => this.heartbeat()));
   }
 
   /** null: the next request to that master opens a new connection. */

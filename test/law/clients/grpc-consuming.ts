@@ -11,6 +11,9 @@ import { consume, type Member, notePoll, receive } from './application.ts';
 import { stampOf } from './grpc-producer.ts';
 import { GrpcWire, nodesOf, OK, resource } from './grpc-wire.ts';
 
+/** A program that pulls takes each entry of the route for a queue of its own, and so reads one queue several times. */
+export const EACH_ENTRY = 'a position for each entry';
+
 export const LITE_TOPICS = ['session-1', 'session-2'];
 const CLIENT_TYPES = { push: 2, simple: 3, pull: 4, lite: CLIENT_TYPE.litePushConsumer };
 const SYNC_MS = 30_000;
@@ -28,6 +31,8 @@ interface GroupQueue {
   /** null: the queue is fixed. */
   readonly brokerGroup: string | null;
   readonly id: number;
+  /** The broker name of its entry in the route. Left out: the program names none. */
+  readonly entry?: string;
 }
 
 interface Element {
@@ -46,12 +51,12 @@ function pollMsOf({ program }: Member): number {
   return pollSeconds * 1_000 + callMs;
 }
 
-function pollOf({ filter, program, reader }: Member, topic: string, id = 0) {
+function pollOf({ filter, program, reader }: Member, topic: string, id = 0, entry?: string) {
   const { batchSize, pollSeconds } = program.world.grpc;
   const type = filter.type === 'TAG' ? FILTER_TYPE.tag : FILTER_TYPE.sql;
   return {
     group: resource(reader.group),
-    messageQueue: { topic: resource(topic), id },
+    messageQueue: { topic: resource(topic), id, ...(entry && { broker: { name: entry } }) },
     filterExpression: { type, expression: filter.expression },
     batchSize,
     longPollingTimeout: { seconds: pollSeconds },
@@ -214,7 +219,7 @@ export function startGrpcPulling(member: Member): void {
   program.every(program.periodMs(program.world.grpc.callMs), async () => {
     for (const topic of reader.topics) {
       for (const queue of queuesOf(wire, topic)) {
-        const key = `${topic} ${queue.brokerGroup} ${queue.id}`;
+        const key = `${topic} ${keyOf(queue)}`;
         if (known.has(key)) continue;
         known.add(key);
         program.world.spawn(async () => {
@@ -233,7 +238,12 @@ function queuesOf(wire: GrpcWire, topic: string): readonly GroupQueue[] {
   return wire.route(topic, 'read').map((each) => ({
     brokerGroup: isFixed ? null : groupOfNode(nodesOf([each])[0]!),
     id: each.id,
+    ...(world.has(EACH_ENTRY) && { entry: each.broker?.name ?? '' }),
   }));
+}
+
+function keyOf({ brokerGroup, entry = '', id }: GroupQueue): string {
+  return `${brokerGroup} ${id} ${entry}`;
 }
 
 function nodesIn(brokerGroup: string, queues: readonly MessageQueue[]): readonly NodeId[] {
@@ -245,8 +255,9 @@ async function pullQueue(
   member: Member,
   wire: GrpcWire,
   topic: string,
-  { brokerGroup, id }: GroupQueue,
+  queue: GroupQueue,
 ): Promise<void> {
+  const { brokerGroup, entry, id } = queue;
   const { program } = member;
   let nodeIds: readonly NodeId[] = [];
   const next = () => {
@@ -255,9 +266,8 @@ async function pullQueue(
     if (listed.length > 0) nodeIds = listed;
     return wire.among(nodeIds);
   };
-  const isWanted = () =>
-    queuesOf(wire, topic).some((each) => each.brokerGroup === brokerGroup && each.id === id);
-  const poll = pollOf(member, topic, id);
+  const isWanted = () => queuesOf(wire, topic).some((each) => keyOf(each) === keyOf(queue));
+  const poll = pollOf(member, topic, id, entry);
   let offset: number | null = null;
   const advance = (fromMs: number, fromOffset: number, toOffset: number) => {
     const where = { reader: member.reader, topic, queueId: id };
@@ -287,7 +297,8 @@ async function pullQueue(
     for (const { delivery } of messages ?? []) await consume(member, delivery, false);
     offset = nextOffset;
     if (isWanted()) await wire.call('updateOffset', { ...poll, offset }, next());
-    if (messages === null) await program.sleep(program.world.grpc.pauseMs);
+    if (messages === null && !program.world.isSmall)
+      await program.sleep(program.world.grpc.pauseMs);
   };
   for (; isWanted(); await program.sleep(1)) await pull();
 }

@@ -81,9 +81,8 @@ export class Operator {
         if (!isUnconfirmed(answer)) return answer;
         goOn(`${request.kind} still has an unconfirmed answer`);
       } catch (error) {
+        if (!isRefusal(error)) throw error;
         const code = error instanceof BrokerError ? error.code : null;
-        if (!(error instanceof BrokerError || error instanceof NoNodesKnown) || code === 'internal')
-          throw error;
         if (!code?.endsWith('NotFound') && code !== 'timeout')
           ledger.tell(null, `${request.kind} fails: ${error.message}`);
         if (code !== null && !['timeout', 'busy', 'diskFull'].includes(code)) return null;
@@ -91,6 +90,17 @@ export class Operator {
       }
       this.repeatedMs = timeline.monotonicMs();
       await timeline.sleep(PAUSE_MS);
+    }
+  }
+
+  /** @returns null: it is refused, or its outcome is not known */
+  async askOnce<Request extends BrokerRequest>(request: Request, brokerGroup: string) {
+    try {
+      return await this.#askCluster(request, brokerGroup);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      this.#world.ledger.tell(null, `${request.kind} fails: ${error.message}`);
+      return null;
     }
   }
 
@@ -133,14 +143,17 @@ export class Operator {
   async createTopic(topic: string): Promise<void> {
     const { has, isSmall, ledger, onlooker, random, saw } = this.#world;
     const [queueCount, fromMs] = [
-      isSmall ? random.pick([1, 1, 2]) : 1 + random.below(4),
+      isSmall ? random.pick([1, 1, 1, 1, 2]) : 1 + random.below(4),
       ledger.nowMs(),
     ];
     this.#queueCounts.set(topic, queueCount);
     // Priorities, lite topics and spread moves need a spread topic.
     const mayBeFixed =
       has('fixed topics') || (isSmall && ledger.hasSeveral && this.remade.has(topic));
-    if (!mayBeFixed || (this.remade.has(topic) ? random.chance(1, 3) : topic !== TOPICS[0]))
+    if (
+      !mayBeFixed ||
+      (this.remade.has(topic) ? random.chance(1, isSmall ? 2 : 3) : topic !== TOPICS[0])
+    )
       return this.extendTopic(topic);
     const change = { topic, queueCount, messageTypes: [], mayCreate: true, isFixed: true };
     const answer = await this.ask({ kind: 'topicChange', ...change });
@@ -243,4 +256,9 @@ export class Operator {
     ledger.lagReports.push({ group, lags, fromMs, untilMs: ledger.nowMs() });
     return queues.reduce((sum, { lag }) => sum + lag, 0);
   }
+}
+
+/** Any other error is a bug. */
+function isRefusal(error: unknown): error is BrokerError | NoNodesKnown {
+  return error instanceof BrokerError ? error.code !== 'internal' : error instanceof NoNodesKnown;
 }

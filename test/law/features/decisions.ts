@@ -4,7 +4,7 @@ import { KIB } from '../../../src/base/sizes.ts';
 import type { PurgePlan, QueueReset, ResetTarget } from '../../../src/broker/common/broker-api.ts';
 import type { Located } from '../../../src/client/every-group.ts';
 import { replays as replayRows } from '../../../src/store/state/features/dead-letters/replay-table.ts';
-import type { Decision, Interval } from '../model/facts.ts';
+import type { Decision, Interval, Send } from '../model/facts.ts';
 import { ABILITY, type Feature, type Stage } from './feature.ts';
 import { recordRetention } from './settings.ts';
 
@@ -84,7 +84,7 @@ export async function makeTopicAnew(stage: Stage): Promise<boolean> {
   const opening = { topic, fromMs: stage.ledger.nowMs(), untilMs: Infinity };
   if (stage.ledger.hasSeveral) stage.ledger.openings.push(opening);
   await decide(stage, { kind: 'topicDeletion', topic, remade }, () => deleteTopic(stage, topic));
-  await timeline.sleep(random.pick([0, 500, 5_000]));
+  await timeline.sleep(random.pick(stage.isSmall ? [0, 0, 0, 500, 5_000] : [0, 500, 5_000]));
   await operator.createTopic(topic);
   remade.atMs = stage.ledger.nowMs();
   opening.untilMs = remade.atMs;
@@ -129,6 +129,69 @@ export function resetGroup(
   });
 }
 
+/** To the law it is one more try of the send. */
+function noteCopy({ ledger }: Stage, send: Send, brokerGroup: string): void {
+  Object.assign(send, { copiedMs: ledger.nowMs(), isSingle: false, receipt: null });
+  ledger.tried(send, brokerGroup, null);
+}
+
+/** @param isCopy as `dlq replay --copy-to` with the message's own topic */
+export async function replayLetter(stage: Stage, isCopy: boolean): Promise<boolean> {
+  const { cluster, groups, ledger, operator, random, timeline } = stage;
+  const group = random.pick(groups);
+  const logs = new Map(cluster.groups.map(({ options }) => [options.name, options.log]));
+  // The model would take the copy of an ordered message for one that is out of order.
+  const letters = (await operator.listLetters(group)).filter(
+    ({ send }) => !isCopy || (send.key === null && !send.isLite),
+  );
+  if (letters.length === 0) return false;
+  const { brokerGroup, letter, seen, send } = random.pick(letters);
+  await timeline.sleep(1);
+  const replay = { fromMs: ledger.nowMs(), untilMs: Infinity, isDone: false };
+  const { replays } = ledger.accountOf(group.reader, send);
+  const [isRepeated, wasReplayed] = [random.chance(1, 2), seen.isReplayed];
+  replays.push(replay);
+  if (isCopy) noteCopy(stage, send, brokerGroup);
+  // Two commands can begin in the same millisecond.
+  const runId = `run ${replay.fromMs}.${replays.length}`;
+  const answer = await operator.ask(
+    {
+      kind: 'deadLetterReplay',
+      group: group.name,
+      offsets: [letter.letterOffset],
+      copyTo: isCopy ? send.topic : null,
+      isRepeated,
+      runId,
+    },
+    brokerGroup,
+  );
+  replay.untilMs = ledger.nowMs();
+  replay.isDone = answer?.outcomes[0] === 'replayed';
+  // A group that was made anew knows no replays, nor does a site that has lost them.
+  const isSince = ({ untilMs }: Interval) => untilMs >= replays[0]!.fromMs;
+  const isRemade = ledger.decisions.some(
+    (each) => each.kind === 'groupDeletion' && each.group === group.name && isSince(each),
+  );
+  const lost = ledger.siteLosses.some(isSince) ? 'decisionLost' : null;
+  const excuse = !replay.isDone ? null : isRemade ? 'groupDeletion' : lost;
+  const isAgain = wasReplayed && !isRepeated;
+  if (isAgain && ledger.judges('a letter is replayed once', excuse) && replay.isDone)
+    ledger.violate('twice', `a letter of ${send.name} was replayed twice`, send, group.reader);
+  // A repeated request finds the letter gone if the size limit took it after the first one.
+  seen.isReplayed ||=
+    replay.isDone || (answer?.outcomes[0] === 'gone' && operator.repeatedMs >= replay.fromMs);
+  // A broker group can be lost between the replay and its answer.
+  if (answer === null) {
+    const rows = logs.get(brokerGroup)?.state.rows(replayRows).rows() ?? [];
+    seen.isReplayed ||= [...rows].some((row) => row.runId === runId);
+  }
+  ledger.tell(
+    send,
+    `${group.name} has letter ${letter.letterOffset} replayed: ${answer?.outcomes}`,
+  );
+  return replay.isDone;
+}
+
 export const DECISIONS: readonly Feature[] = [
   {
     name: 'reset',
@@ -158,56 +221,7 @@ export const DECISIONS: readonly Feature[] = [
     name: 'replay',
     needs: 'failing listeners',
     perMinute: 8,
-    act: async ({ cluster, groups, ledger, operator, random, timeline }) => {
-      const group = random.pick(groups);
-      const logs = new Map(cluster.groups.map(({ options }) => [options.name, options.log]));
-      const letters = await operator.listLetters(group);
-      if (letters.length === 0) return false;
-      const { brokerGroup, letter, seen, send } = random.pick(letters);
-      await timeline.sleep(1);
-      const replay = { fromMs: ledger.nowMs(), untilMs: Infinity, isDone: false };
-      const { replays } = ledger.accountOf(group.reader, send);
-      const [isRepeated, wasReplayed] = [random.chance(1, 2), seen.isReplayed];
-      replays.push(replay);
-      // Two commands can begin in the same millisecond.
-      const runId = `run ${replay.fromMs}.${replays.length}`;
-      const answer = await operator.ask(
-        {
-          kind: 'deadLetterReplay',
-          group: group.name,
-          offsets: [letter.letterOffset],
-          copyTo: null,
-          isRepeated,
-          runId,
-        },
-        brokerGroup,
-      );
-      replay.untilMs = ledger.nowMs();
-      replay.isDone = answer?.outcomes[0] === 'replayed';
-      // A group that was made anew knows no replays, nor does a site that has lost them.
-      const isSince = ({ untilMs }: Interval) => untilMs >= replays[0]!.fromMs;
-      const isRemade = ledger.decisions.some(
-        (each) => each.kind === 'groupDeletion' && each.group === group.name && isSince(each),
-      );
-      const lost = ledger.siteLosses.some(isSince) ? 'decisionLost' : null;
-      const excuse = !replay.isDone ? null : isRemade ? 'groupDeletion' : lost;
-      const isAgain = wasReplayed && !isRepeated;
-      if (isAgain && ledger.judges('a letter is replayed once', excuse) && replay.isDone)
-        ledger.violate('twice', `a letter of ${send.name} was replayed twice`, send, group.reader);
-      // A repeated request finds the letter gone if the size limit took it after the first one.
-      seen.isReplayed ||=
-        replay.isDone || (answer?.outcomes[0] === 'gone' && operator.repeatedMs >= replay.fromMs);
-      // A broker group can be lost between the replay and its answer.
-      if (answer === null) {
-        const rows = logs.get(brokerGroup)?.state.rows(replayRows).rows() ?? [];
-        seen.isReplayed ||= [...rows].some((row) => row.runId === runId);
-      }
-      ledger.tell(
-        send,
-        `${group.name} has letter ${letter.letterOffset} replayed: ${answer?.outcomes}`,
-      );
-      return replay.isDone;
-    },
+    act: (stage) => replayLetter(stage, false),
   },
   {
     name: 'topic made anew',

@@ -6,6 +6,7 @@ const HOUR_MS = 3_600_000;
 /** So long that the node itself takes it for a correction, and only its peers know better. */
 const LASTING_JUMP_MS = 75_000;
 const DOWN_MS_MAX = 20_000;
+const SMALL_DOWN_MS_MAX = 3_000;
 
 /** A leader or a site is lost at a moment when it has open entries, if one comes within this time. */
 export function aimMsOf({ isSmall }: Stage): number {
@@ -51,7 +52,7 @@ export async function failOver(
   stage: Stage,
   brokers: BrokerGroup,
   isKilled: boolean,
-  downMsMax = DOWN_MS_MAX,
+  downMsMax = stage.isSmall ? SMALL_DOWN_MS_MAX : DOWN_MS_MAX,
 ): Promise<boolean> {
   const { random, timeline } = stage;
   const { leader } = brokers;

@@ -10,7 +10,7 @@ import { KEYED_TOPIC } from '../model/once.ts';
 import { resume } from '../restores/resume.ts';
 import { GROUP_NAMES } from '../world/names.ts';
 import { patience } from '../world/patience.ts';
-import { TOPICS } from '../world/world.ts';
+import { clientPeriodMs, TOPICS } from '../world/world.ts';
 import { purge } from './decisions.ts';
 import type { Feature, Stage } from './feature.ts';
 import { crashMarksOf, VICTIMS, type Victim, withCrashes } from './move-crashes.ts';
@@ -25,7 +25,7 @@ const LANE_COUNT = 3;
 const LEAD_MS_MAX = 60;
 /** Before, between and after the steps. */
 const PATIENCE_MS = [0, 10, 20, 30, 50, 4_000];
-/** What the command advises. */
+/** What the command advises: clients refresh their routes twice in this time. */
 const STOP_AFTER_MS = 60_000;
 /** So long after the last fault, every consumer has pulled each of its queues again. */
 const CONSUMERS_BACK_MS = 90_000;
@@ -112,6 +112,8 @@ async function underLoad(
   work: () => Promise<Outcome>,
 ): Promise<Outcome> {
   const { random, timeline } = stage;
+  // In a small world these sends would keep most retirements waiting for a member that is away.
+  if (stage.isSmall && random.chance(2, 3)) return work();
   const [group, key] = [random.pick(MESSAGE_GROUPS), random.pick(SELECTOR_KEYS)];
   const lane = async (send: () => Promise<unknown>) => {
     await timeline.sleep(random.below(LEAD_MS_MAX));
@@ -231,7 +233,8 @@ export async function retire(stage: Stage, options: EachGroupOptions): Promise<O
   const { cluster, ledger, random, timeline } = stage;
   const candidates = cluster.groups.filter(({ options }) => options.name !== cluster.home);
   if (candidates.length === 0) return 'refused';
-  const group = random.pick(candidates);
+  const focus = cluster.focus();
+  const group = candidates.find(({ options }) => options.name === focus) ?? random.pick(candidates);
   const brokerGroup = group.options.name;
   // The de-duplication window is longer than a run.
   const wish = wishOf({ action: 'retire', brokerGroup, allowsDuplicates: true });
@@ -242,7 +245,7 @@ export async function retire(stage: Stage, options: EachGroupOptions): Promise<O
   });
   if (outcome !== 'done') return outcome;
   stage.spawn(async () => {
-    await timeline.sleep(STOP_AFTER_MS);
+    await timeline.sleep(clientPeriodMs(stage, STOP_AFTER_MS));
     const goOn = patience(timeline);
     while (!group.isWhole || group.leader === null || group.lagging !== null) {
       goOn(`${brokerGroup} has not recovered from its faults`);

@@ -15,7 +15,7 @@ import { newMessage } from '../clients/classic-message.ts';
 import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
 import { messageIdOf } from '../clients/grpc-producer.ts';
 import { hasEvent, wasRemovedSince } from '../model/copies.ts';
-import type { Copy } from '../model/facts.ts';
+import type { Copy, Send } from '../model/facts.ts';
 import type { Feature, Stage } from './feature.ts';
 import { insist, newContents } from './sends.ts';
 
@@ -28,23 +28,17 @@ export const PUT_BACKS: Feature = {
   act: (stage) => putBack(stage, stage.random.pick(stage.topics)),
 };
 
-/** As `archive replay` when it resumes. To the model, the message is a new one of a producer that never gives up. */
-export async function putBack(stage: Stage, topic: string, addressee?: string): Promise<boolean> {
-  const { cluster, ledger, operator, random, timeline } = stage;
-  const kind = random.pick<{ messageGroup?: string; priority?: number; liteTopic?: string }>([
-    {},
-    { messageGroup: random.pick(['alice', 'bob']) },
-    { priority: 1 + random.below(2) },
-    { liteTopic: random.pick(LITE_TOPICS) },
-  ]);
-  const brokerGroup = random.pick(cluster.names);
-  const send = ledger.begin(topic, newContents(stage), kind.liteTopic !== undefined);
-  send.port = 'grpc';
-  if (addressee !== undefined) send.addressee = addressee;
-  if (kind.messageGroup !== undefined) send.key = { name: kind.messageGroup, by: 'messageGroup' };
+interface Kind {
+  readonly messageGroup?: string;
+  readonly priority?: number;
+  readonly liteTopic?: string;
+}
+
+/** The record of the send in another cluster or an archive. */
+export function oldMessageOf({ ledger, random, timeline }: Stage, send: Send, kind: Kind) {
   const message = {
     ...kind,
-    topic: send.isLite ? liteHomeOf(topic) : topic,
+    topic: send.isLite ? liteHomeOf(send.topic) : send.topic,
     messageId: messageIdOf(send),
     body: bodyOf(send.token, 'none'),
     bodyEncoding: 'identity',
@@ -56,7 +50,24 @@ export async function putBack(stage: Stage, topic: string, addressee?: string): 
     traceContext: null,
   } as const;
   const place = { ...unqueuedAt(0), queueId: random.below(8) };
-  const stored = storedMessageOf(message, senderOf(send.name), place, ARCHIVED_HOST);
+  return storedMessageOf(message, senderOf(send.name), place, ARCHIVED_HOST);
+}
+
+/** As `archive replay` when it resumes. To the model, the message is a new one of a producer that never gives up. */
+export async function putBack(stage: Stage, topic: string, addressee?: string): Promise<boolean> {
+  const { cluster, ledger, operator, random } = stage;
+  const kind = random.pick<Kind>([
+    {},
+    { messageGroup: random.pick(['alice', 'bob']) },
+    { priority: 1 + random.below(2) },
+    { liteTopic: random.pick(LITE_TOPICS) },
+  ]);
+  const brokerGroup = random.pick(cluster.names);
+  const send = ledger.begin(topic, newContents(stage), kind.liteTopic !== undefined);
+  send.port = 'grpc';
+  if (addressee !== undefined) send.addressee = addressee;
+  if (kind.messageGroup !== undefined) send.key = { name: kind.messageGroup, by: 'messageGroup' };
+  const stored = oldMessageOf(stage, send, kind);
   const how = { isOwnTopic: true, mayBeStored: true, passedBy: [], isDryRun: false };
   const request = {
     kind: 'putBack',

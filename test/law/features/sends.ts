@@ -16,7 +16,6 @@ import type { Contents, Send } from '../model/facts.ts';
 import { asFault, failOver } from './faults.ts';
 import type { Feature, Stage } from './feature.ts';
 
-/** By level, from 1. */
 /** Up to beyond the first check of a transaction. */
 const PAUSES_MS = [0, 0, 20, 1_000, 4_000, 9_000];
 const BURST_COUNT = 6;
@@ -27,6 +26,11 @@ const PIPELINED_PAUSES_MS = [0, 0, 1, 30, 300];
 export function newContents({ ledger, random }: Stage, at = 0): Contents {
   const token = `m${ledger.sends.length + at}`;
   return { token, tag: random.pick(['a', 'b', 'c']), amount: random.below(100) };
+}
+
+/** A small world would spend most of its time waiting for the long ones. */
+function delaysMsOf({ isSmall }: Stage): readonly number[] {
+  return isSmall ? DELAYS_MS.slice(0, 2) : DELAYS_MS;
 }
 
 export function mayLoseAnswer(stage: Stage, program: Program): void {
@@ -258,7 +262,7 @@ export const SENDS: readonly Feature[] = [
     perMinute: 4,
     marks: ['classic recall'],
     act: async (stage) => {
-      const level = FIRST_ADDED_LEVEL + stage.random.below(DELAYS_MS.length);
+      const level = FIRST_ADDED_LEVEL + stage.random.below(delaysMsOf(stage).length);
       const delayMs = DELAYS_MS[level - FIRST_ADDED_LEVEL]!;
       const deliverAt = { TIMER_DELIVER_MS: stage.timeline.wallMs() + delayMs };
       const delay = stage.random.pick([{ DELAY: level }, { TIMER_DELAY_MS: delayMs }, deliverAt]);
@@ -316,7 +320,7 @@ export const SENDS: readonly Feature[] = [
     perMinute: 3,
     marks: ['grpc recall'],
     act: async (stage) => {
-      const delayMs = stage.random.pick(DELAYS_MS);
+      const delayMs = stage.random.pick(delaysMsOf(stage));
       const deliveryTimestamp = msToWireTime(stage.timeline.wallMs() + delayMs);
       const system = { messageType: MESSAGE_TYPES.delay, deliveryTimestamp };
       const { entry, producer, send } = await sendGrpc(stage, system, (each) => {

@@ -21,7 +21,7 @@ const FAULT_SETS = {
 
 interface Run {
   readonly script: AnyScript;
-  /** Of the whole search, at the end of this run. */
+  /** What the whole search had used at the end of this run. */
   readonly cpuSeconds: number;
   readonly consulted: ReadonlySet<number>;
 }

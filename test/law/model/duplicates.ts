@@ -273,7 +273,7 @@ function excuseOf(
     [atMs, ...lostMs].some((ms) => removalOf(each, ms) !== undefined);
   if ([copy, first].some(isRemoved)) return 'firstCopyRemoved';
   if (ledger.leavingOf(send, copy, atMs) !== undefined) return 'firstCopyLeftBehind';
-  if (isPassingLost(ledger, copy) || isRelayLost(send, copy)) return 'passingUndone';
+  if (isPassedAgain(ledger, send, copy) || isRelayLost(send, copy)) return 'passingUndone';
   // The time until the check counts from the arrival of the try, also if it commits much later.
   if (
     send.transaction !== null &&
@@ -319,6 +319,19 @@ export function isPassingLost({ siteLosses }: Ledger, copy: Copy): boolean {
       // A lost node's request may still wait for the receiver's leader.
       storedMs <= untilMs + ANSWER_MS_MAX,
   );
+}
+
+/** Only a broker group that has kept its held record can pass it on a second time. */
+function isPassedAgain(ledger: Ledger, { copies }: Send, copy: Copy): boolean {
+  // The first loss that can have undone the passing.
+  const loss = ledger.siteLosses.find(({ untilMs }) => untilMs + ANSWER_MS_MAX >= copy.storedMs);
+  const isKeptHold = (each: Copy) =>
+    each.isHeld &&
+    each.bornMs === copy.bornMs &&
+    each.brokerGroup === (copy.passedBy ?? each.brokerGroup) &&
+    each.storedMs <= copy.storedMs &&
+    lostMsOf(each) > (loss?.untilMs ?? 0);
+  return isPassingLost(ledger, copy) && copies.some(isKeptHold);
 }
 
 /** The copy came through another broker group, which has lost that it had taken the message. */

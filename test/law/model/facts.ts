@@ -47,6 +47,8 @@ export interface Send extends Contents {
   hasMetFixedTopic?: true;
   /** An operator has repeated the request that puts it back, so its tries share one born time. */
   isPutBackAgain?: true;
+  /** When an operator last asked for a copy of its dead letter in its own topic. */
+  copiedMs?: number;
   /** The born times of tries that `site reconcile` found in entries that the lost leader had not committed. */
   uncommittedBornMs?: readonly number[];
   /** The nodes that were asked. */
@@ -344,6 +346,7 @@ export const VIOLATIONS = {
   notHalf: 'a producer was asked about a message that is in no transaction',
   lagTooLow: 'lag was less than the number of messages that waited',
   lagLeft: 'a group had a lag although it had consumed everything, or broadcasts',
+  misplaced: 'a new message was stored in a broker group that its topic is leaving',
   keyMoved: 'two messages with the same key were stored in different queues',
   outOfOrder: 'a message overtook an earlier one with the same key',
   offsetTwice: 'two messages got the same offset of a fixed queue',

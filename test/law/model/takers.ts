@@ -89,11 +89,16 @@ function takes(ledger: Ledger, decision: Decision, { reader, send }: Debt, copy:
     }
     case 'sizeLimit':
       return wasInQueue && !holdsBack(ledger, { reader, send }, copy, decision.untilMs);
-    case 'leftBehind':
+    case 'leftBehind': {
       // It waits for every consumer group and broadcasting member that has polled the topic.
-      return (
-        wasInQueue && knownFromMs(ledger, reader, send.topic, decision.untilMs) >= decision.fromMs
+      const isUnknown =
+        knownFromMs(ledger, reader, send.topic, decision.untilMs) >= decision.fromMs;
+      // A conversion has known a group whose retry or letter was stored, whatever a disaster has undone since.
+      const hasFailedIt = send.copies.some(
+        ({ group, storedMs }) => group === reader.group && storedMs < decision.untilMs,
       );
+      return wasInQueue && isUnknown && !(decision.topic !== null && hasFailedIt);
+    }
   }
 }
 

@@ -141,9 +141,10 @@ class Drill {
 
   /** @returns false: nothing has happened */
   async #restore(): Promise<boolean> {
-    const { cluster, ledger, random, saw, spawn, timeline } = this.#stage;
+    const { cluster, ledger, random, saw, spawn } = this.#stage;
     // A broker group that has retired or is starting has no backup.
-    const isNew = cluster.groups.length === cluster.everStarted.length && random.chance(1, 2);
+    const isWhole = cluster.groups.length === cluster.everStarted.length;
+    const isNew = isWhole && random.chance(1, this.#stage.isSmall ? 4 : 2);
     const doomed = isNew ? [...cluster.groups] : [cluster.pick()];
     const all = doomed.every(isCalm) ? await this.#choose(doomed, isNew) : null;
     if (all === null || !this.#mayUndo(doomed, all, isNew)) return false;
@@ -180,9 +181,17 @@ class Drill {
       spawn(() => this.#archiver.run());
     }
     await endLostExpiries(this.#stage, fromMs);
+    const noting = this.#noteLost(lostMs);
+    // The next steps of a small world need not wait for that.
+    if (this.#stage.isSmall) this.#stage.afterFaults.push(() => noting);
+    else await noting;
+    return true;
+  }
+
+  async #noteLost(lostMs: number): Promise<void> {
+    const { ledger, timeline } = this.#stage;
     await timeline.sleep(lostMs + ANSWER_MS_MAX - ledger.nowMs());
     noteLost(ledger, lostMs);
-    return true;
   }
 
   async #choose(doomed: readonly BrokerGroup[], isNew: boolean): Promise<SavedGroups | null> {

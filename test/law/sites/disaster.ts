@@ -26,6 +26,8 @@ const PAUSE_MS_MAX = 20_000;
 export type Tamper = (items: readonly AssessedItem[]) => readonly AssessedItem[];
 
 export const SITE_LOST = 'site lost';
+/** The site of one broker group is lost, and no other. */
+export const LONE_LOSS = 'lone loss';
 /** It begins after the last failover, before the loss is reconciled. */
 export const RETIRED_AFTER = 'retirement after a failover';
 /**
@@ -64,7 +66,7 @@ async function play(stage: Stage, tamper: Tamper): Promise<boolean> {
   const { random } = stage;
   const losses: Loss[] = [];
   const lists = new Map<string, readonly AssessedItem[]>();
-  const count = 1 + random.below(2);
+  const count = stage.isSmall ? random.pick([1, 2, 2, 2]) : 1 + random.below(2);
   let lag: Lag | null = null;
   while (losses.length < count) {
     await stage.leadIn(5_000 + random.below(PAUSE_MS_MAX));
@@ -74,9 +76,9 @@ async function play(stage: Stage, tamper: Tamper): Promise<boolean> {
       stage.linger(async () => (await retire(stage, {})) === 'done' && stage.saw(RETIRED_AFTER));
     await stage.meanwhile(random.below(PAUSE_MS_MAX));
     // The disks of the first site may return after the second failover.
-    if (losses.length < count && random.chance(1, 2)) continue;
+    if (losses.length < count && random.chance(1, stage.isSmall ? 4 : 2)) continue;
     // Then the second failover loses what this run sends again.
-    if (losses.length < count && stage.isSmall && random.chance(2, 3)) lag = await beginLag(stage);
+    if (losses.length < count && stage.isSmall && random.chance(5, 6)) lag = await beginLag(stage);
     const lost = losses.flatMap(({ groups }) => groups);
     for (const name of new Set(lost.map((each) => each.name))) {
       // A broker group that is reconciled and has lost nothing since may retire at any moment, so its list stands.
@@ -130,7 +132,9 @@ async function beginLag(stage: Stage) {
   const { cluster, ledger, random } = stage;
   const first = cluster.pick();
   const ideal = cluster.groups.filter((each) => each instanceof IdealGroup);
-  const doomed = ideal.filter((each) => each === first || random.chance(2, 3));
+  const doomed = ideal.filter(
+    (each) => each === first || (!stage.has(LONE_LOSS) && random.chance(2, 3)),
+  );
   const standbys = [];
   for (const { options } of doomed) {
     standbys.push({

@@ -2,16 +2,17 @@
 import { FEATURES } from '../features/all.ts';
 import type { Feature } from '../features/feature.ts';
 import { SENDS } from '../features/sends.ts';
-import { OWN_ACTIONS, SAME_OBJECT, TIME_PASSES } from './own-actions.ts';
+import { OWN_ACTIONS, SAME_OBJECTS, SETTLING, TIME_PASSES } from './own-actions.ts';
 
 export const SMALL_FEATURES: readonly Feature[] = [...FEATURES, ...OWN_ACTIONS];
 
 export const MESSAGE_NAMES = [
   ...SENDS.map(({ name }) => name),
-  ...['runs of a message group', 'selectors', 'put back', SAME_OBJECT],
+  ...['runs of a message group', 'selectors', 'put back'],
+  ...SAME_OBJECTS.map(({ name }) => name),
 ];
 
 /** Messages and waiting do not count among the actions of a world. */
 export function isAction(name: string): boolean {
-  return !MESSAGE_NAMES.includes(name) && name !== TIME_PASSES;
+  return ![...MESSAGE_NAMES, TIME_PASSES, SETTLING].includes(name);
 }

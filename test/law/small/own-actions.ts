@@ -1,14 +1,20 @@
 /** Actions that only small worlds have. Full runs have most of them as parts of longer scenes. */
 
+import { POISON, SLOW_HEADS } from '../clients/application.ts';
 import { newMessage } from '../clients/classic-message.ts';
+import { RELAY_NAMES } from '../clients/classic-pulling.ts';
 import type { Seat } from '../clients/consumer-group.ts';
+import { EACH_ENTRY } from '../clients/grpc-consuming.ts';
 import type { Program } from '../clients/program.ts';
 import { purge, resetGroup } from '../features/decisions.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import { ABILITY, type Feature, type Stage } from '../features/feature.ts';
 import { insist, newContents } from '../features/sends.ts';
 import { keptCopiesOf } from '../model/copies.ts';
+import { LONE_LOSS } from '../sites/disaster.ts';
+import type { BrokerGroup } from '../world/broker-group.ts';
 import { IdealGroup } from '../world/ideal-group.ts';
+import { OPERATORS_SENDS } from './put-backs.ts';
 
 /** How long a pause or a death waits for an answer to hit. */
 const AIM_MS = 3_000;
@@ -114,11 +120,22 @@ const OF_MEMBERS: readonly Feature[] = [
   },
 ];
 
-/** Mostly the broker group that has the first fixed queue, or that had it before. */
-function ownerOf({ cluster, random, topics }: Stage, which: 'present' | 'former'): string {
+/** A broker group that a conversion has left, the owner of the first fixed queue, or the one with the last message. */
+export function focusOf({ cluster, ledger, topics }: Stage): string | undefined {
+  const left = ledger.decisions.findLast(
+    (each) => each.kind === 'leftBehind' && each.topic !== null,
+  );
+  if (left?.kind === 'leftBehind')
+    return left.brokerGroups.find((name) => cluster.names.includes(name));
   const spans = cluster.placementOf(topics[0]!)?.spans.filter(({ queueId }) => queueId === 0);
-  const owner = spans?.at(which === 'present' ? -1 : -2)?.brokerGroup ?? '';
-  return cluster.names.includes(owner) && random.chance(3, 4) ? owner : random.pick(cluster.names);
+  return (spans?.at(-1) ?? ledger.sends.flatMap(({ copies }) => copies).at(-1))?.brokerGroup;
+}
+
+/** Mostly the broker group that had the first fixed queue before its present owner. */
+function formerOwnerOf({ cluster, random, topics }: Stage): BrokerGroup {
+  const spans = cluster.placementOf(topics[0]!)?.spans.filter(({ queueId }) => queueId === 0);
+  const owner = cluster.named(spans?.at(-2)?.brokerGroup ?? '');
+  return owner !== undefined && random.chance(3, 4) ? owner : random.pick(cluster.groups);
 }
 
 const OF_OPERATORS: readonly Feature[] = [
@@ -139,12 +156,12 @@ const OF_OPERATORS: readonly Feature[] = [
   {
     name: 'purge in one broker group',
     needs: 'several groups',
-    act: (stage) => purge(stage, stage.topics[0]!, false, ownerOf(stage, 'present')),
+    act: (stage) => purge(stage, stage.topics[0]!, false, stage.cluster.pick().options.name),
   },
   {
     name: 'broker group is down',
     act: async (stage) => {
-      const brokers = stage.cluster.named(ownerOf(stage, 'former'));
+      const brokers = formerOwnerOf(stage);
       if (!(brokers instanceof IdealGroup) || brokers.leader === null || !brokers.isWhole)
         return false;
       trouble(stage, `${brokers.options.name} has no leader`);
@@ -156,27 +173,61 @@ const OF_OPERATORS: readonly Feature[] = [
 ];
 
 export const TIME_PASSES = 'time passes';
-export const SAME_OBJECT = 'the same object';
+export const SETTLING = 'consumers catch up';
+/** A retry and a save of the offset fit in. */
+const SETTLING_MS = { poll: 200, max: 2_500 };
 
-/** By producer. */
-const OBJECTS = new WeakMap<object, ReturnType<typeof newMessage>>();
+async function settle({ cluster, groups, ledger, timeline, topics }: Stage): Promise<boolean> {
+  const [{ name, reader, seats }, topic] = [groups[0]!, topics[0]!];
+  const hasLag = ({ options: { log } }: BrokerGroup) =>
+    Array.from({ length: log.state.topic(topic)?.queueCount ?? 0 }).some(
+      (_, id) =>
+        log.state.progress(name, topic, id).consumerOffset < log.state.queueRange(topic, id).next,
+    );
+  const untilMs = ledger.nowMs() + SETTLING_MS.max;
+  do await timeline.sleep(SETTLING_MS.poll);
+  while (
+    ledger.nowMs() < untilMs &&
+    !reader.isBroadcasting &&
+    seats.some(({ program }) => program?.isSuspended === false) &&
+    cluster.groups.some(hasLag)
+  );
+  return true;
+}
+
+/** Each step of this name sends one `Message` object once more. */
+function sameObject(name: string, delayMs?: number): Feature {
+  const byProducer = new WeakMap<object, ReturnType<typeof newMessage>>();
+  const act = async (stage: Stage) => {
+    const producer = stage.classicProducers[0]!;
+    const message =
+      byProducer.get(producer) ?? newMessage(stage.topics[0]!, newContents(stage), 'none');
+    if (delayMs !== undefined) message.properties.set('TIMER_DELAY_MS', String(delayMs));
+    // Two calls with one object at the same time would be one send to the ledger.
+    byProducer.delete(producer);
+    const { answer } = await insist(stage, producer, [message], delayMs ? { delayMs } : {});
+    byProducer.set(producer, message);
+    return answer !== null;
+  };
+  return { name, act };
+}
+
+export const SAME_OBJECTS = [
+  sameObject('the same object'),
+  sameObject('the same delayed object', 3_000),
+];
 
 export const OWN_ACTIONS: readonly Feature[] = [
   ...OF_MEMBERS,
   ...OF_OPERATORS,
+  ...SAME_OBJECTS,
+  ...OPERATORS_SENDS,
   // Its gap is all that it does.
   { name: TIME_PASSES, act: async () => true },
-  {
-    name: SAME_OBJECT,
-    act: async (stage) => {
-      const producer = stage.classicProducers[0]!;
-      const message =
-        OBJECTS.get(producer) ?? newMessage(stage.topics[0]!, newContents(stage), 'none');
-      // Two calls with one object at the same time would be one send to the ledger.
-      OBJECTS.delete(producer);
-      const { answer } = await insist(stage, producer, [message]);
-      OBJECTS.set(producer, message);
-      return answer !== null;
-    },
-  },
+  { name: SETTLING, act: settle },
+  { name: POISON },
+  { name: SLOW_HEADS },
+  { name: LONE_LOSS },
+  { name: EACH_ENTRY },
+  { name: RELAY_NAMES },
 ];

@@ -28,7 +28,7 @@ export interface Shape {
   readonly brokerGroupCount: number;
   /** The kinds of the members of the consumer group. */
   readonly members: readonly string[];
-  /** Of those, the ones that run from the start. */
+  /** The positions in `members` of those that run from the start. */
   readonly running: readonly number[];
 }
 

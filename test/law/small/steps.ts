@@ -7,19 +7,23 @@ import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { withStream } from '../stage.ts';
 import type { Hold, SmallScript, Step } from './script.ts';
+import { hasGap } from './worst-moment.ts';
 
 /** The first wait of each name is held with a chance of one in so many. */
-const HOLD_ODDS = [1, 2, 3, 4];
+const HOLD_ODDS = [1, 1, 1, 2, 2, 3];
 /** Nodes and clients ask for these all the time. */
 const IDLE_WAITS = ['readPosition', 'membersReport', 'heartbeat', 'catalogueRead', 'clientSeen'];
 const IDLE_ODDS = 16;
 /** For the last step to end or pause, and again after each pause that is left. */
 const LAST_PATIENCE_MS = 6_000;
+const BLOCKED_MS = 8_000;
 
 interface Activity {
   /** Its own work, and what it has left lingering. */
   openCount: number;
   pauseCount: number;
+  /** A step has long waited for it in vain, so it probably waits for a later step. */
+  isBlocked: boolean;
 }
 
 interface Pause {
@@ -48,10 +52,15 @@ export class Steps {
 
   /** Resolves when all actions have ended. What they have left lingering goes on. */
   async run(): Promise<void> {
-    const { cluster, timeline } = this.#stage;
+    const { cluster, ledger, saw, timeline } = this.#stage;
     for (const step of this.#script.steps) {
       await this.#reach(step.id, step.patienceMs);
       if (step.gapMs > 0) await timeline.sleep(step.gapMs);
+      // A later reset or restart would bring the message back.
+      if (hasGap(ledger)) {
+        saw('steps end at a gap');
+        break;
+      }
       this.#begin(step);
     }
     await this.#reach(Infinity, LAST_PATIENCE_MS);
@@ -74,7 +83,7 @@ export class Steps {
     const feature = this.#features.find(({ name }) => name === step.feature);
     if (feature?.act === undefined) throw new Error(`No feature "${step.feature}" has an action`);
     if (step.hold !== undefined) this.#setTrap(step.id, step.hold);
-    const activity = { openCount: 0, pauseCount: 0 };
+    const activity = { openCount: 0, pauseCount: 0, isBlocked: false };
     this.#activities.push(activity);
     const ends = [...(step.until ?? [])];
     const own: Pick<Stage, 'linger' | 'meanwhile'> = {
@@ -103,7 +112,8 @@ export class Steps {
     await new Promise<void>((resolve) => {
       const end = (): void => {
         if (!this.#pauses.delete(pause)) return;
-        for (const each of activities) each.pauseCount--;
+        for (const each of activities)
+          Object.assign(each, { pauseCount: each.pauseCount - 1, isBlocked: false });
         resolve();
       };
       const pause = { until, end };
@@ -149,6 +159,8 @@ export class Steps {
       };
     });
     this.#wake = null;
+    if (patienceMs >= BLOCKED_MS)
+      for (const each of this.#activities) each.isBlocked ||= isBusy(each);
   }
 
   #wakeIfQuiet(): void {
@@ -156,8 +168,12 @@ export class Steps {
   }
 
   get #isQuiet(): boolean {
-    return this.#activities.every(({ openCount, pauseCount }) => openCount <= pauseCount);
+    return this.#activities.every((each) => each.isBlocked || !isBusy(each));
   }
+}
+
+function isBusy({ openCount, pauseCount }: Activity): boolean {
+  return openCount > pauseCount;
 }
 
 function byEnd(a: Pause, b: Pause): number {

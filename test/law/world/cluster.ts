@@ -28,6 +28,8 @@ export interface ClusterOptions extends Omit<BrokerGroupOptions, 'name' | keyof 
   readonly logs: readonly GroupLogs[];
   /** What an ideal log can grow to. A restore writes a segment of this size. */
   readonly logSizeBytesMax: number;
+  /** If all nodes have registered by then, the broker groups find each other at their first look. */
+  readonly listFromMs: number;
   /** The bugs that are planted in real replicas, if any. null: the groups have ideal logs. */
   readonly replicas: StackBugs | null;
 }
@@ -82,11 +84,13 @@ export class Cluster implements Network {
   };
   /** Applies to every node from its next start on. */
   readonly settings: Machine['settings'] = {};
+  /** Names the broker group that most faults hit, if there is one. */
+  focus: () => string | undefined = () => undefined;
   readonly #machines = new Map<NodeId, Machine>();
 
   constructor(options: ClusterOptions) {
     this.options = options;
-    this.nameServer = openNameServer(options.timeline);
+    this.nameServer = openNameServer(options.timeline, options.listFromMs);
   }
 
   get hasSeveral(): boolean {
@@ -145,6 +149,16 @@ export class Cluster implements Network {
     );
   }
 
+  /** Whether every broker group has the catalogue or a copy of it. */
+  get hasCatalogue(): boolean {
+    const phases = this.groups.map(
+      ({ options }) => catalogueHeadOf(options.log.state.tables)?.phase,
+    );
+    return (
+      phases.includes('home') && phases.every((phase) => phase === 'home' || phase === 'following')
+    );
+  }
+
   /** The first by name does not found the catalogue if the others have met before it was ready. */
   noteFounder(): void {
     for (const { log, name } of this.groups.map(({ options }) => options))
@@ -158,7 +172,9 @@ export class Cluster implements Network {
   }
 
   pick(): BrokerGroup {
-    return this.hasSeveral ? this.options.random.pick(this.groups) : this.groups[0]!;
+    if (!this.hasSeveral) return this.groups[0]!;
+    const [{ random }, focus] = [this.options, this.named(this.focus() ?? '')];
+    return focus !== undefined && random.chance(3, 4) ? focus : random.pick(this.groups);
   }
 
   named(name: string): BrokerGroup | undefined {

@@ -24,7 +24,8 @@ export interface SimulatedNameServer extends NameServer {
   drop: RouteTable['drop'];
 }
 
-export function openNameServer(timeline: Timeline): SimulatedNameServer {
+/** @param listFromMs it lists the broker groups no sooner */
+export function openNameServer(timeline: Timeline, listFromMs: number): SimulatedNameServer {
   const table = new RouteTable();
   const nowMs = (): number => {
     table.expire(timeline.monotonicMs());
@@ -35,7 +36,10 @@ export function openNameServer(timeline: Timeline): SimulatedNameServer {
     register: async (registration) => table.register(registration, nowMs()),
     unregister: async (unregistration) => table.unregister(unregistration),
     routes: async (topics) => table.routes(topics, nowMs()),
-    groups: async () => table.groups(nowMs()),
+    groups: async () => {
+      if (nowMs() < listFromMs) await timeline.sleep(listFromMs - nowMs());
+      return table.groups(nowMs());
+    },
     classicRoute: (topic) => topicRoute(table.said(nowMs()), topic) as RouteData | null,
     drop: (history) => table.drop(history),
     close: () => {},

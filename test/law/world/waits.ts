@@ -3,15 +3,15 @@
 export const PORTS = [
   /** Its entry does not commit, and so no later one does. */
   'proposal',
-  /** Of the log. */
+  /** A read of the log. */
   'read',
   /** The confirmation that a node still leads. */
   'barrier',
-  /** To the leader, or to another broker group. Later calls on its connection wait behind it. */
+  /** A call to the leader, or to another broker group. Later calls on its connection wait behind it. */
   'call',
-  /** Of a service of the broker group, on its way to an endpoint or to another node. */
+  /** The result of a service of the broker group, on its way to an endpoint or to another node. */
   'result',
-  /** Of a client. Like the next, it holds up its connection. */
+  /** A client's request, and the answer to it. Each holds up its connection. */
   'request',
   'answer',
 ] as const;
