@@ -44,7 +44,10 @@ async function classic({ connect }: ClassicFixture, sysFlag: number = PULL_FLAG.
     for (const code of [REQUEST.getMinOffset, REQUEST.getMaxOffset]) await client.ask(code, queue);
     return pull(queueOffset);
   };
-  return { pull, seek };
+  const consumerDataSet = [{ groupName: GROUP, messageModel: 'CLUSTERING' }];
+  const heartbeat = (clientID: string) =>
+    client.ask(REQUEST.heartbeat, {}, JSON.stringify({ clientID, consumerDataSet }));
+  return { heartbeat, pull, seek };
 }
 
 /** A gRPC member, as its endpoint presents it. */
@@ -153,6 +156,50 @@ for (const [name, isProof] of [
     equal(await (await classic(site, 0)).pull(STORED_COUNT), SAVED);
   });
 }
+
+/** No member has saved an offset. `paused` is at 1, and `visitor` has taken up the reset without consuming. */
+async function openUnsaved(t: TestContext): Promise<ClassicFixture> {
+  const site = await openClassic(t);
+  await store(site, 1);
+  await named(site, 'paused').pull(0);
+  await named(await reset(site), 'visitor').pull(0);
+  await store(site, 1);
+  return site;
+}
+
+for (const saver of ['paused', 'visitor']) {
+  test(`a member that was served outside its epoch is sent back after the first save, by ${saver}`, async (t) => {
+    const site = await openUnsaved(t);
+    await elect(site);
+    const paused = named(site, 'paused');
+    deepEqual([await paused.pull(1), await paused.pull(2)], [2, 2]);
+    await named(site, saver).save(saver === 'paused' ? 2 : 0);
+    await elect(site);
+    equal(await paused.pull(2), 0);
+  });
+}
+
+test('before the first save, a gRPC member that the leader knows from before the reset is sent back', async (t) => {
+  const site = await openUnsaved(t);
+  equal(await (await classic(site, 0)).pull(1), 2);
+  equal(await named(site, 'paused').pull(1), 0);
+});
+
+test('before the first save, a lite pull consumer keeps its position only if it has entered', async (t) => {
+  const site = await openUnsaved(t);
+  const job = await classic(site);
+  await job.heartbeat('job');
+  equal(await job.seek(1), 2);
+  for (const [name, next] of [
+    ['job', 2],
+    ['paused', 0],
+  ] as const) {
+    const again = await classic(site);
+    equal(await again.pull(1), 2, 'it has no name yet');
+    await again.heartbeat(name);
+    equal(await again.pull(1), next, name);
+  }
+});
 
 const LAPSES: Record<string, (site: Fixture) => Promise<void>> = {
   'an election': elect,

@@ -3,26 +3,40 @@
  * product's; the model supplies the log around them, and clients that act as the Java push consumer does.
  */
 import { chainStepOf } from '../../src/broker/cluster/queue-pulls.ts';
-import { type ChainSpan, consumerOffsetOf } from '../../src/broker/cluster/span-chains.ts';
+import { consumerOffsetOf } from '../../src/broker/cluster/span-chains.ts';
+import { beginsWhereItAsks, fenceVerdict } from '../../src/broker/common/pull-fence.ts';
 import {
-  beginsWhereItAsks,
-  type FenceFacts,
-  fenceVerdict,
-} from '../../src/broker/common/pull-fence.ts';
+  ASKING,
+  bitsOf,
+  chainOf,
+  checkpointsOf,
+  dropHeld,
+  entryOf,
+  expectReset,
+  factsOf,
+  finish,
+  holderOf,
+  inside,
+  isOutside,
+  isTakenUp,
+  MEMBERS,
+  type MemberId,
+  mayPlaceItself,
+  mayRaise,
+  move,
+  propose,
+  reset,
+  restart,
+  rewound,
+  type Size,
+  store,
+  type World,
+  withMember,
+  withSpan,
+} from './fence-world.ts';
 
-export const MEMBERS = [0, 1] as const;
 /** Rounds of query, pull and save in which a lone member has to finish the queue. */
 const FINISH_ROUNDS_MAX = 16;
-
-type MemberId = (typeof MEMBERS)[number];
-
-export interface Size {
-  /** Messages in each span. */
-  readonly lengths: readonly [number, number];
-  /** Resets and failovers in one history. */
-  readonly raisesMax: number;
-  readonly hasSlowListeners: boolean;
-}
 
 /** What a planted bug can replace. */
 export interface Rules {
@@ -42,64 +56,6 @@ export const RULES: Rules = {
   checksEpochAtApply: true,
   recallsFromLaterSpan: true,
 };
-
-type Proposal =
-  | { readonly kind: 'save'; readonly at: number }
-  | {
-      readonly kind: 'enter';
-      readonly member: MemberId | null;
-      readonly endsReset: number | null;
-      readonly isOutdated: boolean;
-    };
-
-/** A broker group and its span. */
-interface Span {
-  readonly first: number;
-  readonly end: number;
-  readonly offset: number;
-  readonly resetTo: number | null;
-  readonly resetId: number;
-  readonly resetEpoch: number;
-  /** One bit for each member that has not entered the epoch. */
-  readonly outside: number;
-  readonly isRaised: boolean;
-  /** Proposed, and not yet committed. */
-  readonly open: Proposal | null;
-  /** The part of a reset or a failover that has not reached this broker group. */
-  readonly due: { readonly to: number | null; readonly resetId: number } | null;
-}
-
-interface Member {
-  /** null: it has to ask for the offset. */
-  readonly next: number | null;
-  /** A message that a slow listener still has. */
-  readonly held: number | null;
-}
-
-export interface World {
-  readonly spans: readonly Span[];
-  readonly members: readonly Member[];
-  /** One bit for each message that has not been consumed since it was stored, or brought back. */
-  readonly owed: number;
-  /** The owed messages that a member has pulled since, and holds. */
-  readonly heldOwed: number;
-  readonly raisesLeft: number;
-}
-
-const ASKING: Member = { next: null, held: null };
-const ALL_MEMBERS = 0b11;
-const bitsOf = (from: number, to: number): number => (to > from ? (1 << to) - (1 << from) : 0);
-const inside = (span: Span, at: number): number => Math.max(span.first, Math.min(at, span.end));
-
-function spanAt(first: number, length: number): Span {
-  const unreset = { resetTo: null, resetId: 0, resetEpoch: 0, outside: 0, isRaised: false };
-  return { first, end: first + length, offset: first, ...unreset, open: null, due: null };
-}
-
-export function firstWorld({ lengths: [length], raisesMax: raisesLeft }: Size): World {
-  const [spans, owed] = [[spanAt(0, length)], bitsOf(0, length)];
-  return { spans, members: [ASKING, ASKING], owed, heldOwed: 0, raisesLeft };
-}
 
 export class FenceModel {
   readonly #rules: Rules;
@@ -130,7 +86,8 @@ export class FenceModel {
       for (let to = span.first; to <= span.offset; to++)
         yield [`span ${at} fails over to offset ${to}`, this.#failOver(world, at, to)];
     }
-    yield ['the queue moves', move(world, this.#size.lengths[1])];
+    yield ['a message is stored', store(world)];
+    yield ['the queue moves', move(world, this.#size)];
     for (let to = 0; mayRaise(world) && to <= world.spans.at(-1)!.end; to++)
       yield [`reset to ${to}`, reset(world, to)];
   }
@@ -186,7 +143,14 @@ export class FenceModel {
     const at = holderOf(world, next);
     const span = world.spans[at]!;
     if (!isOutside(span, id) || next <= span.offset) return world;
-    if (!this.#rules.admits({ isNew, isTakenUp: isTakenUp(span) })) return world;
+    const { enteredEnd, hasSelfPlaced } = span;
+    const isPastLaterMessage = enteredEnd !== null && next > enteredEnd;
+    if (
+      !this.#rules.admits({ isNew, isTakenUp: isTakenUp(span), isPastLaterMessage, hasSelfPlaced })
+    )
+      return isTakenUp(span) && mayPlaceItself(span)
+        ? withSpan(world, at, { hasSelfPlaced: true })
+        : world;
     return this.#commit(propose(this.#commit(world, at), at, entryOf(id, span)), at);
   }
 
@@ -236,6 +200,7 @@ export class FenceModel {
     const holder = holderOf(before, offset);
     let world = before;
     for (const at of [holder, 1 - holder].filter((each) => each < before.spans.length)) {
+      if (!world.spans[at]!.hasSaved) world = withSpan(world, at, { hasSaved: true });
       const span = world.spans[at]!;
       const local = inside(span, offset);
       const verdict = this.#rules.verdict('save', local, factsOf(span, id, 'none'));
@@ -262,6 +227,7 @@ export class FenceModel {
     const counts = open.member !== null && !(open.isOutdated && this.#rules.checksEpochAtApply);
     return withSpan(world, at, {
       open: null,
+      enteredEnd: span.enteredEnd ?? (counts && this.#size.isYoung ? span.end : null),
       outside: counts ? span.outside & ~(1 << open.member) : span.outside,
       resetTo: open.endsReset === span.resetTo ? null : span.resetTo,
     });
@@ -294,167 +260,4 @@ export class FenceModel {
     const hasLater = at + 1 < world.spans.length;
     return hasLater ? withSpan(counted, at + 1, { due: { to: null, resetId: 0 } }) : counted;
   }
-}
-
-/** The positions past the consumer group's offset in the spans that have a fence. */
-function checkpointsOf(world: World): readonly number[] {
-  const all = Array.from({ length: world.spans.at(-1)!.end + 1 }, (_, to) => to);
-  return all.filter((to) => {
-    const { isRaised, offset } = world.spans[holderOf(world, to)]!;
-    return isRaised && to > offset;
-  });
-}
-
-function isTakenUp({ isRaised, resetTo }: Span): boolean {
-  return isRaised && resetTo === null;
-}
-
-function mayRaise({ raisesLeft, spans }: World): boolean {
-  return raisesLeft > 0 && spans.every(({ due }) => due === null);
-}
-
-/** Each broker group applies its part in a step of its own. */
-function reset(world: World, to: number): World {
-  const resetId = Math.max(...world.spans.map((span) => span.resetId)) + 1;
-  const spans = world.spans.map((span) => ({ ...span, due: { to: inside(span, to), resetId } }));
-  const kept = ~bitsOf(0, to);
-  const [owed, heldOwed] = [world.owed & kept, world.heldOwed & kept];
-  return { ...world, spans, owed, heldOwed, raisesLeft: world.raisesLeft - 1 };
-}
-
-function rewound(world: World, at: number, to: number): World {
-  const again = bitsOf(to, world.spans[at]!.end);
-  const moved = raised(withSpan(world, at, { offset: to, resetTo: to }), at);
-  return { ...moved, owed: world.owed | again, heldOwed: world.heldOwed & ~again };
-}
-
-function expectReset(world: World, at: number): World {
-  const { offset, resetTo } = world.spans[at]!;
-  return resetTo === null ? raised(withSpan(world, at, { resetTo: offset }), at) : world;
-}
-
-function raised(world: World, at: number): World {
-  const { open } = world.spans[at]!;
-  return withSpan(world, at, {
-    outside: ALL_MEMBERS,
-    isRaised: true,
-    open: open?.kind === 'enter' ? { ...open, isOutdated: true } : open,
-  });
-}
-
-function move(world: World, length: number): World {
-  const [span] = world.spans;
-  if (world.spans.length > 1 || span!.due !== null) return world;
-  const later = spanAt(span!.end, length);
-  const owed = world.owed | bitsOf(later.first, later.end);
-  const moved = { ...world, spans: [span!, later], owed };
-  return span!.resetTo === null ? moved : expectReset(moved, 1);
-}
-
-function finish(world: World, id: MemberId): World {
-  const { held } = world.members[id]!;
-  if (held === null) return world;
-  return { ...dropHeld(world, id), owed: world.owed & ~(world.heldOwed & (1 << held)) };
-}
-
-function dropHeld(world: World, id: MemberId): World {
-  const { held, next } = world.members[id]!;
-  if (held === null) return world;
-  const isShared = world.members[1 - id]!.held === held;
-  const heldOwed = isShared ? world.heldOwed : world.heldOwed & ~(1 << held);
-  return { ...withMember(world, id, { held: null, next }), heldOwed };
-}
-
-/** The new process has another client id. */
-function restart(world: World, id: MemberId): World {
-  const spans = world.spans.map((span) => ({
-    ...span,
-    outside: span.isRaised ? span.outside | (1 << id) : span.outside,
-    open:
-      span.open?.kind === 'enter' && span.open.member === id
-        ? { ...span.open, member: null }
-        : span.open,
-  }));
-  return { ...withMember(dropHeld(world, id), id, ASKING), spans };
-}
-
-function holderOf({ spans }: World, offset: number): number {
-  return spans.findLastIndex(({ first }) => first <= offset);
-}
-
-function isOutside({ outside }: Span, id: MemberId | null): boolean {
-  return id !== null && (outside & (1 << id)) !== 0;
-}
-
-function factsOf(span: Span, id: MemberId, chain: FenceFacts['chain']): FenceFacts {
-  const standing = isOutside(span, id) ? 'outside' : 'inside';
-  return { standing, resetTo: span.resetTo, groupOffset: span.offset, chain };
-}
-
-function entryOf(member: MemberId | null, { resetTo }: Span): Proposal {
-  return { kind: 'enter', member, endsReset: resetTo, isOutdated: false };
-}
-
-function propose(world: World, at: number, open: Proposal): World {
-  return world.spans[at]!.open === null ? withSpan(world, at, { open }) : world;
-}
-
-function withSpan(world: World, at: number, change: Partial<Span>): World {
-  return { ...world, spans: world.spans.with(at, { ...world.spans[at]!, ...change }) };
-}
-
-function withMember(world: World, id: MemberId, member: Member): World {
-  return { ...world, members: world.members.with(id, member) };
-}
-
-function chainOf({ spans }: World, id: MemberId | null): readonly ChainSpan[] {
-  return spans.map((span, epoch) => ({
-    brokerGroup: String(epoch),
-    queueId: 0,
-    epoch,
-    first: span.first,
-    min: span.first,
-    end: span.end,
-    consumerOffset: span.resetTo ?? span.offset,
-    hasOffset: true,
-    isPulled: true,
-    isReset: span.resetTo !== null,
-    isMemberOutside: isOutside(span, id),
-    resetId: span.resetId,
-    resetEpoch: span.resetEpoch,
-    resetTo: 0,
-    to: '',
-    nextOffset: span.offset,
-    isFinished: false,
-    atTime: 0,
-    releasedEpoch: 0,
-    isBroadcasting: false,
-    hasMessage: false,
-    firstStoredMs: 0,
-    lastStoredMs: 0,
-    consumedStoredMs: 0,
-    waitingStoredMs: 0,
-  }));
-}
-
-/** Equal for worlds that differ only in which member is which. */
-export function keyOf({ heldOwed, members, owed, raisesLeft, spans }: World): string {
-  const digit = (value: number | boolean | null | undefined) => Number(value ?? -1) + 1;
-  const digits = [owed, heldOwed, raisesLeft];
-  for (const { due, isRaised, offset, open, resetEpoch, resetId, resetTo } of spans) {
-    digits.push(offset, digit(resetTo), resetId, resetEpoch, digit(isRaised));
-    digits.push(digit(due?.to), digit(due?.resetId));
-    if (open?.kind === 'enter') digits.push(digit(open.endsReset), digit(open.isOutdated));
-    else digits.push(digit(open?.at), 0);
-  }
-  const [one = 0, other = 0] = MEMBERS.map((id) => {
-    const { held, next } = members[id]!;
-    let code = digit(held) * 8 + digit(next);
-    for (const span of spans) {
-      const isEntering = span.open?.kind === 'enter' && span.open.member === id;
-      code = code * 4 + Number(isOutside(span, id)) * 2 + Number(isEntering);
-    }
-    return code;
-  });
-  return String.fromCharCode(...digits, Math.min(one, other), Math.max(one, other));
 }

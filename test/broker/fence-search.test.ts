@@ -5,24 +5,23 @@
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { chainStepOf } from '../../src/broker/cluster/queue-pulls.ts';
-import { fenceVerdict } from '../../src/broker/common/pull-fence.ts';
+import { beginsWhereItAsks, fenceVerdict } from '../../src/broker/common/pull-fence.ts';
 import { extent } from '../extent.ts';
-import {
-  FenceModel,
-  firstWorld,
-  keyOf,
-  MEMBERS,
-  RULES,
-  type Rules,
-  type Size,
-  type World,
-} from './fence-model.ts';
+import { FenceModel, RULES, type Rules } from './fence-model.ts';
+import { firstWorld, keyOf, MEMBERS, type Size, type World } from './fence-world.ts';
 
-const SMALL: Size = { lengths: [1, 1], raisesMax: 1, hasSlowListeners: false };
+const SMALL: Size = { lengths: [1, 1], raisesMax: 1, hasSlowListeners: false, isYoung: false };
+const YOUNG: Size = { ...SMALL, lengths: [1, null], isYoung: true };
 const TWO_RAISES: Size = { ...SMALL, raisesMax: 2 };
 const SIZES = extent<readonly Size[]>(
-  [SMALL],
-  [TWO_RAISES, { ...SMALL, hasSlowListeners: true }, { ...SMALL, lengths: [2, 1] }],
+  [SMALL, YOUNG],
+  [
+    TWO_RAISES,
+    { ...YOUNG, raisesMax: 2 },
+    { ...YOUNG, lengths: [1, 1] },
+    { ...SMALL, hasSlowListeners: true },
+    { ...SMALL, lengths: [2, 1] },
+  ],
 );
 
 /** Breadth first, so a failure has its shortest history. */
@@ -74,7 +73,7 @@ for (const size of SIZES) {
   });
 }
 
-const PLANTED: Readonly<Record<string, readonly [Partial<Rules>, RegExp]>> = {
+const PLANTED: Readonly<Record<string, readonly [Partial<Rules>, RegExp, Size?]>> = {
   'the entries are in the memory of the leader': [{ survivesElection: false }, /skipped$/],
   'an entry counts in a later epoch': [{ checksEpochAtApply: false }, /skipped$/],
   'a member enters one message past the offset': [
@@ -84,6 +83,11 @@ const PLANTED: Readonly<Record<string, readonly [Partial<Rules>, RegExp]>> = {
   'the fence stops new members too': [{ admits: () => false }, /is sent back$/],
   'a paused member counts as new': [{ admits: ({ isTakenUp }) => isTakenUp }, /skipped$/],
   'a new member need not follow a pending reset': [{ admits: ({ isNew }) => isNew }, /skipped$/],
+  'a position counts as new that was carried past a later message before the first save': [
+    { admits: (facts) => beginsWhereItAsks({ ...facts, hasSelfPlaced: false }) },
+    /skipped$/,
+    YOUNG,
+  ],
   'the chain ignores the epochs of earlier spans': [
     {
       chainStep: (chain, at) =>
@@ -107,9 +111,9 @@ function isOnePast(at: number, { groupOffset, resetTo }: Parameters<typeof fence
   return resetTo === null && at - 1 === groupOffset;
 }
 
-for (const [bug, [change, expected]] of Object.entries(PLANTED)) {
+for (const [bug, [change, expected, size = TWO_RAISES]] of Object.entries(PLANTED)) {
   test(`the search finds a planted bug: ${bug}`, (t) => {
-    const { fault } = search({ ...RULES, ...change }, TWO_RAISES, expected);
+    const { fault } = search({ ...RULES, ...change }, size, expected);
     match(fault ?? 'none', expected);
     t.diagnostic(fault ?? '');
   });

@@ -13,6 +13,7 @@
  * - `byConnection`: it has entered before its client id was known.
  * - `outside`: it has not entered.
  * - `selfPlaced`: it has not entered, but no member has ever saved an offset. Such programs keep their offsets elsewhere.
+ *   It is served without entering, so its first save is still fenced.
  */
 export type Standing = 'inside' | 'byConnection' | 'outside' | 'selfPlaced';
 
@@ -67,13 +68,17 @@ const ASK_CHAIN = { kind: 'askChain' } as const;
 export interface ArrivalFacts {
   /** A member has entered the epoch, and no reset is pending. */
   readonly isTakenUp: boolean;
-  /** The member's position is proven not to be from before the epoch. */
+  /** The member is proven to have had no position before the epoch. */
   readonly isNew: boolean;
+  /** The position is past a message that was stored after the member could have had an old one. */
+  readonly isPastLaterMessage: boolean;
+  /** Members were served as `selfPlaced`, and may have carried an old position past such a message. */
+  readonly hasSelfPlaced: boolean;
 }
 
 /** The first member always follows the reset. Otherwise a job that restarts from its checkpoint could never be reset. */
-export function beginsWhereItAsks({ isNew, isTakenUp }: ArrivalFacts): boolean {
-  return isTakenUp && isNew;
+export function beginsWhereItAsks(facts: ArrivalFacts): boolean {
+  return facts.isTakenUp && (facts.isNew || (facts.isPastLaterMessage && !facts.hasSelfPlaced));
 }
 
 /** A span of a fixed queue, with shown offsets. */

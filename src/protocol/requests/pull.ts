@@ -75,6 +75,8 @@ export const pull = defineRequest('pull', 60, {
     checkedTopicNumber: field(22, optional(u32)),
     /** The member begins the queue on its connection, at an offset that it has sought. Older versions ignore it. */
     isSeeking: field(23, optional(flag)),
+    /** The offset is from the named member's earlier requests, and is no checkpoint. Older versions ignore it. */
+    isResuming: field(24, optional(flag)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),

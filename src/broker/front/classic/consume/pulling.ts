@@ -52,6 +52,8 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const queueOffset = QueueOffset(Math.max(0, header.queueOffset));
   const countMax = clamp(header.countMax, Number.MAX_SAFE_INTEGER);
   const isLite = (sysFlag & PULL_FLAG.lite) !== 0;
+  const caller = memberField(group, peer, environment);
+  const isSeeking = isLite && environment.members.pulls.isSeeking(peer, header);
   const request: PullRequest = {
     kind: 'pull',
     brokerName,
@@ -65,8 +67,10 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     allowsFollower: true,
     ...(SITE_NAME.test(header.zone) && { zone: header.zone }),
     ...broadcastFields(header, peer, environment),
-    ...memberField(group, peer, environment),
-    ...(isLite && environment.members.pulls.isSeeking(peer, header) && { isSeeking: true }),
+    ...caller,
+    ...(isSeeking && { isSeeking }),
+    // Without its name, a member that has entered and only reconnects would look like one that has missed a reset.
+    ...(isLite && !isSeeking && caller.member !== undefined && { isResuming: true }),
   };
   try {
     const context = {

@@ -20,7 +20,8 @@ import type { GroupQueue } from '../../core/messages/queues.ts';
 import { firstReadableFrom, hasOffset, type LocalPull, resetOf } from './pull-scan.ts';
 import { RememberedArrivals } from './remembered-arrivals.ts';
 
-export type MemberQueue = GroupQueue & Pick<PullRequest, 'member' | 'connection' | 'broadcaster'>;
+export type MemberQueue = GroupQueue &
+  Pick<PullRequest, 'member' | 'connection' | 'broadcaster' | 'isResuming'>;
 
 export class MemberFence {
   readonly #context: GroupContext;
@@ -118,7 +119,19 @@ export function isCurrent(state: DerivedState, queue: GroupQueue, judged: Judged
 
 /** Whether the member may not pass the consumer group's offset in this broker group. */
 export function isOutside(state: DerivedState, queue: MemberQueue): boolean {
-  return standingOf(state, queue) === 'outside' && groupOffsetOf(state, queue) !== null;
+  if (standingOf(state, queue) !== 'outside' || mayPlaceItself(state, queue)) return false;
+  return groupOffsetOf(state, queue) !== null;
+}
+
+/** Whether the member may be a program that keeps its offsets elsewhere, and need not follow the reset. */
+export function mayPlaceItself(state: DerivedState, queue: MemberQueue): boolean {
+  const { members, raisedCount } = state.pulling.epoch(queue);
+  const isFirstSinceReset = raisedCount > 0 && members.size === 0;
+  return !isFirstSinceReset && queue.isResuming !== true && !savesOffsets(state, queue);
+}
+
+export function hasSelfPlaced(state: DerivedState, { group, topic }: GroupQueue): boolean {
+  return hasTrait(state, group, topic, TRAIT.selfPlaced);
 }
 
 /** Whether the position is past a pending reset, or past the consumer group's offset for a member outside the epoch. */
@@ -129,14 +142,13 @@ function skipsMessages(at: LocalOffset, { groupOffset, resetTo, standing }: Fenc
 
 function standingOf(state: DerivedState, queue: MemberQueue): Standing {
   const { connection, group, topic } = queue;
-  const { epoch, members, raisedCount } = state.pulling.epoch(queue);
+  const { epoch, members } = state.pulling.epoch(queue);
   const name = nameOf(queue);
   if (epoch === 0 || name === undefined || members.has(name)) return 'inside';
   if (connection !== undefined && members.has(connection)) return 'byConnection';
   // A broadcasting member does not say so before its heartbeat.
   if (state.pulling.isBroadcasting(group, topic) === true) return 'inside';
-  const isFirstSinceReset = raisedCount > 0 && members.size === 0;
-  return isFirstSinceReset || savesOffsets(state, queue) ? 'outside' : 'selfPlaced';
+  return hasSelfPlaced(state, queue) && mayPlaceItself(state, queue) ? 'selfPlaced' : 'outside';
 }
 
 /** Undefined for a caller that has no part in the consumer group's offset. */

@@ -7,18 +7,33 @@
  * - the position is past a message that this leader has stored, and the leader has not met the member before. Only gRPC
  *   members can show this: each of their requests has their name, and reaches the leader.
  *
+ * Until its consumer group first saves an offset, a member without a proof is served but does not enter. That can carry an
+ * old position past any message, so the log records it first, and the last two proofs no longer hold.
+ *
  * Invariant: whatever the leader forgets, a member loses a proof and gains none.
  */
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
+import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import { type ArrivalFacts, beginsWhereItAsks } from '../../../common/pull-fence.ts';
 import { isOlderThanTopic } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import type { FormerOwners } from './former-owners.ts';
-import { judgedIn, type MemberFence, type MemberQueue, savesOffsets } from './member-fence.ts';
+import {
+  hasSelfPlaced,
+  judgedIn,
+  type MemberFence,
+  type MemberQueue,
+  mayPlaceItself,
+  savesOffsets,
+} from './member-fence.ts';
 import type { LocalPull } from './pull-scan.ts';
 import { mayHaveLostPositions } from './reused-offsets.ts';
+
+type Proofs = Pick<ArrivalFacts, 'isNew' | 'isPastLaterMessage'>;
+
+const NO_PROOF: Proofs = { isNew: false, isPastLaterMessage: false };
 
 export class Newcomers {
   readonly #context: GroupContext;
@@ -60,35 +75,46 @@ export class Newcomers {
     if (!hasPast) this.#metFromStart.add(`${group} ${topic}`);
   }
 
-  /** Enters the member into the epoch, if the fence would stop it and it is new. */
-  async admit(request: LocalPull): Promise<void> {
-    const { queueOffset: at } = request;
-    if (!this.#fence.isOutsideAhead(request, at)) return;
-    const judged = judgedIn(this.#context.state, request);
-    const isSeeking = request.isSeeking === true;
-    const facts: ArrivalFacts = {
-      isTakenUp: this.#takenUpEpochOf(request) !== null,
-      isNew: isSeeking || this.#isProvenNew(request, at),
-    };
-    if (!beginsWhereItAsks(facts)) return;
-    if (!isSeeking && (await this.#formerOwners.mayHaveNamesake(request))) return;
-    await this.#fence.enter(request, judged);
+  /** Whether this leader has met the gRPC member before the reset was taken up. */
+  isOld(queue: MemberQueue): boolean {
+    const met = this.#firstMet.get(keyOf(queue) ?? '');
+    return met !== undefined && met !== this.#takenUpEpochOf(queue);
   }
 
-  #isProvenNew(queue: MemberQueue, at: LocalOffset): boolean {
+  /** Enters the member into the epoch, if the fence would stop it and it is new. */
+  async admit(request: LocalPull): Promise<void> {
+    const { state, subscribers } = this.#context;
+    const { group, queueOffset: at, topic } = request;
+    if (!this.#fence.isOutsideAhead(request, at)) return;
+    const judged = judgedIn(state, request);
+    const isSeeking = request.isSeeking === true;
+    const isProven = beginsWhereItAsks({
+      isTakenUp: this.#takenUpEpochOf(request) !== null,
+      hasSelfPlaced: hasSelfPlaced(state, request),
+      ...this.#proofsOf(request, at),
+      ...(isSeeking && { isNew: true }),
+    });
+    if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveNamesake(request))))
+      return this.#fence.enter(request, judged);
+    if (judged.reset === null && mayPlaceItself(state, request))
+      await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.selfPlaced });
+  }
+
+  #proofsOf(queue: MemberQueue, at: LocalOffset): Proofs {
     const { state } = this.#context;
     const { group, topic, queueId } = queue;
     // Other broker groups have given out positions in a queue that has moved.
-    if ((state.layout(topic)?.queues[queueId]?.epoch ?? 0) > 0) return false;
-    if (mayHaveLostPositions(this.#context)) return false;
-    const epoch = this.#takenUpEpochOf(queue);
-    const isUnmet = epoch !== null && this.#firstMet.get(keyOf(queue) ?? '') === epoch;
-    if (isUnmet && this.#metFromStart.has(`${group} ${topic}`)) return true;
+    if ((state.layout(topic)?.queues[queueId]?.epoch ?? 0) > 0) return NO_PROOF;
+    if (mayHaveLostPositions(this.#context)) return NO_PROOF;
+    const isUnmet = this.#firstMet.has(keyOf(queue) ?? '') && !this.isOld(queue);
+    const isNew = isUnmet && this.#metFromStart.has(`${group} ${topic}`);
     // The deleted topic had the same offsets.
-    if (isOlderThanTopic(state, group, topic)) return false;
+    if (isOlderThanTopic(state, group, topic)) return { ...NO_PROOF, isNew };
     const passed = state.queueUnit(topic, queueId, QueueOffset(at - 1))?.physicalOffset ?? -1;
     const { firstEnteredAt } = state.pulling.epoch(queue);
-    return passed > firstEnteredAt || (isUnmet && passed >= this.#metFromOffset);
+    const isPastLaterMessage =
+      passed > firstEnteredAt || (isUnmet && passed >= this.#metFromOffset);
+    return { isNew, isPastLaterMessage };
   }
 
   /** Names the epoch; null until a member has entered it. */

@@ -57,8 +57,9 @@ export class PullMessages {
     return this.#room.count;
   }
 
-  async pull(request: LocalPull, call: ServeContext): Promise<LocalPulled> {
+  async pull(asked: LocalPull, call: ServeContext): Promise<LocalPulled> {
     const { clock, metadata, replica } = this.#context;
+    const request = this.#places.newcomers.isOld(asked) ? { ...asked, isResuming: true } : asked;
     const matcher = this.#reader.matchers.of(request);
     checkGroupName(request.group);
     // A repeated pull may have waited for long at another leader.

@@ -28,6 +28,8 @@ export const TRAIT = {
   skipsAtRetirement: 64,
   /** A pull member has saved an offset, or has tried to. */
   savesOffsets: 128,
+  /** Before the first save, a member outside its epoch was served past the reader's offset. */
+  selfPlaced: 256,
 } as const;
 
 export const readers = defineTable({
