@@ -23,6 +23,7 @@ import { DiskSpaceGate } from './core/leader/disk-space-gate.ts';
 import { GroupNodes } from './core/leader/group-nodes.ts';
 import { LeaderTime } from './core/leader/leader-time.ts';
 import { MessageLocks } from './core/leader/message-locks.ts';
+import { PositionLanes } from './core/leader/position-lanes.ts';
 import { Proposer } from './core/leader/proposer.ts';
 import { QueueAppender } from './core/leader/queue-appender.ts';
 import { QueueFence } from './core/leader/queue-fence.ts';
@@ -150,6 +151,7 @@ export function openContext(
     gate,
     standbys: new StandbyLag({ replica, clock, time, proposer }),
     locks,
+    positions: new PositionLanes(),
     clients: new ClientTable(clock),
     subscribers: new Subscribers({ state, clock, time, proposer, metadata, locks }),
     subscriptions: new Subscriptions({ clock, counters, onEvent }),

@@ -193,7 +193,7 @@ export class Broker {
       ...rejoinHandlers(context),
       ...failOverHandlers(context, options.survivor),
       ...traceHandlers(context),
-      ...importHandlers(context, putBack, pulling.offsets),
+      ...importHandlers(context, putBack),
       ...reconcileHandlers(context, putBack),
       ...putBackHandlers(context, putBack),
       ...accessHandlers(context, options.keys ?? null),

@@ -13,7 +13,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
     LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
     METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax
-    PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsPerEntryMax PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax`,
+    PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsAtOnce PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax`,
   'broker/group/messaging/once/limits.ts': 'ONCE',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',

@@ -20,8 +20,8 @@ export const PULL_LIMITS = {
   recheckMs: 1_000,
   /** Pause before a pull looks again at a message that another consumer has in flight. */
   heldPauseMs: 500,
-  /** Queues that one log entry rewinds after a restore. */
-  rewindsPerEntryMax: 512,
+  /** Pairs of consumer group and topic that are rewound at the same time after a restore. */
+  rewindsAtOnce: 64,
   /** Pause before a pull looks again for a span that has not begun. */
   spanPauseMs: 100,
   /** Consumer groups that one report of members creates. The next reports, or their pulls, create the others. */

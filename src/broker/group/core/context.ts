@@ -16,6 +16,7 @@ import type { DiskSpaceGate } from './leader/disk-space-gate.ts';
 import type { GroupNodes } from './leader/group-nodes.ts';
 import type { LeaderTime } from './leader/leader-time.ts';
 import type { MessageLocks } from './leader/message-locks.ts';
+import type { PositionLanes } from './leader/position-lanes.ts';
 import type { Proposer } from './leader/proposer.ts';
 import type { QueueAppender } from './leader/queue-appender.ts';
 import type { QueueFence } from './leader/queue-fence.ts';
@@ -49,6 +50,7 @@ export interface GroupContext extends LimitsInForce, WaitingConsumers {
   readonly gate: DiskSpaceGate;
   readonly standbys: StandbyLag;
   readonly locks: MessageLocks;
+  readonly positions: PositionLanes;
   readonly clients: ClientTable;
   readonly subscribers: Subscribers;
   readonly subscriptions: Subscriptions;

@@ -4,7 +4,7 @@
  * or a redelivery.
  *
  * There is no deadlock: the holder of a message lock may wait for the consumer group's turn lock (pull/pull-turns.ts),
- * and the holder of a turn lock only for the lock of a reset, whose holder waits only for the log.
+ * and the holder of a turn lock only for a lane of position-lanes.ts, which waits only for the log.
  */
 
 import { assert } from '../../../../base/assert.ts';
@@ -114,11 +114,6 @@ export function holdKey({
   readonly holdId: PhysicalOffset;
 }): string {
   return `${topic} ${holdId}`;
-}
-
-/** The lock that is held while a reset, or a save that may move a consumer group back, is on its way into the log. */
-export function resetKey(group: string, topic: string): string {
-  return `reset of ${group} in ${topic}`;
 }
 
 /** The lock that keeps a topic from getting lite topics while it is deleted. They would outlive it. */

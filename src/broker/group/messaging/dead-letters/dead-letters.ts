@@ -49,6 +49,7 @@ import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { readMessage } from '../../core/messages/message-reader.ts';
 import { shownOffsetOf } from '../../core/messages/shown-message.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
+import { rewindUnseenMembers } from '../pull/position-commands.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import {
   consumedTopicOf,
@@ -59,7 +60,6 @@ import {
   type OriginalPlace,
   originalOf,
 } from '../pull/retry-copy.ts';
-import { rewindUnseenMembers } from '../pull/unseen-members.ts';
 import { checkOldMessage, type PutBack } from '../put-back/put-back.ts';
 import { storeCopy } from '../put-back/store-copy.ts';
 
@@ -220,7 +220,7 @@ export class DeadLetters {
     }
     if (original === null) return 'originalGone';
     const { queueId, queueOffset, physicalOffset } = original;
-    await rewindUnseenMembers(this.#context, term, { group, topic, queueId }, queueOffset);
+    await rewindUnseenMembers(this.#context, { group, topic, queueId }, queueOffset);
     const place = { group, topic, queueId, queueOffset, physicalOffset };
     const result = await proposer.proposeCommand(term, {
       kind: 'redeliver',

@@ -22,12 +22,7 @@ import { deadLetterTopicOf } from '../../../common/names.ts';
 import { isForeign } from '../../../common/readable-bodies.ts';
 import { RecordScan, type UnreadMessage } from '../../core/consume/record-scan.ts';
 import type { GroupContext } from '../../core/context.ts';
-import {
-  type MessageKey,
-  messageKey,
-  type ReleaseLock,
-  resetKey,
-} from '../../core/leader/message-locks.ts';
+import { type MessageKey, messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../../core/leader/proposer.ts';
 import type { DeliveryName } from '../../core/messages/in-flight.ts';
 import { handleOf } from '../../core/messages/in-flight.ts';
@@ -282,7 +277,7 @@ export class PopDispatcher {
   }
 
   async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
-    const { clock, locks, proposer, replica, time } = this.#context;
+    const { clock, positions, proposer, replica, time } = this.#context;
     const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
     const topicNumber = replica.state.topicNumber(this.#options.topic);
     const planned: PlannedPoll[] = [];
@@ -301,8 +296,8 @@ export class PopDispatcher {
     const isDropped = planned.some(({ poll }) => poll.isGone || this.#isPaused(poll));
     if (isDropped || this.#hasGateClosed(planned)) return;
     // A redelivery also names the next offset. Applied after a reset, it would undo the reset and skip those messages.
-    const resetting = resetKey(this.#options.group, this.#options.topic);
-    if (locks.isLocked(resetting)) return (await locks.lock(resetting))();
+    const moving = positions.pending(this.#options);
+    if (moving !== null) return moving;
     if (wasRewound(replica.state, this.#options, planned)) return;
     const atMs = time.nowMs();
     const changing = planned.filter(({ queues }) => queues.length > 0);

@@ -22,10 +22,10 @@ import {
 } from '../../../common/names.ts';
 import { isOlderThanTopic, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { resetKey } from '../../core/leader/message-locks.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import type { MemberQueue } from './member-fence.ts';
-import { firstLeftOf, firstReadableFrom } from './pull-scan.ts';
+import { writePosition } from './position-commands.ts';
+import { firstReadableFrom } from './pull-scan.ts';
 import { RestoredOffsets } from './restored-offsets.ts';
 import { rewindUnknownGroup } from './reused-offsets.ts';
 
@@ -53,10 +53,12 @@ export class FormerOwners {
   async check(queue: MemberQueue, at: LocalOffset, epoch = 0): Promise<void> {
     await this.#restored.rewind();
     await this.#checkEarlierSpans(queue, epoch);
-    if (this.#mayBeFromDeleted(queue, at)) await resetToOwnOffset(this.#context, queue);
+    await this.#rewindIf(queue, () => this.#mayBeFromDeleted(queue, at));
     await this.#checkDeleted(queue, at, epoch);
     await rewindUnknownGroup(this.#context, queue, at);
-    await this.#followPopConsumers(queue);
+    const { pulling } = this.#context.state;
+    if (!pulling.isPulled(queue) && pulling.reset(queue) !== null)
+      await writePosition(this.#context, queue, { kind: 'follow', queueId: queue.queueId });
   }
 
   /** Whether another broker group knows the consumer group from a deleted topic of this name, or is silent. */
@@ -70,18 +72,9 @@ export class FormerOwners {
     }
   }
 
-  /** While nobody pulls the queue, pop consumers and replays move the group's offset away from a pending reset. */
-  async #followPopConsumers(queue: GroupQueue): Promise<void> {
-    const { proposer, state } = this.#context;
-    const { group, topic, queueId } = queue;
-    const reset = state.pulling.reset(queue);
-    if (reset === null || state.pulling.isPulled(queue)) return;
-    const { consumerOffset: queueOffset } = state.progress(group, topic, queueId);
-    const firstLeft = firstLeftOf(state, queue, state.inFlightOf(group, topic, queueId));
-    if (queueOffset <= reset && firstLeft >= reset) return;
-    const queues = [{ queueId, queueOffset }];
-    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-    await proposer.proposeCommand(proposer.requireTerm(), command);
+  async #rewindIf(queue: GroupQueue, isStillWanted: () => boolean): Promise<void> {
+    const intent = { kind: 'rewind', queueIds: [queue.queueId], isStillWanted } as const;
+    if (isStillWanted()) await writePosition(this.#context, queue, intent);
   }
 
   /** The owner of an earlier span may have been restored. A reset here makes the member follow the one that is pending there. */
@@ -98,7 +91,7 @@ export class FormerOwners {
     const answers = await Promise.all(owners.map((owner) => this.#ask(owner, question)));
     if (!answers.some(({ isRewound }) => isRewound)) return;
     await metadata.groupForReceive(group);
-    if (this.#isUnknown(queue)) await expectReset(this.#context, queue);
+    await this.#rewindIf(queue, () => this.#isUnknown(queue));
   }
 
   async #checkDeleted(queue: MemberQueue, at: LocalOffset, epoch: number): Promise<void> {
@@ -112,7 +105,7 @@ export class FormerOwners {
       if (!(error instanceof BrokerError) || this.#passesMessages(queue, at, epoch)) throw error;
     }
     await metadata.groupForReceive(group);
-    if (this.#isInDoubt(queue, at, epoch)) await resetToOwnOffset(this.#context, queue);
+    await this.#rewindIf(queue, () => this.#isInDoubt(queue, at, epoch));
   }
 
   /**
@@ -205,16 +198,5 @@ export async function expectReset(context: GroupContext, queue: GroupQueue): Pro
   const { state } = context;
   const { group, topic, queueId } = queue;
   const isKnown = state.group(group) !== null && state.layout(topic)?.queues[queueId] !== undefined;
-  if (isKnown) await resetToOwnOffset(context, queue);
-}
-
-/** Waits for a reset that is on its way into the log, and leaves a pending one as it is. */
-function resetToOwnOffset({ locks, proposer, state }: GroupContext, queue: GroupQueue) {
-  const { group, topic, queueId } = queue;
-  return locks.withLock(resetKey(group, topic), async () => {
-    if (state.pulling.reset(queue) !== null) return;
-    const queues = [{ queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset }];
-    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-    await proposer.proposeCommand(proposer.requireTerm(), command);
-  });
+  if (isKnown) await writePosition(context, queue, { kind: 'rewind', queueIds: [queueId] });
 }

@@ -1,9 +1,8 @@
-/** Collects the facts for the fence (common/pull-fence.ts) from the state, and records the entries of members. */
+/** Collects the facts for the fence (common/pull-fence.ts) from the state. */
 import { assert } from '../../../../base/assert.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
-import type { Command } from '../../../../store/state/features/commands.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import type { OffsetPutRequest, PullRequest } from '../../../common/broker-api.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../../common/names.ts';
@@ -13,9 +12,8 @@ import {
   type Standing,
   type Verdict,
 } from '../../../common/pull-fence.ts';
-import { checkClientId, hasTrait } from '../../core/consume/reader-starts.ts';
+import { hasTrait } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { commandRecord } from '../../core/leader/proposer.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import { firstReadableFrom, hasOffset, type LocalPull, resetOf } from './pull-scan.ts';
 import { RememberedArrivals } from './remembered-arrivals.ts';
@@ -37,6 +35,13 @@ export class MemberFence {
     const verdict = fenceVerdict('pull', at, facts);
     const isServed = verdict.kind === 'accept' || verdict.kind === 'enter';
     assert(!isServed || !skipsMessages(at, facts), 'a fenced pull skips nothing');
+    return verdict;
+  }
+
+  /** Like `judgePull`, for a pull whose entry is proposed at once. */
+  decidePull(request: LocalPull, at: LocalOffset): Verdict {
+    const verdict = this.judgePull(request, at);
+    if (verdict.kind === 'enter') this.noteEntry(request);
     return verdict;
   }
 
@@ -67,26 +72,10 @@ export class MemberFence {
     await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.savesOffsets });
   }
 
-  /**
-   * Lets the member in, if one is named, and ends the pending reset.
-   * @param judged the epoch and the pending reset at the time of the verdict
-   */
-  async enter(queue: MemberQueue, { epoch, reset }: Judged): Promise<void> {
-    const { proposer, state } = this.#context;
-    const { group, topic, queueId } = queue;
-    const member = nameOf(queue);
-    const commands: Command[] = [];
-    if (epoch > 0 && member !== undefined) {
-      checkClientId(member);
-      commands.push({ kind: 'epochEnter', group, topic, queueId, epoch, member });
-    }
-    if (reset !== null) {
-      const queues = [{ queueId, queueOffset: reset }];
-      commands.push({ kind: 'queueReset', group, topic, queues, isDone: true });
-    }
-    if (state.featureLevel < LEVEL_OF.pullFence) this.#arrivals.note(queue, member, reset !== null);
-    if (commands.length > 0)
-      await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+  noteEntry(queue: MemberQueue): void {
+    const { featureLevel, pulling } = this.#context.state;
+    if (featureLevel < LEVEL_OF.pullFence)
+      this.#arrivals.note(queue, nameOf(queue), pulling.reset(queue) !== null);
   }
 
   #factsOf(queue: MemberQueue, chain: FenceFacts['chain']): FenceFacts {
@@ -99,22 +88,11 @@ export class MemberFence {
   }
 }
 
-export interface Judged {
-  readonly topicNumber: number;
-  readonly epoch: number;
-  readonly reset: LocalOffset | null;
-}
-
-export function judgedIn(state: DerivedState, queue: GroupQueue): Judged {
-  const { pulling } = state;
-  const topicNumber = state.topicNumber(queue.topic);
-  return { topicNumber, epoch: pulling.epoch(queue).epoch, reset: pulling.reset(queue) };
-}
-
-/** Whether a verdict still holds after an await. */
-export function isCurrent(state: DerivedState, queue: GroupQueue, judged: Judged): boolean {
-  const { epoch, topicNumber } = judgedIn(state, queue);
-  return epoch === judged.epoch && topicNumber === judged.topicNumber;
+/** @returns a test of whether the queue still has its present epoch, for a verdict that has to outlast an await */
+export function whileInEpoch(state: DerivedState, queue: GroupQueue): () => boolean {
+  const epochOf = () => `${state.topicNumber(queue.topic)} ${state.pulling.epoch(queue).epoch}`;
+  const epoch = epochOf();
+  return () => epochOf() === epoch;
 }
 
 /** Whether the member may not pass the consumer group's offset in this broker group. */
@@ -152,7 +130,8 @@ function standingOf(state: DerivedState, queue: MemberQueue): Standing {
 }
 
 /** Undefined for a caller that has no part in the consumer group's offset. */
-function nameOf({ broadcaster, connection, group, member }: MemberQueue): string | undefined {
+export function nameOf(queue: MemberQueue): string | undefined {
+  const { broadcaster, connection, group, member } = queue;
   return broadcaster !== undefined || group === TOOLS_GROUP ? undefined : member || connection;
 }
 

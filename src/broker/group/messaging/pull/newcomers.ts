@@ -22,12 +22,14 @@ import type { GroupQueue } from '../../core/messages/queues.ts';
 import type { FormerOwners } from './former-owners.ts';
 import {
   hasSelfPlaced,
-  judgedIn,
   type MemberFence,
   type MemberQueue,
   mayPlaceItself,
+  nameOf,
   savesOffsets,
+  whileInEpoch,
 } from './member-fence.ts';
+import { writePosition } from './position-commands.ts';
 import type { LocalPull } from './pull-scan.ts';
 import { mayHaveLostPositions } from './reused-offsets.ts';
 
@@ -84,9 +86,9 @@ export class Newcomers {
   /** Enters the member into the epoch, if the fence would stop it and it is new. */
   async admit(request: LocalPull): Promise<void> {
     const { state, subscribers } = this.#context;
-    const { group, queueOffset: at, topic } = request;
+    const { group, queueId, queueOffset: at, topic } = request;
     if (!this.#fence.isOutsideAhead(request, at)) return;
-    const judged = judgedIn(state, request);
+    const isStillWanted = whileInEpoch(state, request);
     const isSeeking = request.isSeeking === true;
     const isProven = beginsWhereItAsks({
       isTakenUp: this.#takenUpEpochOf(request) !== null,
@@ -94,9 +96,10 @@ export class Newcomers {
       ...this.#proofsOf(request, at),
       ...(isSeeking && { isNew: true }),
     });
-    if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveNamesake(request))))
-      return this.#fence.enter(request, judged);
-    if (judged.reset === null && mayPlaceItself(state, request))
+    if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveNamesake(request)))) {
+      const intent = { kind: 'enter', queueId, member: nameOf(request), isStillWanted } as const;
+      await writePosition(this.#context, request, intent);
+    } else if (state.pulling.reset(request) === null && mayPlaceItself(state, request))
       await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.selfPlaced });
   }
 

@@ -5,9 +5,9 @@ import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { retryTopicOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { isSkippedRetry } from './pull-scan.ts';
 import { consumedTopicOf } from './retry-copy.ts';
 import { UNREAD_RETRIES as LIMITS } from './retry-limits.ts';
-import { isSkippedRetry } from './skipped-retries.ts';
 
 /**
  * The retries of the topic that the consumer group has yet to finish in this broker group, as of the call. One retry

@@ -1,12 +1,11 @@
 /**
  * Pull: reads a queue for a member that keeps its own offset, and waits at the end for a new message. Only the first
- * pull of a queue or of an epoch writes to the log (pull-turns.ts, member-fence.ts); members
- * save their offsets themselves (group-offsets.ts).
+ * pull of a queue or of an epoch writes to the log (position-commands.ts).
  */
 
 import { assert } from '../../../../base/assert.ts';
 import { joinBytes } from '../../../../base/bytes.ts';
-import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
+import type { LocalOffset } from '../../../../base/units.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import type { PullOutcome } from '../../../common/broker-api.ts';
@@ -21,7 +20,8 @@ import type { ServeContext } from '../../core/leader/handlers.ts';
 import { queueOf } from '../../core/messages/queues.ts';
 import { PERMISSION, topicNotReadable } from '../../core/metadata/metadata.ts';
 import { ConversionGate } from './conversion-gate.ts';
-import { judgedIn } from './member-fence.ts';
+import { nameOf } from './member-fence.ts';
+import { decide } from './position-commands.ts';
 import type { PullPlaces } from './pull-places.ts';
 import {
   type LocalPull,
@@ -188,8 +188,8 @@ export class PullMessages {
   async #redirect(request: LocalPull, from: LocalOffset): Promise<LocalPulled | null> {
     const { replica, subscribers } = this.#context;
     const { state } = replica;
-    const { broadcaster, topic, topicNumber } = request;
-    const { min, next } = state.queueRange(topic, request.queueId);
+    const { broadcaster, queueId, topic, topicNumber } = request;
+    const { min, next } = state.queueRange(topic, queueId);
     if (broadcaster !== undefined) {
       const isOfFormerTopic =
         from > next ||
@@ -202,30 +202,28 @@ export class PullMessages {
     const { fence, newcomers } = this.#places;
     // The leader may have forgotten the member while its pull waited.
     newcomers.meet(request);
-    const [judged, verdict] = [judgedIn(state, request), fence.judgePull(request, from)];
-    if (verdict.kind === 'askChain')
-      return { ...this.#answer(request, 'nothingNew', request.queueOffset), detour: 'reset' };
-    if (verdict.kind !== 'move' && judged.reset === null && from > next)
-      return this.#answer(request, 'moved', next);
-    this.#turns.note(request);
-    // A redirected member takes the queue too. Otherwise pop consumers would advance that offset, and a new consumer
-    // group would again find no offset, start at 0 and be redirected.
-    const start = QueueOffset(verdict.kind === 'move' ? verdict.to : Math.max(from, min));
-    const back =
-      request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start, judged);
-    const to = back ?? start;
-    if (verdict.kind === 'enter') {
-      await fence.enter(request, judged);
+    const judge = () => fence.decidePull(request, from);
+    const intent = { kind: 'pull', queueId, at: from, member: nameOf(request), judge } as const;
+    let outcome = decide(this.#context, request, intent);
+    if (outcome.isPastEnd !== true && outcome.verdict?.kind !== 'askChain')
+      this.#turns.note(request);
+    // Most pulls write nothing, and need not wait for those that do.
+    if (outcome.commands.length > 0) {
+      const { epoch } = state.pulling.epoch(request);
+      outcome = await this.#turns.begin(request, intent);
       // The end of a reset from below feature level 5 begins the first epoch, which the member has yet to enter.
-      if (judged.epoch === 0 && state.pulling.epoch(request).epoch > 0)
-        return this.#redirect(request, from);
+      const isFirstEpoch = epoch === 0 && state.pulling.epoch(request).epoch > 0;
+      if (isFirstEpoch && outcome.verdict?.kind === 'enter') return this.#redirect(request, from);
     }
+    const { hadReset, isPastEnd, movedTo: to = from, verdict } = outcome;
+    if (verdict?.kind === 'askChain')
+      return { ...this.#answer(request, 'nothingNew', request.queueOffset), detour: 'reset' };
+    if (isPastEnd === true) return this.#answer(request, 'moved', to);
     // After `moved`, a client drops messages that it has pulled and not yet consumed, which may be from an earlier span.
     const isPastGap = (request.epoch ?? 0) > 0 && to > from;
-    const isPassed =
-      judged.reset === null
-        ? broadcaster !== undefined || isPastGap
-        : isPastGap && request.isSettled;
+    const isPassed = hadReset
+      ? isPastGap && request.isSettled
+      : broadcaster !== undefined || isPastGap;
     return to === from ? null : this.#answer(request, isPassed ? 'passed' : 'moved', to);
   }
 

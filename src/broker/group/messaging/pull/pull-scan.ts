@@ -17,10 +17,12 @@ import type {
   InFlightMessages,
   QueueUnit,
 } from '../../../../store/state/derived-state.ts';
+import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
+import { SKIPPED_BY_RESET } from '../../../../store/state/features/holds/commands.ts';
 import type { AnswerTo, PullRequest } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
-import type { GroupQueue } from '../../core/messages/queues.ts';
-import { isSkippedRetry } from './skipped-retries.ts';
+import { checkGroupName, retryTopicOf } from '../../../common/names.ts';
+import { type GroupQueue, queueOf } from '../../core/messages/queues.ts';
 
 /** A pull and its answer with local offsets, after span-pulls.ts has translated them. */
 export type LocalPull = WithLocalOffsets<PullRequest>;
@@ -144,4 +146,23 @@ export function hasOffset(state: DerivedState, { group, topic, queueId }: GroupQ
   if (pulled.has(queueId)) return true;
   // Pop consumers may have used the queue meanwhile.
   return state.inFlightOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min;
+}
+
+/** @returns null if the consumer group has no offset in the queue */
+export function savedOffsetOf(state: DerivedState, queue: GroupQueue): LocalOffset | null {
+  checkGroupName(queue.group);
+  queueOf(state, queue);
+  if (!hasOffset(state, queue)) return resetOf(state, queue);
+  return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
+}
+
+/** Whether a reset has marked this copy (skipped-retries.ts). */
+export function isSkippedRetry(
+  state: DerivedState,
+  group: string,
+  { topic, queueId, queueOffset }: Pick<LocalPull, 'topic' | 'queueId' | 'queueOffset'>,
+): boolean {
+  if (topic !== retryTopicOf(group)) return false;
+  const key = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
+  return state.rows(replays).get(key)?.runId === SKIPPED_BY_RESET;
 }

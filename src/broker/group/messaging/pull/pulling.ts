@@ -23,11 +23,11 @@ import { ClusterStarts } from './cluster-starts.ts';
 import { takesCopy } from './copy-source.ts';
 import { expectReset, formerQueuesOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
-import { GroupOffsets } from './group-offsets.ts';
 import { watchInheritance } from './inherited-locks.ts';
-import { judgedIn } from './member-fence.ts';
+import { writePosition } from './position-commands.ts';
 import { PullMessages } from './pull-messages.ts';
 import { PullPlaces } from './pull-places.ts';
+import { savedOffsetOf } from './pull-scan.ts';
 import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
@@ -56,7 +56,6 @@ export class Pulling {
   readonly turns: PullTurns;
   readonly retries: UnreadRetries;
   readonly sendingBack: SendBack;
-  readonly offsets: GroupOffsets;
   readonly reader: QueueReader;
   readonly places: PullPlaces;
   readonly pulls: PullMessages;
@@ -76,7 +75,6 @@ export class Pulling {
     this.#handOver = new RetryHandOver(context, this.turns, storeAsOriginal);
     this.retries = new UnreadRetries(context, this.turns, this.#handOver);
     this.sendingBack = new SendBack(context);
-    this.offsets = new GroupOffsets(context);
     this.reader = new QueueReader(context);
     this.places = new PullPlaces(context, this.reader, meters);
     this.pulls = new PullMessages(context, this.turns, this.reader, this.places);
@@ -180,11 +178,11 @@ export class Pulling {
     await fence.noteSave(request);
     // A member with slow listeners stops pulling its retries, but goes on saving their offset.
     if (groupOfRetryTopic(topic) === group) this.turns.note(request);
-    const [judged, verdict] = [judgedIn(state, request), fence.judgeSave(request, queueOffset)];
-    if (verdict.kind !== 'ignore')
-      await this.offsets.putInEpoch({ ...request, queueOffset }, judged);
+    const judge = () => fence.judgeSave(request, queueOffset);
+    const intent = { kind: 'save', queueId, at: queueOffset, judge } as const;
+    const { verdict } = await writePosition(this.#context, request, intent);
     await subscribers.savesOffset(request);
-    const isFenced = verdict.kind === 'ignore' && verdict.by === 'epoch';
+    const isFenced = verdict?.kind === 'ignore' && verdict.by === 'epoch';
     return { kind: 'offsetKept', ...(isFenced && { isFenced }) };
   }
 
@@ -208,7 +206,7 @@ export class Pulling {
     request: OffsetGetRequest,
   ): AnswerTo<OffsetGetRequest> | Promise<AnswerTo<OffsetGetRequest>> {
     const { state } = this.#context;
-    const local = this.offsets.get(request);
+    const local = savedOffsetOf(state, request);
     this.places.newcomers.meet(request);
     const queueOffset =
       local === null ? null : shownOffsetOf(state, { ...request, queueOffset: local });

@@ -7,33 +7,20 @@
 import { unreachable } from '../../../../base/assert.ts';
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState, TopicConfig } from '../../../../store/state/derived-state.ts';
-import type { Command } from '../../../../store/state/features/commands.ts';
-import { queueResets } from '../../../../store/state/features/consumers/queue-resets.ts';
 import type { QueueReset, ResetOffsetRequest, ResetTarget } from '../../../common/broker-api.ts';
 import { RESET } from '../../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName, retryTopicOf } from '../../../common/names.ts';
 import { requireCaller } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { reasonFields } from '../../core/leader/account-fields.ts';
-import { traceTime } from '../../core/leader/leader-time.ts';
-import { resetKey } from '../../core/leader/message-locks.ts';
-import { commandRecord } from '../../core/leader/proposer.ts';
 import { firstStoredFrom } from '../../core/messages/queues.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
-import { firstLeftOf } from './pull-scan.ts';
-import { mayHaveUnseenMember, type PullTurns } from './pull-turns.ts';
+import { type ResetPlan, writePosition } from './position-commands.ts';
+import type { PullTurns } from './pull-turns.ts';
 import type { SendBack } from './send-back.ts';
 import { type Skip, skipRetries } from './skipped-retries.ts';
 
-interface Plan extends Skip {
-  readonly resets: readonly QueueReset[];
-  /** Further commands for the same entry. */
-  readonly also: readonly Command[];
-  /** Fixed queues that members pull, even if only in another broker group so far. */
-  readonly pulledElsewhere?: readonly number[];
-}
+type Plan = Skip & ResetPlan;
 
 export interface ResetServices {
   readonly turns: PullTurns;
@@ -64,7 +51,7 @@ export async function resetOffset(
   });
 }
 
-/** Waits for an earlier reset or backward save, since what a reset writes depends on where the consumer group stands. */
+/** Waits for an earlier reset, which might otherwise skip the retries of messages that this one brings back. */
 export function applyReset(
   context: GroupContext,
   { turns, sendingBack }: ResetServices,
@@ -73,13 +60,17 @@ export function applyReset(
 ): Promise<readonly QueueReset[]> {
   return context.locks.withLock(`whole reset of ${group} in ${topic}`, async () => {
     // Retries are skipped first: once the offsets have moved, a repeated request could not tell that it skips messages.
-    const hasRetries = context.state.topic(retryTopicOf(group)) !== null;
-    if (hasRetries) await skipRetries(context, turns, planNow());
-    const plan = await context.locks.withLock(resetKey(group, topic), async () => {
-      const current = planNow();
-      await move(context, sendingBack, current);
-      return current;
-    });
+    let plan = planNow();
+    if (context.state.topic(retryTopicOf(group)) !== null) await skipRetries(context, turns, plan);
+    const planAgain = (): Plan => {
+      plan = planNow();
+      sendingBack.noteReset(group);
+      return plan;
+    };
+    const intent = { kind: 'reset', plan: planAgain } as const;
+    const { commands } = await writePosition(context, { group, topic }, intent);
+    if (commands.length > 0) context.wake(group, topic);
+    if (commands.some(({ kind }) => kind === 'queueReset')) context.wakePulls(topic);
     // This second pass covers the messages that members sent back meanwhile.
     await skipRetries(context, turns, plan);
     return plan.resets;
@@ -117,58 +108,6 @@ function planOf({ state, time }: GroupContext, request: ResetOffsetRequest): Pla
   const ends = new Map(skipping.map((each) => [each.queueId, each.to]));
   const allUntilMs = isNow(to, nowMs) && ends.size === state.topic(name)?.queueCount ? nowMs : null;
   return { group, topic: name, resets, ends, allUntilMs, also: [], actor: request.actor };
-}
-
-async function move(
-  { state, proposer, time, wake, wakePulls }: GroupContext,
-  sendingBack: SendBack,
-  { group, topic: name, resets, ends, also, actor, pulledElsewhere = [] }: Plan,
-): Promise<void> {
-  sendingBack.noteReset(group);
-  const when = {
-    ...traceTime(state, time),
-    ...reasonFields({ state, time }, { cause: 'reset', actor }),
-  };
-  const commands = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
-    const save = { kind: 'offsetSave', group, topic: name, queueId, ...when } as const;
-    const { consumerOffset } = state.progress(group, name, queueId);
-    // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
-    if (ends.has(queueId) && consumerOffset < to) {
-      // Two saves would count the finished messages in between as skipped.
-      if (state.featureLevel >= LEVEL_OF.account)
-        return [{ ...save, queueOffset: to, isSkipping: true }];
-      return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
-    }
-    // A save at the same offset would skip the ordered messages that wait before it.
-    if (from === to && state.inFlightOf(group, name, queueId).order.waitingCount > 0) return [];
-    // Otherwise even an unchanged offset is saved. That raises the epoch, and undoes a save or a delivery on its way into the log.
-    const isIdle = from === to && also.length === 0 && state.featureLevel < LEVEL_OF.pullFence;
-    return isIdle ? [] : [{ ...save, queueOffset: to }];
-  });
-  const pulled = new Set([...state.pulling.queues(group, name), ...pulledElsewhere]);
-  // An earlier reset stays pending when pop consumers take the queue over, and must not outlive this one.
-  const isPending = (queueId: number): boolean =>
-    state.rows(queueResets).get({ topicNumber: state.topicNumber(name), group, queueId }) !== null;
-  const isUnsure = mayHaveUnseenMember(state, group, name);
-  const queues = resets
-    .filter(({ queueId }) => isUnsure || pulled.has(queueId) || isPending(queueId))
-    .map(({ queueId, to }) => {
-      const queue = { group, topic: name, queueId };
-      // A member's next save would end the deliveries that it has passed.
-      const firstLeft = firstLeftOf(state, queue, state.inFlightOf(group, name, queueId));
-      return {
-        queueId,
-        queueOffset: ends.has(queueId) ? to : QueueOffset(Math.min(to, firstLeft)),
-      };
-    });
-  if (queues.length > 0) {
-    commands.push({ kind: 'queueReset', group, topic: name, queues, isDone: false });
-  }
-  commands.push(...also);
-  if (commands.length === 0) return;
-  await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
-  wake(group, name);
-  if (queues.length > 0) wakePulls(name);
 }
 
 function queuesOf(

@@ -4,6 +4,7 @@
  *
  * A log that was backed up at feature level 5 needs none of this: its restore has raised the epochs.
  */
+import { mapBounded } from '../../../../base/map-bounded.ts';
 import type { Term } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
@@ -15,7 +16,7 @@ import {
 import { isSuccessor } from '../../../../store/state/features/placement/histories.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { commandRecord } from '../../core/leader/proposer.ts';
+import { writePosition } from './position-commands.ts';
 
 export class RestoredOffsets {
   readonly #context: GroupContext;
@@ -47,25 +48,19 @@ export function isRestored({ awaitsRejoin, replica }: GroupContext): boolean {
 
 /** A second call only repeats the messages whose offset was not saved yet. */
 export async function rewindPulledQueues(
-  { proposer, state }: GroupContext,
+  context: GroupContext,
   topics: 'spread' | 'all',
 ): Promise<void> {
+  const { state } = context;
   const hasEpochs = state.featureLevel >= LEVEL_OF.pullFence;
   if (hasEpochs && state.rows(restorePoints).get(KEY_OF_LOG) !== null) return;
-  const term = proposer.requireTerm();
   const rows = [...state.rows(pulledQueues).rows()];
-  while (rows.length > 0) {
-    const page = rows.splice(0, PULL_LIMITS.rewindsPerEntryMax);
-    const records = page.flatMap(({ group, queueId, topicNumber }) => {
-      const topic = state.tables.topics.byNumber(topicNumber)?.config.topic;
-      if (topic === undefined || (topics === 'spread' && isFixed(state.layout(topic)))) return [];
-      const isPending = state.pulling.reset({ group, topic, queueId }) !== null;
-      if (isPending || state.pulling.isBroadcasting(group, topic) === true) return [];
-      const queues = [
-        { queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset },
-      ];
-      return commandRecord({ kind: 'queueReset', group, topic, queues, isDone: false });
-    });
-    if (records.length > 0) await proposer.propose(term, records);
-  }
+  const pairs = [...new Map(rows.map((row) => [`${row.topicNumber} ${row.group}`, row])).values()];
+  await mapBounded(pairs, PULL_LIMITS.rewindsAtOnce, async ({ group, topicNumber }) => {
+    const topic = state.tables.topics.byNumber(topicNumber)?.config.topic;
+    if (topic === undefined || (topics === 'spread' && isFixed(state.layout(topic)))) return;
+    if (state.pulling.isBroadcasting(group, topic) === true) return;
+    const queueIds = [...state.pulling.queues(group, topic)];
+    await writePosition(context, { group, topic }, { kind: 'rewind', queueIds });
+  });
 }

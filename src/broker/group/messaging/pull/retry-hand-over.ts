@@ -28,17 +28,15 @@ import { type AnswerTo, BrokerError, type DeathReason } from '../../../common/br
 import { RETRY_HAND_OVER as LIMITS } from '../../../common/limits/pull.ts';
 import { checkGroupName, deadLetterTopicOf, retryTopicOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
 import { runInBackground } from '../../core/leader/background.ts';
-import { resetKey } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { readMessage } from '../../core/messages/message-reader.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
+import { rewindUnseenMembers, writePosition } from './position-commands.ts';
 import type { PullTurns } from './pull-turns.ts';
 import { consumedTopicOf, descentOf, isFinished, originalOf, originalsOf } from './retry-copy.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
-import { rewindUnseenMembers } from './unseen-members.ts';
 
 /** A message in the retry topic. */
 interface Copy {
@@ -160,9 +158,8 @@ export class RetryHandOver {
 
   /** @returns false if the next copy has to wait */
   async #handOver(queue: GroupQueue): Promise<boolean> {
-    const { locks, proposer, replica } = this.#context;
+    const { replica } = this.#context;
     if (this.#next(queue.group) === null) return false;
-    const term = proposer.requireTerm();
     const { group, topic, queueId } = queue;
     const { next: end } = replica.state.queueRange(topic, queueId);
     const copies: Copy[] = [];
@@ -186,12 +183,8 @@ export class RetryHandOver {
       break;
     }
     if (at === from) return false;
-    await locks.withLock(resetKey(group, topic), async () => {
-      // The save would undo a reset. The next round starts at the new offset, and passes the copies that have a mark.
-      if (this.#firstOf(queue) !== from) return;
-      const save = { kind: 'offsetSave', ...queue, queueOffset: at } as const;
-      await proposer.proposeCommand(term, { ...save, ...accountTime(this.#context) });
-    });
+    // After a reset the next round starts at the new offset, and passes the copies that have a mark.
+    await writePosition(this.#context, queue, { kind: 'pass', queueId, from, at });
     return true;
   }
 
@@ -266,7 +259,7 @@ export class RetryHandOver {
     const term = proposer.requireTerm();
     // The copy merges with an original that counts as unread. Its member would save an offset past that.
     if (queueOffset >= state.inFlightOf(group, topic, queueId).nextOffset)
-      await rewindUnseenMembers(this.#context, term, { group, topic, queueId }, queueOffset);
+      await rewindUnseenMembers(this.#context, { group, topic, queueId }, queueOffset);
     const result = await proposer.proposeCommand(term, {
       kind: 'redeliver',
       ...note,

@@ -27,6 +27,7 @@ import { checkClientId, owedFromMs, sinceMsOf } from '../../core/consume/reader-
 import type { GroupContext } from '../../core/context.ts';
 import { firstStoredFrom, type GroupQueue } from '../../core/messages/queues.ts';
 import { groupsConsuming } from '../../core/metadata/group-topics.ts';
+import { type Writer, writePosition } from './position-commands.ts';
 import { hasOffset, type LocalPull } from './pull-scan.ts';
 
 /** Checks a clustering member. If its offset may be from the lost part, a reset is pending afterwards. */
@@ -35,15 +36,14 @@ export async function rewindUnknownGroup(
   queue: GroupQueue,
   at: LocalOffset,
 ): Promise<void> {
-  const { metadata, proposer, state } = context;
-  const { group, topic, queueId } = queue;
+  const { metadata, state } = context;
+  const { group, queueId } = queue;
   if (startOfUnknownGroup(context, queue, at) === null) return;
   await metadata.groupForReceive(group);
-  const queueOffset = startOfUnknownGroup(context, queue, at);
-  if (queueOffset === null || state.group(group) === null) return;
-  const queues = [{ queueId, queueOffset }];
-  const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-  await proposer.proposeCommand(proposer.requireTerm(), command);
+  const isStillWanted = () =>
+    startOfUnknownGroup(context, queue, at) !== null && state.group(group) !== null;
+  const intent = { kind: 'rewind', queueIds: [queueId], ifNew: firstOwed(state, queue) } as const;
+  await writePosition(context, queue, { ...intent, isStillWanted });
 }
 
 /**
@@ -70,9 +70,10 @@ export async function rewindPassedSpans(
  * sets a reset for each consumer group that it knows. That does not affect a member that comes from the earlier span.
  */
 export async function rewindBeforeAdoption(
-  { proposer, state }: Pick<GroupContext, 'proposer' | 'state'>,
+  context: Writer,
   { handOvers, history = '', isAfterRestore, topic }: QueueAdoptRequest,
 ): Promise<void> {
+  const { state } = context;
   const isOfRestore = (each: string) => hasSuffix(partsOf(each).id);
   const restored = [...state.rows(histories).rows()].flatMap(({ brokerGroup, clusterId }) =>
     isOfRestore(clusterId) ? brokerGroup : [],
@@ -85,13 +86,9 @@ export async function rewindBeforeAdoption(
   });
   if (reusing.length === 0) return;
   await mapBounded(groupsConsuming(state, topic), ORDER_GATE.subscriptionsAtOnce, async (group) => {
-    const queues = reusing.flatMap(({ queueId }) => {
-      const queue = { group, topic, queueId };
-      if (!state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return [];
-      return { queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset };
-    });
-    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-    if (queues.length > 0) await proposer.proposeCommand(proposer.requireTerm(), command);
+    const pulled = state.pulling.queues(group, topic);
+    const queueIds = reusing.flatMap(({ queueId }) => (pulled.has(queueId) ? queueId : []));
+    await writePosition(context, { group, topic }, { kind: 'rewind', queueIds });
   });
 }
 

@@ -45,9 +45,9 @@ import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { holdRecordsOf, unqueuedAt } from '../../core/messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../../core/messages/message-reader.ts';
 import { sourcesOfCopy } from './copy-source.ts';
+import { isSkippedRetry } from './pull-scan.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
-import { isSkippedRetry } from './skipped-retries.ts';
 
 /** A record keeps the count as a signed 32-bit number. */
 const RECONSUME_TIMES_MAX = 2 ** 30;

@@ -4,11 +4,9 @@
  * hand-over skip it.
  */
 
-import { advance, PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
+import { advance, PhysicalOffset, type QueueOffset } from '../../../../base/units.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
-import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
-import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
 import { SKIPPED_BY_RESET } from '../../../../store/state/features/holds/commands.ts';
 import { holdsByTime } from '../../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
@@ -17,9 +15,11 @@ import { retryTopicOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { reasonFields } from '../../core/leader/account-fields.ts';
 import type { ReleaseLock } from '../../core/leader/message-locks.ts';
-import { holdKey, resetKey } from '../../core/leader/message-locks.ts';
+import { holdKey } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { readMessage, readMessageAt } from '../../core/messages/message-reader.ts';
+import { writePosition } from './position-commands.ts';
+import { isSkippedRetry } from './pull-scan.ts';
 import { consumedTopicOf, originalsOf } from './retry-copy.ts';
 
 export interface Skip {
@@ -30,15 +30,6 @@ export interface Skip {
   /** Copies stored up to this time are skipped even if their original is not in this log; null: such copies stay. */
   readonly allUntilMs: number | null;
   readonly actor: string | undefined;
-}
-
-type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
-
-export function isSkippedRetry(state: DerivedState, group: string, place: Place): boolean {
-  const { topic, queueId, queueOffset } = place;
-  if (topic !== retryTopicOf(group)) return false;
-  const key = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
-  return state.rows(replays).get(key)?.runId === SKIPPED_BY_RESET;
 }
 
 /** Handles held copies first, so that a copy that becomes due meanwhile is found in the queue. */
@@ -116,9 +107,9 @@ async function endHolds(
 async function skipQueued(
   context: GroupContext,
   skip: Skip,
-  { topic, queueId, queueOffset: first }: Place,
+  { topic, queueId, queueOffset: first }: Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>,
 ): Promise<void> {
-  const { locks, proposer, replica, time } = context;
+  const { proposer, replica, time } = context;
   const { log, state } = replica;
   const { group } = skip;
   const term = proposer.requireTerm();
@@ -135,19 +126,13 @@ async function skipQueued(
   const commands = [...skipped].map((letterOffset): Command => {
     return { kind: 'deadLetterCopied', ...note, letterOffset, atMs: time.nowMs() };
   });
-  // The save must not undo a reset of the retry topic that is on its way into the log.
-  await locks.withLock(resetKey(group, topic), async () => {
-    const { nextOffset } = state.inFlightOf(group, topic, queueId);
-    let queueOffset = QueueOffset(nextOffset);
-    while (queueOffset < end && (skipped.has(queueOffset) || isNoted(queueOffset))) {
-      queueOffset = advance(queueOffset, 1);
-    }
-    if (queueOffset > nextOffset) {
-      const why = reasonFields(context, { cause: 'reset', actor: skip.actor });
-      commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset, ...why });
-    }
-    if (commands.length > 0) await proposer.propose(term, commands.map(commandRecord));
-  });
+  const { nextOffset: from } = state.inFlightOf(group, topic, queueId);
+  let at = from;
+  while (at < end && (skipped.has(at) || isNoted(at))) at = advance(at, 1);
+  const reason = { cause: 'reset', actor: skip.actor } as const;
+  const intent = { kind: 'pass', queueId, from, at, reason, also: commands } as const;
+  if (at > from) await writePosition(context, { group, topic }, intent);
+  else if (commands.length > 0) await proposer.propose(term, commands.map(commandRecord));
 }
 
 /** Where the copy may come from several messages, all of them must be skipped. */

@@ -11,21 +11,20 @@ import { checkGroupName } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { spanReleaseKey } from '../../core/leader/message-locks.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
-import type { GroupOffsets } from './group-offsets.ts';
-import { judgedIn } from './member-fence.ts';
+import { whileInEpoch } from './member-fence.ts';
+import { writePosition } from './position-commands.ts';
 import type { PullPlaces } from './pull-places.ts';
-import { hasOffset } from './pull-scan.ts';
+import { hasOffset, resetOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
 
 interface Services {
-  readonly offsets: GroupOffsets;
   readonly places: PullPlaces;
   readonly turns: PullTurns;
 }
 
 export async function putAtSpans(
   context: GroupContext,
-  { offsets, places, turns }: Services,
+  { places, turns }: Services,
   { own }: QueueLayout,
   request: OffsetPutRequest,
 ): Promise<AnswerTo<OffsetPutRequest>> {
@@ -39,20 +38,18 @@ export async function putAtSpans(
   const shown = state.shownQueue(topic, queueId);
   const claimed = QueueOffset(Math.max(min, shown.local(at)));
   const queueOffset = QueueOffset(Math.min(claimed, next));
-  const local = { ...request, queueOffset };
   const before = own.findLast(({ first }) => first <= at);
   const isInside = before !== undefined && shown.localIn(before, at) < before.localEnd;
   // In an empty queue, only the uncapped offset shows that it is from a deleted topic or a lost log.
   await places.formerOwners.check(request, claimed, before?.epoch);
   await places.fence.noteSave(request);
-  const [judged, verdict] = [
-    judgedIn(state, request),
-    places.fence.judgeSave(request, queueOffset),
-  ];
+  const verdict = places.fence.judgeSave(request, queueOffset);
   if (verdict.kind === 'ignore') {
     const { by, isAhead } = verdict;
     return { ...kept, isOverruled: true, isAhead, ...(by === 'epoch' && { isFenced: true }) };
   }
+  const hadReset = state.pulling.reset(request) !== null;
+  const step = { queueId, at: queueOffset, isStillWanted: whileInEpoch(state, request) };
   await metadata.groupForReceive(group);
   if (own.some(({ first }) => at < first)) {
     // An inquiry that is under way may have heard that the earlier span is finished.
@@ -62,7 +59,11 @@ export async function putAtSpans(
   if (!isInside) {
     await subscribers.share(group, topic);
     // No pull will come to this offset, so the save ends the reset. The member still has to enter by a pull.
-    if (judged.reset !== null) await places.fence.enter({ group, topic, queueId }, judged);
+    if (hadReset) {
+      places.fence.noteEntry({ group, topic, queueId });
+      const isStillWanted = () => step.isStillWanted() && resetOf(state, request) === queueOffset;
+      await writePosition(context, request, { kind: 'enter', queueId, isStillWanted });
+    }
     // Pop consumers may be ahead in a span that no pull has reached.
     if (before === undefined && !state.pulling.isPulled(request)) {
       await expectMembers(context, turns, request);
@@ -70,12 +71,13 @@ export async function putAtSpans(
     }
     turns.note(request);
     // The member has never pulled here, so it has not consumed what pop consumers have left.
-    if ((await turns.begin(request, queueOffset, judged)) !== null) return kept;
+    const { movedTo } = await turns.begin(request, { kind: 'start', ...step });
+    if (movedTo !== undefined) return kept;
   } else if (queueOffset === min) {
     // A member that was sent here from before the span asks for this offset next, and a plain save would write nothing.
     await expectMembers(context, turns, request);
   }
-  await offsets.putInEpoch(local, judged);
+  await writePosition(context, request, { kind: 'save', ...step });
   await subscribers.savesOffset(request);
   return kept;
 }
@@ -111,5 +113,7 @@ export async function expectMembers(
   const { group, topic, queueId } = queue;
   const isKnown = state.group(group) !== null && state.layout(topic)?.queues[queueId] !== undefined;
   if (!isKnown || hasOffset(state, queue)) return;
-  await turns.begin(queue, state.queueRange(topic, queueId).min, judgedIn(state, queue));
+  const at = state.queueRange(topic, queueId).min;
+  const isStillWanted = () => !hasOffset(state, queue);
+  await turns.begin(queue, { kind: 'start', queueId, at, isStillWanted });
 }

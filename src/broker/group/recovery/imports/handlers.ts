@@ -3,18 +3,13 @@
 import type { GroupContext } from '../../core/context.ts';
 import { decided, type Handlers, read } from '../../core/leader/handlers.ts';
 import { progressOf } from '../../core/metadata/import-progress.ts';
-import type { GroupOffsets } from '../../messaging/pull/group-offsets.ts';
 import type { PutBack } from '../../messaging/put-back/put-back.ts';
 import { importMessages, withLastImported } from './import-messages.ts';
 import { importOffsets } from './import-offsets.ts';
 
 type Kind = 'importMessages' | 'importOffsets' | 'importProgress';
 
-export function importHandlers(
-  context: GroupContext,
-  putBack: PutBack,
-  offsets: GroupOffsets,
-): Handlers<Kind> {
+export function importHandlers(context: GroupContext, putBack: PutBack): Handlers<Kind> {
   const { state } = context;
   return {
     importMessages: decided(async (request) => ({
@@ -29,7 +24,7 @@ export function importHandlers(
     }),
     importOffsets: read(async (request) => ({
       kind: 'offsetsImported',
-      queues: await importOffsets(context, offsets, request),
+      queues: await importOffsets(context, request),
     })),
   };
 }

@@ -12,14 +12,13 @@ import type { WithIds } from '../../../../protocol/requests/item-ids.ts';
 import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../../common/broker-api.ts';
 import { checkGroupName } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
-import { resetKey } from '../../core/leader/message-locks.ts';
 import { readMessages } from '../../core/messages/message-reader.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import { progressOf } from '../../core/metadata/import-progress.ts';
 import { requireSameItems } from '../../core/metadata/item-ids.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
-import type { GroupOffsets } from '../../messaging/pull/group-offsets.ts';
+import { writePosition } from '../../messaging/pull/position-commands.ts';
+import { savedOffsetOf } from '../../messaging/pull/pull-scan.ts';
 
 /** Bytes that one request reads, in total and per step, to find a consumer group's place among mixed sources. */
 const WALK = { sizeBytesMax: 64 * 1024 * 1024, stepSizeBytes: 256 * 1024 } as const;
@@ -40,7 +39,6 @@ interface Stop {
 
 export async function importOffsets(
   context: GroupContext,
-  offsets: GroupOffsets,
   { group, topic, queues, ids }: ImportOffsetsRequest,
 ): Promise<readonly MovedQueue[]> {
   const { state } = context;
@@ -56,41 +54,40 @@ export async function importOffsets(
   }
   const budget = { sizeBytes: WALK.sizeBytesMax };
   const moved: MovedQueue[] = [];
-  for (const [queueId, sources] of byQueue) {
-    // A reset during the walk or on its way into the log would be undone by the save.
-    const moving = () => move(context, offsets, { group, topic, queueId, ids }, sources, budget);
-    moved.push(...(await context.locks.withLock(resetKey(group, topic), moving)));
-  }
+  for (const [queueId, sources] of byQueue)
+    moved.push(...(await move(context, { group, topic, queueId, ids }, sources, budget)));
   return moved;
 }
 
 async function move(
   context: GroupContext,
-  offsets: GroupOffsets,
   { ids, ...queue }: GroupQueue & WithIds,
   sources: readonly Source[],
   budget: { sizeBytes: number },
 ): Promise<readonly MovedQueue[]> {
-  const { state, proposer, time } = context;
+  const { state } = context;
   const { group, topic, queueId } = queue;
   const { min, next } = state.queueRange(topic, queueId);
   const counted = Math.max(...sources.map(countedPlaceOf));
-  const saved = offsets.get(queue);
+  const saved = savedOffsetOf(state, queue);
   // The message before the group's offset shows whether an import or a consumer set that offset.
   const from = Math.max(min, counted, (saved ?? 0) - 1);
   const walked = await walk(context, queue, sources, from, budget);
   requireSameItems(context, { topic, ids });
   const stop = walked.at > from ? walked : { ...walked, at: counted };
-  const before = state.inFlightOf(group, topic, queueId).nextOffset;
-  const isAhead = before > Math.max(min, stop.at) && !stop.isCutShort;
+  const nextNow = () => state.inFlightOf(group, topic, queueId).nextOffset;
+  const isAhead = nextNow() > Math.max(min, stop.at) && !stop.isCutShort;
   const queueOffset = QueueOffset(stop.at);
-  if (queueOffset > before) {
-    await offsets.put({ kind: 'offsetPut', ...queue, queueOffset }, { cause: 'import' });
-  } else if (offsets.get(queue) === null && !isAhead) {
+  // The walk has not looked at the messages that a reset has brought back since.
+  const isRewound = () => (savedOffsetOf(state, queue) ?? 0) < (saved ?? 0);
+  if (queueOffset > nextNow()) {
+    const isStillWanted = () => queueOffset > nextNow() && !isRewound();
+    const intent = { kind: 'save', queueId, at: queueOffset, isStillWanted } as const;
+    await writePosition(context, queue, { ...intent, reason: { cause: 'import' } });
+    if (isRewound()) return move(context, { ...queue, ids }, sources, budget);
+  } else if (savedOffsetOf(state, queue) === null && !isAhead) {
     // Without an offset, members would treat the consumer group as new, and might start at the end.
-    const save = { kind: 'offsetSave', ...queue, queueOffset: before } as const;
-    const command = { ...save, ...accountTime({ state, time }) };
-    await proposer.proposeCommand(proposer.requireTerm(), command);
+    await writePosition(context, queue, { kind: 'pass', queueId, from: nextNow(), at: nextNow() });
   }
   return sources.map((each, i) => {
     const { source, sourceQueueId, sourceOffset, sourceNext } = each;

@@ -10,10 +10,10 @@ import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Addressee } from '../../../../store/state/features/holds/outbound.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
 import { outboundJobOf } from '../../core/leader/outbound-job.ts';
 import { readMessages } from '../../core/messages/message-reader.ts';
 import { beganAfterFixing, groupsConsuming } from '../../core/metadata/group-topics.ts';
+import { writePosition } from '../../messaging/pull/position-commands.ts';
 import { askOther } from './required-groups.ts';
 
 /**
@@ -25,8 +25,8 @@ export async function passLeftBehind(
   topic: string,
   others: readonly string[],
 ): Promise<number> {
-  const { groupId, proposer, state } = context;
-  const [term, layout] = [proposer.requireTerm(), state.layout(topic)];
+  const { groupId, state } = context;
+  const layout = state.layout(topic);
   if (layout === null || state.featureLevel < LEVEL_OF.account) return 0;
   let owed: readonly string[] | undefined;
   let count = 0;
@@ -42,10 +42,8 @@ export async function passLeftBehind(
     const span = spans.findLast(({ brokerGroup }) => brokerGroup !== groupId);
     const to = { queueId, brokerGroup: span?.brokerGroup ?? owner, epoch: span?.epoch ?? epoch };
     count += await passUnfinished(context, topic, groups, to);
-    const end = { topic, queueId, queueOffset: next, isSkipping: true, ...accountTime(context) };
-    await Promise.all(
-      groups.map((group) => proposer.proposeCommand(term, { kind: 'offsetSave', group, ...end })),
-    );
+    const intent = { kind: 'pass', queueId, at: next } as const;
+    await Promise.all(groups.map((group) => writePosition(context, { group, topic }, intent)));
   }
   return count;
 }

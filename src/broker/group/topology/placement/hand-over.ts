@@ -15,14 +15,12 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { decided, type Handlers } from '../../core/leader/handlers.ts';
 import { rejoinWaitOf } from '../../core/leader/rejoin-wait.ts';
+import type { Writer } from '../../messaging/pull/position-commands.ts';
 import { rewindBeforeAdoption } from '../../messaging/pull/reused-offsets.ts';
 import { shareSubscriptions } from '../spans/subscriptions.ts';
 import { asAdopted } from './adopted-spans.ts';
 
-type Context = Pick<
-  GroupContext,
-  'state' | 'proposer' | 'awaitsRejoin' | 'brokerGroups' | 'fence' | 'replica' | 'time'
->;
+type Context = Writer & Pick<GroupContext, 'awaitsRejoin' | 'brokerGroups' | 'fence' | 'replica'>;
 type OfTopic = Readonly<Record<'topic' | 'topicId', string>>;
 
 /** These bounds leave room for epochs and offsets to grow. */
