@@ -88,20 +88,25 @@ test('a start in a second queue of the old topic is void after a save in the fir
   deepEqual([(await first.consume()).length, (await second.consume()).length], [5, 5]);
 });
 
-test('a member that paused while pop consumers took over gets the whole new topic', async (t) => {
-  const { create, join, remove, replica, sendMany } = await open(t);
-  const member = await join();
-  await member.consume();
-  await sendMany('old', 3);
-  await member.consume();
-  const pop = { group: GROUP, topic: TOPIC, queueIds: [0], isPulled: false, atMs: 1 };
-  const records = encodeCommandRecord({ kind: 'pullSwitch', ...pop });
-  await replica.propose({ records, messageRecordAt: [] });
-  await remove();
-  await create();
-  await sendMany('new', 5);
-  deepEqual(await member.consume(), FIVE);
-});
+for (const place of ['first', 'second']) {
+  test(`a member that paused while pop consumers took over gets the whole new topic, if it comes ${place}`, async (t) => {
+    const { create, join, remove, replica, sendMany, serve } = await open(t);
+    const member = await join();
+    await member.consume();
+    await sendMany('old', 3);
+    await member.consume();
+    const pop = { group: GROUP, topic: TOPIC, queueIds: [0], isPulled: false, atMs: 1 };
+    const records = encodeCommandRecord({ kind: 'pullSwitch', ...pop });
+    await replica.propose({ records, messageRecordAt: [] });
+    await remove();
+    await create();
+    await sendMany('new', 5);
+    const start = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(0) };
+    const pull = { kind: 'pull', ...start, filter: { tags: [] }, countMax: 1, waitMs: 0 } as const;
+    if (place === 'second') await serve({ ...pull, member: 'visitor' }, 'pulled');
+    deepEqual(await member.consume(), FIVE);
+  });
+}
 
 test('each broadcasting member begins the new topic at its first message', async (t) => {
   const { create, join, remove, sendMany } = await open(t);

@@ -112,9 +112,9 @@ export class FormerOwners {
    * A queue that was not pulled at the deletion is no former queue, but a member may have had a position in it: it had only
    * asked where to start, or pop consumers had taken over. Its consumer group is owed the whole new topic.
    */
-  #mayBeFromDeleted(queue: GroupQueue, at: LocalOffset): boolean {
+  #mayBeFromDeleted(queue: MemberQueue, at: LocalOffset): boolean {
     const { state } = this.#context;
-    return this.#passesMessages(queue, at, 0) && isOlderThanTopic(state, queue.group, queue.topic);
+    return this.#mayBeFormer(queue, at, 0) && isOlderThanTopic(state, queue.group, queue.topic);
   }
 
   #isUnknown(queue: GroupQueue): boolean {
@@ -124,8 +124,11 @@ export class FormerOwners {
   }
 
   #isInDoubt(queue: MemberQueue, at: LocalOffset, epoch: number): boolean {
-    const mayBeFormer = this.#passesMessages(queue, at, epoch) || this.#isFirstMember(queue);
-    return mayBeFormer && this.#context.brokerGroups().groups.length > 1;
+    return this.#mayBeFormer(queue, at, epoch) && this.#context.brokerGroups().groups.length > 1;
+  }
+
+  #mayBeFormer(queue: MemberQueue, at: LocalOffset, epoch: number): boolean {
+    return this.#passesMessages(queue, at, epoch) || this.#isFirstMember(queue);
   }
 
   /** After it the queue is known, so nobody would ask on behalf of a paused member that has an old offset. */
