@@ -10,6 +10,8 @@ import { assert } from './assert.ts';
 const HELD_PER_FREE = 4;
 /** The part of its bound that `largestHolders` frees, so that its walk is rare. */
 const SHED_DIVISOR = 32;
+/** The heap that an empty decoded message takes. */
+const OBJECT_SIZE_BYTES = 110;
 
 export interface Bound {
   /** For refusals, as in "the limit of 10 open calls". */
@@ -22,6 +24,8 @@ export interface Bound {
 export interface Holder {
   /** From `userNamed` or `anonymousAt`. */
   readonly user: string;
+  /** The verified name, if there is one. */
+  readonly name?: string;
   /** `ip:port`. A bound for connections needs it. */
   readonly peer?: string;
 }
@@ -45,6 +49,28 @@ export function portMaxOf({ userMax }: Pick<Bound, 'userMax'>): number {
   return userMax + Math.ceil(userMax / HELD_PER_FREE);
 }
 
+/** The rule, for counts that are kept elsewhere. @param after what the user, and all together, would then hold */
+export function refusalOf(
+  bound: Bound,
+  user: string,
+  after: { readonly held: number; readonly total: number },
+): string | null {
+  const { userMax, what } = bound;
+  if (after.held > userMax)
+    return `The clients of ${user} are at their limit of ${userMax} ${what}.`;
+  if (after.held <= HELD_PER_FREE * (portMaxOf(bound) - after.total)) return null;
+  return `This server is near its limit of ${portMaxOf(bound)} ${what}, and the clients of ${user} have their share.`;
+}
+
+/** The heap that a decoded message takes. */
+export function estimatedBytesOf(value: unknown): number {
+  if (typeof value === 'string') return value.length;
+  if (typeof value !== 'object' || value === null) return 0;
+  let sizeBytes = OBJECT_SIZE_BYTES;
+  for (const member of Object.values(value)) sizeBytes += estimatedBytesOf(member);
+  return sizeBytes;
+}
+
 export class Shares {
   readonly #bound: Bound;
   readonly #byUser = new Map<string, number>();
@@ -62,16 +88,14 @@ export class Shares {
 
   /** @returns null, or the refusal: a sentence for the client */
   take(holder: Holder, amount = 1): string | null {
-    const { connectionMax = Number.POSITIVE_INFINITY, userMax, what } = this.#bound;
+    const { connectionMax = Number.POSITIVE_INFINITY, what } = this.#bound;
     const { peer = '', user } = holder;
     const held = (this.#byUser.get(user) ?? 0) + amount;
     if ((this.#byConnection.get(peer) ?? 0) + amount > connectionMax)
       return `This connection is at its limit of ${connectionMax} ${what}.`;
-    if (held > userMax) return `The clients of ${user} are at their limit of ${userMax} ${what}.`;
-    if (held > HELD_PER_FREE * (this.#free - amount))
-      return `This server is near its limit of ${portMaxOf(this.#bound)} ${what}, and the clients of ${user} have their share.`;
-    this.#add(holder, amount);
-    return null;
+    const refusal = refusalOf(this.#bound, user, { held, total: this.held + amount });
+    if (refusal === null) this.#add(holder, amount);
+    return refusal;
   }
 
   give(holder: Holder, amount = 1): void {

@@ -1,6 +1,6 @@
 /** Bounds and times of the name server. */
 import type { Bound } from '../base/shares.ts';
-import { MIB } from '../base/sizes.ts';
+import { KIB, MIB } from '../base/sizes.ts';
 import { CAPACITY_MAX } from '../protocol/capacity.ts';
 
 /** RocketMQ's broker channel expiry: four missed registrations. */
@@ -45,7 +45,13 @@ export const NAME_SERVER_SHARES = {
   grpcConnections: { what: 'gRPC connections', userMax: 2 * NODE_COUNT_MAX },
   calls: { what: 'open calls', userMax: NODE_COUNT_MAX },
   answers: { what: 'bytes of unread answers', userMax: 256 * MIB },
+  /** NODE_COUNT_MAX on the port. A large one counts several times. */
+  registrations: { what: 'registrations', userMax: 8_000 },
 } as const satisfies Record<string, Bound>;
+/** A registration counts once for each such amount of memory. */
+export const REGISTRATION_SIZE_BYTES = 128 * KIB;
+/** The memory of a registered topic besides its name, with its place in the index. */
+export const TOPIC_SIZE_BYTES = 64;
 /** On one gRPC connection. Clients queue further calls. */
 export const CONNECTION_CALLS_MAX = 128;
 /** The requests of all open gRPC calls. Beyond it, the largest connections of the address that holds most are closed. */

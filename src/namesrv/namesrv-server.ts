@@ -32,7 +32,7 @@ import {
   CONNECTION_CALLS_MAX,
   KEEPALIVE_TIME_MS,
   KEEPALIVE_TIMEOUT_MS,
-  NODE_COUNT_MAX,
+  NAME_SERVER_SHARES,
   REFUSAL_LOG_PERIOD_MS,
   REQUEST_SIZE_BYTES_MAX,
   SCAN_INTERVAL_MS,
@@ -43,6 +43,7 @@ import { type MemberProofs, missingProof } from './member-check.ts';
 import { type PortBounds, PortShares } from './port-shares.ts';
 import { withProbes } from './probe-acceptor.ts';
 import { NOT_READY, type Readiness, readinessOf } from './readiness.ts';
+import { RegistrationShares } from './registration-shares.ts';
 import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, RouteTable } from './route-table.ts';
 
@@ -157,7 +158,8 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
 
 /** Each request is handled synchronously. */
 class NameServerService {
-  readonly #table = new RouteTable();
+  readonly #shares: RegistrationShares;
+  readonly #table = new RouteTable((node) => this.#onRemoved(node));
   readonly #incarnations = new Incarnations(this.#table);
   readonly #lost = new LostGroups(this.#table);
   readonly #histories: Histories;
@@ -171,7 +173,8 @@ class NameServerService {
   #refusedCount = 0;
   #refusalLoggedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ clock, onEvent, proofs, serveOnly = new Map() }: NameServerOptions) {
+  constructor({ bounds, clock, onEvent, proofs, serveOnly = new Map() }: NameServerOptions) {
+    this.#shares = new RegistrationShares((bounds ?? NAME_SERVER_SHARES).registrations);
     this.#histories = new Histories(this.#table, serveOnly, clock.monotonicMs());
     this.#proofs = proofs ?? null;
     this.#clock = clock;
@@ -180,14 +183,18 @@ class NameServerService {
 
   register(registration: Registration, call: RpcCall): RegisterOutcome {
     this.#requireMember(registration, call);
-    const isNew = !this.#table.knows(registration);
-    if (isNew && this.#table.nodeCount >= NODE_COUNT_MAX) {
-      throw new RpcError(
-        status.RESOURCE_EXHAUSTED,
-        `${NODE_COUNT_MAX} nodes are registered, which is the limit`,
-      );
-    }
     refuseTooMany(registration.topics);
+    const refusal = this.#shares.reserve(registration, call.peer);
+    if (refusal !== null) throw new RpcError(status.RESOURCE_EXHAUSTED, refusal);
+    try {
+      return this.#record(registration);
+    } finally {
+      this.#shares.settle(registration, this.#table.registrationOf(registration));
+    }
+  }
+
+  #record(registration: Registration): RegisterOutcome {
+    const isNew = this.#table.registrationOf(registration) === null;
     if (this.#table.nodeCount === 0) this.#heardSinceMs = this.#clock.monotonicMs();
     if (this.#lost.has(registration)) return { kind: 'lost' };
     const verdict = this.#histories.admit(registration, this.#clock.monotonicMs());
@@ -205,7 +212,7 @@ class NameServerService {
       const { term } = registration;
       this.#onEvent({ ...outcome, node: nameOf(registration), term });
     }
-    this.#tellMasters();
+    this.#tellMaster(registration);
     if (outcome.kind !== 'recorded') return outcome;
     return { ...outcome, rivals: this.#histories.refusedAs(registration.group) };
   }
@@ -230,7 +237,7 @@ class NameServerService {
       const node = nameOf(unregistration);
       this.#onEvent({ kind: 'nodeLeft', node, why: 'unregistered' });
     }
-    this.#tellMasters();
+    this.#tellMaster(unregistration);
     return removed;
   }
 
@@ -256,9 +263,9 @@ class NameServerService {
     this.#scan = this.#clock.setTimer(SCAN_INTERVAL_MS, () => {
       for (const node of this.#table.expire(this.#clock.monotonicMs())) {
         this.#onEvent({ kind: 'nodeLeft', node, why: 'silent' });
+        this.#tellMaster(node);
       }
       this.#histories.expire(this.#clock.monotonicMs());
-      this.#tellMasters();
       this.startScanning();
     });
   }
@@ -280,19 +287,23 @@ class NameServerService {
     throw new RpcError(status.PERMISSION_DENIED, why);
   }
 
-  #tellMasters(): void {
-    const routes = this.#table.groups(this.#clock.monotonicMs());
-    const gone = new Set(this.#masters.keys());
-    for (const { cluster, group, master, claimTerm } of routes) {
-      const key = JSON.stringify([cluster, group]);
-      gone.delete(key);
-      if ((this.#masters.get(key) ?? null) !== master) {
-        this.#onEvent({ kind: 'masterChanged', cluster, group, master, term: claimTerm });
-      }
-      this.#masters.set(key, master);
-    }
-    for (const key of gone) this.#masters.delete(key);
+  #onRemoved(node: NodeName): void {
+    this.#shares.settle(node, null);
+    if (!this.#table.has(node)) this.#masters.delete(keyOf(node));
   }
+
+  #tellMaster(name: NodeName): void {
+    const route = this.#table.routeOf(name, this.#clock.monotonicMs());
+    if (route === null) return;
+    const { cluster, group, master, claimTerm } = route;
+    if ((this.#masters.get(keyOf(name)) ?? null) !== master)
+      this.#onEvent({ kind: 'masterChanged', cluster, group, master, term: claimTerm });
+    this.#masters.set(keyOf(name), master);
+  }
+}
+
+function keyOf({ cluster, group }: NodeName): string {
+  return JSON.stringify([cluster, group]);
 }
 
 function refuseTooMany(topics: readonly string[]): void {

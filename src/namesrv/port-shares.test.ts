@@ -1,21 +1,29 @@
 /** One address opens ten times what it may at a name server, while another one looks up routes. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
-import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
+import { type ClientHttp2Session, connect as connectHttp2, type Settings } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { message, prefix } from '../../test/http2/wire.ts';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { MIB } from '../base/sizes.ts';
-import { NAME_SERVER_METHODS } from '../protocol/nodes/name-server.ts';
-import { NAME_SERVER_SHARES, REQUEST_SIZE_BYTES_MAX, UNFINISHED } from './limits.ts';
+import { NodeId, Term } from '../base/units.ts';
+import { NAME_SERVER_METHODS, type Registration } from '../protocol/nodes/name-server.ts';
+import {
+  NAME_SERVER_SHARES,
+  REGISTRATION_SIZE_BYTES,
+  REQUEST_SIZE_BYTES_MAX,
+  SILENCE_MS_MAX,
+  TOPIC_SIZE_BYTES,
+  UNFINISHED,
+} from './limits.ts';
 import { startNameServer } from './namesrv-server.ts';
 import type { PortBounds } from './port-shares.ts';
 
 const [FLOODER, OTHER] = ['127.0.0.1', '127.0.0.2'];
 const DEADLINE = { timeout: 60_000 };
 const BOUND = { what: 'things', userMax: 8 };
-const { groups } = NAME_SERVER_METHODS;
+const { groups, register, routes } = NAME_SERVER_METHODS;
 
 async function setUp(t: TestContext, changes: Partial<PortBounds>) {
   const clock = new ManualClock();
@@ -27,20 +35,20 @@ async function setUp(t: TestContext, changes: Partial<PortBounds>) {
     return server.close();
   });
   const port = Number(server.address.split(':')[1]);
-  const session = (localAddress: string): ClientHttp2Session => {
+  const session = (localAddress: string, settings: Settings = {}): ClientHttp2Session => {
     const socket = connect({ host: '127.0.0.1', port, localAddress });
     sockets.push(socket);
     // A connection that the server closes fails its calls.
-    return connectHttp2(`http://${server.address}`, { createConnection: () => socket }).on(
-      'error',
-      () => {},
-    );
+    return connectHttp2(`http://${server.address}`, {
+      createConnection: () => socket,
+      settings,
+    }).on('error', () => {});
   };
   return { clock, session };
 }
 
-function open(session: ClientHttp2Session) {
-  const headers = { ':method': 'POST', ':path': groups.path, 'content-type': 'application/grpc' };
+function open(session: ClientHttp2Session, path = groups.path) {
+  const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
   const stream = session.request(headers).on('error', () => {});
   const outcome = new Promise<string>((resolve) => {
     const take = ({ 'grpc-status': code, 'grpc-message': text }: NodeJS.Dict<unknown>) => {
@@ -57,6 +65,62 @@ function lookUp(session: ClientHttp2Session): Promise<string> {
   stream.end(message(''));
   return outcome;
 }
+
+function registering(session: ClientHttp2Session, group: string, topicCount = 0, sequence = 1) {
+  const registration: Registration = {
+    cluster: 'dev',
+    group,
+    nodeId: NodeId('n1'),
+    storeUuid: group,
+    term: Term(1),
+    claimsLeadership: true,
+    addresses: { raft: '', grpc: '', http: '' },
+    topics: Array.from({ length: topicCount }, (_, at) => `t${at}`),
+    topicsVersion: 1,
+    sequence,
+  };
+  const { stream, outcome } = open(session, register.path);
+  stream.end(message(Buffer.from(register.request.encode(registration))));
+  return outcome;
+}
+
+test('registrations, of which a large one counts several times', DEADLINE, async (t) => {
+  const { clock, session } = await setUp(t, { registrations: BOUND });
+  const [flooder, other] = [session(FLOODER), session(OTHER)];
+  const thriceCount = (2 * REGISTRATION_SIZE_BYTES) / TOPIC_SIZE_BYTES;
+  equal(await registering(flooder, 'large', thriceCount, 2), 'ok');
+  // An outdated one leaves the large one in the table.
+  equal(await registering(flooder, 'large', 0, 1), 'ok');
+  const outcomes: string[] = [];
+  for (let at = 0; at < 80; at++) outcomes.push(await registering(flooder, `g${at}`));
+  equal(outcomes.lastIndexOf('ok'), 4);
+  match(outcomes[79] ?? '', /127.0.0.1 are at their limit of 8/);
+  deepEqual([await registering(other, 'own'), await lookUp(other)], ['ok', 'ok']);
+  equal(await registering(flooder, 'g0', 1, 2), 'ok');
+  match(await registering(flooder, 'g0', thriceCount, 3), /at their limit/);
+  await clock.advanceSettling(SILENCE_MS_MAX);
+  equal(await registering(session(FLOODER), 'new', 3 * thriceCount), 'ok');
+});
+
+test('answers that are never read', DEADLINE, async (t) => {
+  const answers = { what: 'bytes', userMax: 80_000 };
+  const { session } = await setUp(t, { answers });
+  const flooder = session(FLOODER, { initialWindowSize: 1 });
+  // Each answer repeats the names, and has a little under an eighth of the share.
+  const names = Array.from({ length: 90 }, (_, at) => String(at).padStart(100, 't'));
+  const ask = (asking: ClientHttp2Session) => {
+    const call = open(asking, routes.path);
+    call.stream.end(message(Buffer.from(routes.request.encode(names))));
+    return call;
+  };
+  const flood = Array.from({ length: 80 }, () => ask(flooder));
+  for (const { outcome } of flood.slice(8))
+    match(await outcome, /127.0.0.1 are at their limit of 80000 bytes/);
+  equal(await ask(session(OTHER)).outcome, 'ok');
+  flooder.settings({ initialWindowSize: MIB });
+  for (const { outcome } of flood.slice(0, 8)) equal(await outcome, 'ok');
+  while ((await ask(flooder).outcome) !== 'ok');
+});
 
 for (const kind of ['connections', 'grpcConnections'] as const) {
   test(kind, DEADLINE, async (t) => {

@@ -267,7 +267,7 @@ test('a late unregister does not remove a newer registration', () => {
   equal(table.unregister(late), false);
   equal(table.unregister({ ...late, storeUuid: 'another', sequence: 4 }), false);
   equal(table.unregister({ ...late, term: Term(0), sequence: 4 }), false);
-  equal(table.knows(late), true);
+  equal(table.registrationOf(late)?.nodeId, late.nodeId);
   equal(table.unregister({ ...late, sequence: 4 }), true);
-  equal(table.knows(late), false);
+  equal(table.registrationOf(late), null);
 });

@@ -62,15 +62,25 @@ export function topicPlacesOf(registration: Registration): TopicPlaces {
 
 export class RouteTable {
   readonly #groups = new Map<string, Group>();
+  readonly #onRemoved: (node: NodeName) => void;
   #nodeCount = 0;
   #lastSaid: readonly GroupRegistrations[] | null = null;
+
+  constructor(onRemoved: (node: NodeName) => void = () => {}) {
+    this.#onRemoved = onRemoved;
+  }
 
   get nodeCount(): number {
     return this.#nodeCount;
   }
 
-  knows(name: NodeName): boolean {
-    return this.#groups.get(keyOf(name))?.nodes.has(name.nodeId) === true;
+  registrationOf(name: NodeName): Registration | null {
+    return this.#groups.get(keyOf(name))?.nodes.get(name.nodeId)?.registration ?? null;
+  }
+
+  routeOf(name: GroupName, nowMs: number): GroupRoute | null {
+    const group = this.#groups.get(keyOf(name));
+    return group === undefined ? null : routeOf(group, nowMs);
   }
 
   has(name: GroupName): boolean {
@@ -79,9 +89,7 @@ export class RouteTable {
 
   /** Takes all nodes of the group out of the routes. */
   drop(name: GroupName): void {
-    this.#lastSaid = null;
-    this.#nodeCount -= this.#groups.get(keyOf(name))?.nodes.size ?? 0;
-    this.#groups.delete(keyOf(name));
+    this.dropNodes(name, () => true);
   }
 
   /** Takes some nodes of the group out of the routes. @returns their names */
@@ -186,6 +194,7 @@ export class RouteTable {
     group.nodes.delete(nodeId);
     this.#nodeCount--;
     if (group.nodes.size === 0) this.#groups.delete(keyOf(group));
+    this.#onRemoved({ cluster: group.cluster, group: group.group, nodeId });
   }
 }
 

@@ -27,7 +27,7 @@ async function answered(relay = '') {
   const clients = { isHeard: true, isHeardSince: () => clients.isHeard };
   const counters = new EndpointCounters();
   const held = new HeldDeliveries({ gateway, clients, clock, closing, counters });
-  const poll = { group: GROUP, topic: TOPIC, clientId: 'c1', lane: 'lane' };
+  const poll = { group: GROUP, topic: TOPIC, clientId: 'c1', holder: { user: 'a' }, lane: 'lane' };
   return {
     clients,
     stream,

@@ -3,11 +3,13 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type BrokerRequest } from '../../src/broker/common/broker-api.ts';
-import { LEADER_SHARES } from '../../src/broker/common/limits/consume.ts';
+import { AUTO_RENEW, CLIENTS_MAX, LEADER_SHARES } from '../../src/broker/common/limits/consume.ts';
 import { LITE_LIMITS } from '../../src/broker/common/limits/metadata.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
+import { liteHomeOf } from '../../src/broker/common/names.ts';
 import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { LiteReconciler } from '../../src/broker/group/messaging/lite/lite-reconciler.ts';
+import { SubscriptionShares } from '../../src/broker/group/messaging/lite/subscription-shares.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { extent } from '../extent.ts';
 import { settled } from '../memory/manual-clock.ts';
@@ -98,6 +100,51 @@ test('new consumers of lite topics are bounded for each topic, until the next sw
   await admit('other');
   await clock.advanceSettling(LITE_LIMITS.sweepPeriodMs);
   await admit('chat');
+});
+
+test('the client ids of one user do not make the leader forget the consumer of another', async () => {
+  const { broker, clock, receive, send, serve } = await openBroker();
+  await send({ messageId: 'a' });
+  await clock.advanceSettling(AUTO_RENEW.clientSilenceMsMax);
+  const delivered = await receive({ autoRenew: true, quotaUser: 'bob' });
+  const call = { remainingMs: 20_000, signal: new AbortController().signal, isRetry: false };
+  for (let at = 0; at < extent(1.01, 10) * CLIENTS_MAX; at++)
+    await broker.serve({ kind: 'clientSeen', clientId: `flood${at}`, userName: 'alice' }, call);
+  const handles = delivered.map(({ handle }) => handle);
+  const { outcomes } = await serve({ kind: 'renew', group: GROUP, topic: TOPIC, handles }, 'acked');
+  deepEqual(outcomes, ['ok']);
+});
+
+test('the lite subscriptions of one consumer group leave room for another', async () => {
+  const { replica, serve } = await openBroker();
+  await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  const liteTopics = Array.from({ length: extent(10, 2_000) }, (_, at) => `room${at}`);
+  const sync = (group: string, clientId: string, action: 'add' | 'leave' = 'add') =>
+    serve(
+      { kind: 'liteSync', group, topic: TOPIC, clientId, action, liteTopics, from: null },
+      'liteSynced',
+    );
+  await sync('a', 'first');
+  // At full size, the broker's own bound is met first.
+  const bound = LEADER_SHARES.liteSubscriptions;
+  const userMax = extent(500, Number.MAX_SAFE_INTEGER);
+  const shares = new SubscriptionShares(replica.state, { ...bound, userMax });
+  const topicNumber = replica.state.topicNumber(liteHomeOf(TOPIC));
+  const takenAmong = async (group: string, count: number) => {
+    const change = { topicNumber, group, byCount: liteTopics.length };
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: count }, (_, at) =>
+        shares.admit(change, () => sync(group, `${count}-${at}`)),
+      ),
+    );
+    for (const each of outcomes)
+      if (each.status === 'rejected') equal(each.reason.code, 'tooManyLiteSubscriptions');
+    return outcomes.filter(({ status }) => status === 'fulfilled').length;
+  };
+  deepEqual([await takenAmong('a', 500), await takenAmong('a', 1)], [49, 0]);
+  deepEqual([await takenAmong('b', 100), await takenAmong('c', 1)], [10, 1]);
+  for (let at = 0; at < 12; at++) await sync('a', `500-${at}`, 'leave');
+  equal(await takenAmong('a', 1), 1);
 });
 
 test('behind one address, neither a user nor strangers keep another user from the classic port', async (t) => {

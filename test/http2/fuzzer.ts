@@ -197,7 +197,8 @@ export function fuzz(corpus: readonly Buffer[], seed: number): string {
   for (const poll of polls) ok(poll.cancelled, 'a poll outlives its connection');
   for (const step of later) step();
   deepEqual(rig.bugs, []);
-  deepEqual(rig.transport.memory, { heldBytes: 0, strangersHeldBytes: 0, expectedBytes: 0 });
+  deepEqual(rig.transport.memory, { heldBytes: 0, strangersHeldBytes: 0 });
+  deepEqual(rig.transport.blockedUploads.held, 0);
   equal(rig.transport.connectionCount, 0);
   checkOutput(client.listen().heard);
   return client.heard.goAway?.why.replace(/\d+/g, 'N') || 'no error';

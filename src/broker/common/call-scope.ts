@@ -2,6 +2,7 @@
  * One attempt of a call. It ends early when the caller disconnects, the deadline passes, or the leader changes. The signal
  * tells the service; `ended` tells the gateway.
  */
+import { offAbort, onAbort } from '../../base/abort-listeners.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 
 /** `moved`: ask again, somewhere else. `closed`: this node shuts down. */
@@ -39,7 +40,7 @@ export class CallScope {
     this.#deadlineAtMonotonicMs = clock.monotonicMs() + remainingMs;
     this.#timer = clock.setTimer(Math.max(0, remainingMs), () => this.end('timedOut'));
     if (callerSignal === NEVER) return;
-    callerSignal.addEventListener('abort', this.#onAbort, { once: true });
+    onAbort(callerSignal, this.#onAbort);
     if (callerSignal.aborted) this.end('gone');
   }
 
@@ -105,7 +106,7 @@ export class CallScope {
   #dispose(): void {
     const { callerSignal, onDispose } = this.#options;
     this.#timer.cancel();
-    if (callerSignal !== NEVER) callerSignal.removeEventListener('abort', this.#onAbort);
+    if (callerSignal !== NEVER) offAbort(callerSignal, this.#onAbort);
     onDispose();
   }
 }

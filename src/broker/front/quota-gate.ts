@@ -3,6 +3,7 @@
  * A connection takes a slot with its first send or poll for a user, topic or group, and keeps it until it closes.
  */
 
+import { onAbort } from '../../base/abort-listeners.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { KindWithout } from '../../protocol/requests/broker-requests.ts';
 import type {
@@ -75,7 +76,7 @@ export class QuotaGate {
     }
     for (const { connections } of connection.aborted ? [] : wanted) {
       connections.add(connection);
-      connection.addEventListener('abort', () => connections.delete(connection), { once: true });
+      onAbort(connection, () => connections.delete(connection));
     }
     return null;
   }

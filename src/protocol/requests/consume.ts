@@ -182,7 +182,11 @@ const noted = answer('noted', 21, {});
 /** The client is alive at some node (heartbeat or open telemetry stream). */
 export const clientSeen = defineRequest('clientSeen', 21, {
   needs: 'operator',
-  fields: { clientId: field(1, text) },
+  fields: {
+    clientId: field(1, text),
+    /** The client's user, to whose share of the leader's table it counts. */
+    userName: field(2, optional(text)),
+  },
   answer: noted,
   routeBy: 'askedGroup',
 });

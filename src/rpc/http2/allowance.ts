@@ -6,8 +6,6 @@ import { AUTHENTICATED_LIMITS, PORT_CROWDED_BYTES, STRANGER_LIMITS, TICK_MS } fr
 export interface PortMemory {
   heldBytes: number;
   strangersHeldBytes: number;
-  /** The full size of the large requests that authenticated connections may be uploading. */
-  expectedBytes: number;
 }
 
 export class Allowance {
@@ -16,7 +14,6 @@ export class Allowance {
   framesLeft = STRANGER_LIMITS.idleFramesMax;
   resetsLeft = STRANGER_LIMITS.resetsMax;
   readonly #port: PortMemory;
-  #expectedBytes = 0;
 
   constructor(port: PortMemory) {
     this.#port = port;
@@ -28,17 +25,6 @@ export class Allowance {
 
   get isPortCrowded(): boolean {
     return this.#port.heldBytes > PORT_CROWDED_BYTES;
-  }
-
-  get portUploadRoomBytes(): number {
-    return PORT_CROWDED_BYTES - this.#port.expectedBytes;
-  }
-
-  /** A stranger's claims cost it nothing, so they take no room from others. @param sizeBytes all admitted requests */
-  expect(sizeBytes: number): void {
-    if (this.isStranger) return;
-    this.#port.expectedBytes += sizeBytes - this.#expectedBytes;
-    this.#expectedBytes = sizeBytes;
   }
 
   authenticate(): void {

@@ -60,6 +60,7 @@ export interface Port {
   readonly inflations: Inflations;
   readonly calls: Shares;
   readonly streams: Shares;
+  readonly blockedUploads: Shares;
   /** @throws ConnectionError if the user has too many connections */
   onAuthenticated(connection: Connection): void;
   onClosed(connection: Connection): void;
@@ -285,6 +286,7 @@ export class Connection implements CallHost {
     this.user = user;
     this.#port.onAuthenticated(this);
     this.allowance.authenticate();
+    this.uploads.share = this.#port.blockedUploads.lease({ user });
     this.output.settings([[SETTING.maxConcurrentStreams, this.allowance.limits.callsMax]]);
   }
 

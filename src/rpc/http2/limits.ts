@@ -32,6 +32,8 @@ export const PORT_SHARES = {
   calls: { what: 'open calls', userMax: 50_000 },
   /** Duplex calls. A client keeps one or two open at each node. */
   streams: { what: 'Telemetry streams', userMax: 100_000 },
+  /** The full size of what blocked peers may upload (uploads.ts). It counts for the user of the connection. */
+  blockedUploads: { what: 'bytes of uploads', userMax: PORT_CROWDED_BYTES },
 } as const satisfies Record<string, Bound>;
 
 /** A stranger is a connection on which no call has authenticated yet. */

@@ -11,7 +11,12 @@ import { AUTHENTICATED_LIMITS, PORT_HELD_BYTES_MAX, PORT_SHARES } from './limits
 const DIVISOR = extent(200, 10);
 const scaled = ({ what, userMax }: Bound) => ({ what, userMax: userMax / DIVISOR });
 const { calls, connections, streams } = PORT_SHARES;
-const BOUNDS = { calls: scaled(calls), connections: scaled(connections), streams: scaled(streams) };
+const BOUNDS = {
+  ...PORT_SHARES,
+  calls: scaled(calls),
+  connections: scaled(connections),
+  streams: scaled(streams),
+};
 const callsMax = AUTHENTICATED_LIMITS.callsMax / DIVISOR;
 const as = (name: string): wire.Fields => [...SIGNED, ['x-name', name]];
 const SILENT = { peer: '10.0.0.1:5', metadata: new Map(), wake: () => {} };

@@ -1,7 +1,7 @@
 /** Well-meaning clients behind a proxy that buffers, or on a link that is slow or long. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Rig, type RigClient } from '../../../test/http2/rig.ts';
+import { Rig, type RigClient, SIGNED } from '../../../test/http2/rig.ts';
 import * as wire from '../../../test/http2/wire.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
 import { FRAME, FRAME_PAYLOAD_BYTES_MAX, INITIAL_WINDOW_BYTES, SETTING } from './frames.ts';
@@ -17,8 +17,8 @@ class Uploader {
   readonly #sizeBytes: number;
   #pongCount = 0;
 
-  constructor(rig: Rig, count: number, sizeBytes: number) {
-    this.client = rig.user();
+  constructor(rig: Rig, count: number, sizeBytes: number, user = 'a') {
+    this.client = rig.stranger().say(wire.call(1, '/echo', '', [...SIGNED, ['x-name', user]]));
     this.#sizeBytes = sizeBytes;
     this.ids = Array.from({ length: count }, (_, at) => 3 + 2 * at);
     for (const id of this.ids) {
@@ -84,7 +84,7 @@ for (const [count, sizeBytes] of [
     const rig = new Rig();
     const { client } = new Uploader(rig, count, sizeBytes).run('stops');
     equal(uploadedCount(rig), count);
-    deepEqual([client.heldBytes, rig.transport.memory.expectedBytes], [0, 0]);
+    deepEqual([client.heldBytes, rig.transport.blockedUploads.held], [0, 0]);
   });
 }
 
@@ -104,20 +104,32 @@ test('blocked proxies share the room of the port; what exceeds it is refused, an
   const hog = new Uploader(rig, fitCount - 5, 4 * MIB);
   for (let count = 0; count < LIMITS.BLOCKED_PINGS; count++) hog.client.say(wire.PONG);
   const proxy = new Uploader(rig, 7, 4 * MIB).run('stops');
-  equal(rig.transport.memory.expectedBytes, LIMITS.PORT_CROWDED_BYTES);
+  equal(rig.transport.blockedUploads.held, LIMITS.PORT_CROWDED_BYTES);
   rig.pass(LIMITS.BLOCKED_MS_MAX, false);
   const statuses = proxy.run('stops').ids.map((id) => proxy.client.heard.status(id).slice(0, 5));
   deepEqual(statuses, ['none', 'none', 'none', 'none', 'none', '8 Too', '8 Too']);
   equal(rig.served.length, 2 + 5);
   hog.client.connection.close();
-  deepEqual([rig.transport.memory.expectedBytes, rig.bugs], [0, []]);
+  deepEqual([rig.transport.blockedUploads.held, rig.bugs], [0, []]);
+});
+
+test('the blocked proxies of one user, with ten times its share, leave room for that of another', () => {
+  const rig = new Rig();
+  const { userMax } = LIMITS.PORT_SHARES.blockedUploads;
+  for (let count = 0; count < 10; count++) {
+    const { client } = new Uploader(rig, userMax / (4 * MIB), 4 * MIB);
+    for (let pongCount = 0; pongCount < LIMITS.BLOCKED_PINGS; pongCount++) client.say(wire.PONG);
+  }
+  equal(rig.transport.blockedUploads.held, userMax);
+  new Uploader(rig, 6, 4 * MIB, 'b').run('stops');
+  equal(rig.served.length, 11 + 6);
 });
 
 test("a stranger's claims take no room from a proxy", () => {
   const rig = new Rig();
   const claim = (id: number) => [wire.headers(id, '/hold'), wire.data(id, wire.prefix(128 * KIB))];
   rig.stranger().say(wire.times(100, claim));
-  equal(rig.transport.memory.expectedBytes, 0);
+  equal(rig.transport.blockedUploads.held, 0);
 });
 
 test('a link that falls silent refuses no request that waits for its turn', () => {

@@ -19,10 +19,11 @@ import type { Service } from './service.ts';
 export class Transport implements Port {
   readonly service: Service;
   readonly slots: Slots;
-  readonly memory: PortMemory = { heldBytes: 0, strangersHeldBytes: 0, expectedBytes: 0 };
+  readonly memory: PortMemory = { heldBytes: 0, strangersHeldBytes: 0 };
   readonly inflations = new Inflations();
   readonly calls: Shares;
   readonly streams: Shares;
+  readonly blockedUploads: Shares;
   readonly #authenticated: Shares;
   readonly #connections = new Set<Connection>();
   /** Oldest first. */
@@ -31,6 +32,7 @@ export class Transport implements Port {
   constructor(service: Service, bounds: Record<keyof typeof PORT_SHARES, Bound> = PORT_SHARES) {
     this.calls = new Shares(bounds.calls);
     this.streams = new Shares(bounds.streams);
+    this.blockedUploads = new Shares(bounds.blockedUploads);
     this.#authenticated = new Shares(bounds.connections);
     this.service = service;
     this.slots = slotsFor(service.metadataNames);

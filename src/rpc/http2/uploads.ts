@@ -4,8 +4,9 @@
  *
  * A proxy may stop reading its client while one stream lacks a window, as HAProxy 2.6 does. The admitted requests then wait
  * for the others, for ever. Such a peer is *blocked*: it answers pings, and sends nothing of what it may. Its waiting requests
- * are admitted as far as the port has room, and the rest are refused.
+ * are admitted as far as its user's share has room, and the rest are refused.
  */
+import type { Lease } from '../../base/shares.ts';
 import type { Allowance } from './allowance.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import { PING_PAYLOAD } from './frames.ts';
@@ -19,10 +20,14 @@ export interface Upload {
 }
 
 export class Uploads {
+  /** null for a stranger, whose claims cost it nothing and must take no room from others. */
+  share: Lease | null = null;
   readonly #allowance: Allowance;
   readonly #output: FrameWriter;
   readonly #waiting = new Map<Upload, number>();
   #admittedBytes = 0;
+  /** The part of them that counts against the share. */
+  #sharedBytes = 0;
   #isPinging = false;
   /** Pings that were answered since an upload last arrived in part, or was admitted. */
   #quietCount = 0;
@@ -45,7 +50,8 @@ export class Uploads {
   /** @param admittedBytes 0 if it was still waiting */
   end(upload: Upload, admittedBytes: number): void {
     this.#waiting.delete(upload);
-    this.#count(-admittedBytes);
+    this.#admittedBytes -= admittedBytes;
+    this.#resizeShare(Math.min(this.#sharedBytes, this.#admittedBytes));
     this.#admitNext();
   }
 
@@ -75,24 +81,25 @@ export class Uploads {
   #admitNext(): void {
     const waitingCount = this.#waiting.size;
     for (const [upload, sizeBytes] of this.#waiting) {
-      if (this.#admittedBytes > 0 && sizeBytes > this.#roomBytes()) break;
+      if (this.#admittedBytes > 0 && !this.#makesRoom(this.#admittedBytes + sizeBytes)) break;
       this.#waiting.delete(upload);
-      this.#count(sizeBytes);
+      this.#admittedBytes += sizeBytes;
       upload.admit(sizeBytes);
     }
     if (this.#waiting.size < waitingCount) this.onProgress();
     else this.#ping();
   }
 
-  #roomBytes(): number {
-    if (this.#allowance.isPortCrowded) return 0;
-    const ownBytes = UPLOADS_BYTES_MAX - this.#admittedBytes;
-    return this.#isBlocked ? Math.max(ownBytes, this.#allowance.portUploadRoomBytes) : ownBytes;
+  #makesRoom(totalBytes: number): boolean {
+    if (totalBytes <= UPLOADS_BYTES_MAX && !this.#allowance.isPortCrowded) return true;
+    return this.#isBlocked && this.#resizeShare(totalBytes);
   }
 
-  #count(sizeBytes: number): void {
-    this.#admittedBytes += sizeBytes;
-    this.#allowance.expect(this.#admittedBytes);
+  /** @returns false if that is refused */
+  #resizeShare(sizeBytes: number): boolean {
+    if (this.share?.resize(sizeBytes) !== null) return false;
+    this.#sharedBytes = sizeBytes;
+    return true;
   }
 
   #ping(): void {

@@ -199,11 +199,6 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         'its messages are no longer renewed',
       ],
       [
-        'Answers to push consumers with unsettled messages, per node',
-        count(grpc.HELD_ANSWERS_MAX),
-        'further ones are not renewed',
-      ],
-      [
         'Suspects that a consumer holds of a topic',
         `${count(SUSPECTS.heldAfterTwoMax)} after two crashes, ${count(SUSPECTS.heldAfterThreeMax)} after three`,
         'further ones wait, and other messages do not',
@@ -284,11 +279,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
     rows: [
       ['Name', size(LITE.nameSizeBytesMax), 'refused'],
       ['Lite topics of one topic', count(LITE.topicsMax), 'a new one is refused'],
-      [
-        'Subscriptions in one topic',
-        `${count(LITE.subscriptionsMax)}, and ${count(LITE.subscriptionsPerClientMax)} for one consumer`,
-        'refused',
-      ],
+      ['Subscriptions of one consumer', count(LITE.subscriptionsPerClientMax), 'refused'],
       ['Expiry', `${time(LITE.expiryMsMin)} to ${time(LITE.expiryMsMax)}`, 'refused'],
       [
         'Age of messages without a subscriber, if no expiry is set',
@@ -380,7 +371,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       [
         'Large requests that a connection uploads at once',
         size(http2.UPLOADS_BYTES_MAX),
-        `the others wait for their window. If a proxy then sends nothing for ${http2.BLOCKED_PINGS} round trips, they are admitted, up to ${size(http2.PORT_CROWDED_BYTES)} on the port; the rest get \`RESOURCE_EXHAUSTED\` within ${time(http2.BLOCKED_MS_MAX)}`,
+        `the others wait for their window. If a proxy then sends nothing for ${http2.BLOCKED_PINGS} round trips, they are admitted, within the user's share; the rest get \`RESOURCE_EXHAUSTED\` within ${time(http2.BLOCKED_MS_MAX)}`,
       ],
       [
         'Unread answers on a connection',

@@ -7,7 +7,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     MOVED_SENDS SUBSCRIPTION_SYNC CLIENT_LIST.textLengthMax CLIENT_LIST.topicsMax
     RECENT_SENDS RESET RETENTION RETRY_HAND_OVER SCAN SEARCH_LIMITS SEND_BACK STANDBYS
     COLD_READS.behindBytesMin COLD_READS.inFlightBytesMax FOLLOWER_READS
-    CLIENTS_MAX DEAD_LETTERS_PER_SWEEP_MAX LANE_BATCH_BYTES_MAX LANE_OPEN_MAX
+    DEAD_LETTERS_PER_SWEEP_MAX LANE_BATCH_BYTES_MAX LANE_OPEN_MAX
     AUTO_RENEW.renewalsPerProposalMax CONSUME_LIMITS.scannedUnitsMax CONSUME_LIMITS.untypedPauseMs
     DEAD_LETTERS.readPerPageMax STOPPED.lookAheadMax STOPPED.waitMsMax SUSPECTS.claimMs SUSPECTS.doubtsMax SUSPECTS.recessMs SUSPECTS.recheckMs SUSPECTS.rememberedMax SUSPECTS.turnMs
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
@@ -22,8 +22,8 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax
     ACCESS_LIMITS.pollersMax ACCESS_LIMITS.pollPauseMsMax`,
   'broker/front/classic/limits.ts':
-    'REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.loggedLengthMax',
-  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS_MAX BACKGROUND_QUEUE_MAX CLIENTS_ALIKE_MS_MAX
+    'MEMBER_NOTICES REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.loggedLengthMax',
+  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS CLIENTS_ALIKE_MS_MAX
     CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN FAILED_POLLS GRANT_MS_MAX LISTED_CLIENTS_MAX LEAVE_LIMITS.activeClientCountMax`,
   'broker/front/http/limits.ts':
     'API_LIMITS.sharedMax API_LIMITS.sharedMsMax API_LIMITS.sharedMsMin API_LIMITS.staleMsMax',

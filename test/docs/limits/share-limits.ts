@@ -41,6 +41,21 @@ cannot shut out the others. Clients without a verified user count as one user fo
       'the producer is asked about transactions only if it announces the topic',
     ),
     row(
+      'Messages in the unsettled answers to push consumers',
+      CLIENT_SHARES.deliveries,
+      'further ones are not renewed, and come again after their invisible time',
+    ),
+    row(
+      'Memory for notices about gRPC clients that wait for the leader',
+      CLIENT_SHARES.notices,
+      'the notice is dropped, which can delay or repeat a delivery',
+    ),
+    row(
+      'Large requests of a proxy that waits for their windows',
+      PORT_SHARES.blockedUploads,
+      '`RESOURCE_EXHAUSTED`',
+    ),
+    row(
       'Classic connections',
       CLASSIC_SHARES.connections,
       'busy; the client tries another node. Under access control, the oldest of the address that has proved no user is closed instead',
@@ -64,9 +79,9 @@ cannot shut out the others. Clients without a verified user count as one user fo
     ),
     row('Memory for classic heartbeats', CLASSIC_SHARES.heartbeats, 'the same'),
     row(
-      'Pairs of classic connection and pulled queue',
+      'Pairs of classic connection and queue that it pulls, or whose start it asks for',
       CLASSIC_SHARES.queues,
-      'the pull of another queue is busy',
+      'busy for another queue',
     ),
     row(
       'Long polls at the leader, where all anonymous clients are one user',
@@ -79,6 +94,21 @@ cannot shut out the others. Clients without a verified user count as one user fo
       LEADER_SHARES.liteArrivals,
       'busy',
     ),
+    row(
+      'Lite subscriptions in one topic, where each consumer group is a user',
+      LEADER_SHARES.liteSubscriptions,
+      'refused',
+    ),
+    [
+      'Clients that the leader remembers',
+      `- / - / ${count(common.CLIENTS_MAX)}`,
+      'the longest silent ones of the user with most count as gone',
+    ],
+    [
+      'Queue locks',
+      'one for each queue and consumer group',
+      'they follow from those limits, and are kept on disk',
+    ],
     row('Connections to a name server', NAME_SERVER_SHARES.connections, 'closed'),
     row('Those of them that use gRPC', NAME_SERVER_SHARES.grpcConnections, 'closed'),
     row(
@@ -88,6 +118,11 @@ cannot shut out the others. Clients without a verified user count as one user fo
       namesrv.CONNECTION_CALLS_MAX,
     ),
     row('Their unread answers', NAME_SERVER_SHARES.answers, '`RESOURCE_EXHAUSTED`'),
+    row(
+      `Their registrations; once for every ${size(namesrv.REGISTRATION_SIZE_BYTES)} of memory, or about 1,500 topics`,
+      NAME_SERVER_SHARES.registrations,
+      '`RESOURCE_EXHAUSTED`, and an earlier one stays until it expires',
+    ),
     [
       'Their incomplete requests',
       `- / - / ${size(namesrv.UNFINISHED.sizeBytesMax)}`,

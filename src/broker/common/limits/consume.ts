@@ -26,6 +26,8 @@ export const LEADER_SHARES = {
   pulls: { what: 'waiting pulls', userMax: 10_000 },
   /** In one period of the sweep, which removes the silent ones. The topic stands for the user, whom the request does not name. */
   liteArrivals: { what: 'new lite consumers in a minute', userMax: 20_000 },
+  /** In one topic, where the consumer group stands for the user. RocketMQ has this limit for all together. */
+  liteSubscriptions: { what: 'lite subscriptions in a topic', userMax: 100_000 },
 } as const satisfies Record<string, Bound>;
 
 /**
@@ -141,4 +143,5 @@ export const DEAD_LETTERS = {
 
 /** Dead letters that one sweep moves; the next one takes the rest. */
 export const DEAD_LETTERS_PER_SWEEP_MAX = 256;
-export const CLIENTS_MAX = 100_000;
+/** Clients that the leader remembers: more than a gRPC port can register. */
+export const CLIENTS_MAX = 200_000;

@@ -46,8 +46,6 @@ export const LITE_LIMITS = {
   nameSizeBytesMax: 64,
   /** Each lite topic has a row on every replica, and one in memory for each group that has not consumed its messages. */
   topicsMax: 100_000,
-  /** Limit for all consumers together, the same as in RocketMQ. */
-  subscriptionsMax: 100_000,
   /** Limit for one consumer, the same as in RocketMQ. */
   subscriptionsPerClientMax: 2_000,
   /** The leader caches the subscriptions of at most this many consumers. */

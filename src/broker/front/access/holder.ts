@@ -4,5 +4,6 @@ import type { Principal } from './authenticator.ts';
 
 /** @param peer `ip:port` */
 export function holderOf(principal: Principal | null, peer: string): Holder {
-  return { peer, user: principal?.kind === 'user' ? userNamed(principal.name) : anonymousAt(peer) };
+  if (principal?.kind !== 'user') return { peer, user: anonymousAt(peer) };
+  return { peer, user: userNamed(principal.name), name: principal.name };
 }

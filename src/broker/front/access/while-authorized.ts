@@ -1,4 +1,5 @@
 /** Keeps a request tied to the rights that it was authorized by, until it is answered. */
+import { offAbort, onAbort } from '../../../base/abort-listeners.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { Needs } from '../../../protocol/security/access.ts';
 import {
@@ -72,7 +73,7 @@ async function poll<T extends BrokerResponse | BrokerReply>(
 ): Promise<T> {
   const ending = new AbortController();
   const end = (): void => ending.abort();
-  gone.addEventListener('abort', end);
+  onAbort(gone, end);
   if (gone.aborted) end();
   const unwatch = gate.watch(principal, needs, end);
   // The copy can lapse during the wait, and the leader of another group or of an older version checks no principal.
@@ -91,6 +92,6 @@ async function poll<T extends BrokerResponse | BrokerReply>(
     return answer;
   } finally {
     unwatch();
-    gone.removeEventListener('abort', end);
+    offAbort(gone, end);
   }
 }

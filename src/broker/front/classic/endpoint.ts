@@ -6,6 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import { type AddressInfo, createServer, type Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { sharedAbortController } from '../../../base/abort-listeners.ts';
 import { InvariantError } from '../../../base/assert.ts';
 import { FatalError } from '../../../base/errors.ts';
 import { SetMap } from '../../../base/set-map.ts';
@@ -257,8 +258,8 @@ class Clients {
   }
 
   #take(stream: Duplex, seat: ConnectionSeat): void {
-    const [gone, polling] = [new AbortController(), new AbortController()];
-    // Each call in progress adds a listener; openCallsMax bounds them.
+    const [gone, polling] = [sharedAbortController(), sharedAbortController()];
+    // A few kinds of call listen directly; openCallsMax bounds them.
     setMaxListeners(0, gone.signal, polling.signal);
     const recipient = new ProducerConnection(this.#environment.clock, (...asked) =>
       peer.request(...asked),

@@ -37,6 +37,10 @@ export const CLIENT_SHARES = {
   settings: { what: 'bytes of client settings', connectionMax: 256 * MIB, userMax: 512 * MIB },
   /** Pairs of client and topic. A further producer is still asked about a topic that it has announced. */
   proofs: { what: 'transactional topics', userMax: 1_000_000 },
+  /** In answers that are not wholly settled. An official push consumer holds up to 1,024 from all nodes together. */
+  deliveries: { what: 'messages held by push consumers', userMax: 2_000_000 },
+  /** Enough for one about each client that the user can register. */
+  notices: { what: 'bytes of notices to the leader', userMax: 64 * MIB },
 } as const satisfies Record<string, Bound>;
 export const CLIENT_STREAMS = {
   /** Streams with one client id. Threads and replicas may share an id. */
@@ -50,10 +54,15 @@ export const CLIENT_STREAMS = {
 export const CLIENT_REPORT_INTERVAL_MS_MIN = 1_000;
 export const CLIENT_REPORT_INTERVAL_MS_MAX = 10_000;
 
-/** Background calls: how many run at once, how many are queued, and the timeout of each. */
-export const BACKGROUND_CALLS_MAX = 16;
-export const BACKGROUND_QUEUE_MAX = 4_096;
-export const BACKGROUND_CALL_MS = 5_000;
+export const BACKGROUND_CALLS = {
+  runningMax: 16,
+  timeoutMs: 5_000,
+  /** What a waiting one counts besides its subject. */
+  sizeBytes: 200,
+  /** A leader answers its own without a turn of the event loop, so a pause follows this many in a row. */
+  inRowMax: 64,
+  pauseMs: 5,
+} as const;
 
 export const LEAVE_LIMITS = {
   /** Clients refresh their routes every 30 s; plus a margin. */
@@ -81,9 +90,6 @@ export const FAILED_POLLS = {
   /** Total length of the client id, consumer group, topic and attempt id. The leader refuses longer ones. */
   nameLengthMax: 2_048,
 } as const;
-
-/** Maximum answers to push consumers with unsettled messages, per node. Deliveries beyond that are not renewed. */
-export const HELD_ANSWERS_MAX = 1_000_000;
 
 /** How long a stop waits for calls in progress before it cuts them. */
 export const CLOSE_GRACE_MS = 3_000;

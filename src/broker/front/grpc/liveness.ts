@@ -19,10 +19,10 @@ export async function heartbeat(
 }
 
 export async function notifyClientTermination(
-  { clients }: Environment,
+  { clients, principal }: Environment,
   _request: object,
-  { clientId }: Caller,
+  { clientId, peer }: Caller,
 ): Promise<UnaryResponse> {
-  clients.terminated(clientId);
+  clients.terminated(clientId, holderOf(principal ?? null, peer));
   return { status: OK };
 }

@@ -1,5 +1,5 @@
 /** Finds the connection of a call: a handler knows only the peer's address. */
-import { setMaxListeners } from 'node:events';
+import { sharedAbortController } from '../../../base/abort-listeners.ts';
 import type { Parting } from '../../../rpc/http2-sockets.ts';
 import { normalizedPeer } from './addresses.ts';
 
@@ -9,9 +9,8 @@ export class OpenConnections {
   /** @returns the function to call when the connection has closed */
   add(address: string): (parting: Parting) => void {
     const peer = normalizedPeer(address);
-    const closed = new AbortController();
-    // One listener for each quota that counts the connection.
-    setMaxListeners(0, closed.signal);
+    // It has one listener for each quota that counts the connection.
+    const closed = sharedAbortController();
     this.#byPeer.set(peer, closed.signal);
     return (parting) => {
       if (this.#byPeer.get(peer) === closed.signal) this.#byPeer.delete(peer);

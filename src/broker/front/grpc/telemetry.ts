@@ -254,7 +254,7 @@ class TelemetryStream implements ClientStream {
       .map(({ topic }) => storageName(topic, namespace))
       .filter(mayConsume);
     if (topics.length === 0) return;
-    background.submit(`subscriptions ${group} ${topics.join(' ')}`, {
+    background.submit(this.holder, `subscriptions ${group} ${topics.join(' ')}`, {
       kind: 'subscribe',
       group,
       topics,

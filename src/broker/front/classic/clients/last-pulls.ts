@@ -14,6 +14,7 @@ import type { Peer } from './peer.ts';
 type GroupQueue = Pick<PullRequest, 'group' | 'topic' | 'queueId'>;
 
 const QUEUE_ID_MAX = 0xffff;
+const NO_GROUP = '';
 
 export class LastPulls {
   readonly #clock: Clock;
@@ -41,8 +42,14 @@ export class LastPulls {
     this.#pulledAtMs.set(connection, queues.set(key, this.#clock.monotonicMs()));
   }
 
+  /** Counts a queue about which the connection has only asked, for the notes on that. @throws BrokerError */
+  noteQuestion(connection: Peer, { topic, queueId }: Omit<GroupQueue, 'group'>): void {
+    this.note(connection, { group: NO_GROUP, topic, queueId });
+  }
+
   /** Java's lite pull consumer asks for the first offset of a queue in `seek`, and at no other time. */
-  noteSeek(connection: object, { topic, queueId }: Omit<GroupQueue, 'group'>): void {
+  noteSeek(connection: Peer, { topic, queueId }: Omit<GroupQueue, 'group'>): void {
+    this.noteQuestion(connection, { topic, queueId });
     this.#addSeek(connection, `${queueId} ${topic}`);
   }
 

@@ -74,6 +74,7 @@ async function startOf(
   if (owedFromMs === undefined) return NOT_FOUND;
   const owed = await owedOffset(gateway, queue, owedFromMs, context);
   if (owed <= minOffset || setting === 'CONSUME_FROM_LAST_OFFSET') return offsetAnswer(owed);
+  members.pulls.noteQuestion(peer, queue);
   members.starts.limit(peer, queue, owed);
   return NOT_FOUND;
 }

@@ -5,20 +5,36 @@
  * Invariant: a notice about a client replaces an older one about the same client that is still queued.
  */
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../../../../io/clock.ts';
+import { FairQueue } from '../../../../base/fair-queue.ts';
+import { type Bound, type Holder, Shares } from '../../../../base/shares.ts';
+import type { Clock, Timer } from '../../../../io/clock.ts';
 import { BrokerError, type BrokerGateway, type BrokerRequest } from '../../../common/broker-api.ts';
 import type { EndpointCounters } from '../counters.ts';
-import { BACKGROUND_CALL_MS, BACKGROUND_CALLS_MAX, BACKGROUND_QUEUE_MAX } from '../limits.ts';
+import { CLIENT_SHARES, BACKGROUND_CALLS as LIMITS } from '../limits.ts';
+
+interface Waiting {
+  readonly holder: Holder;
+  readonly request: BrokerRequest;
+}
 
 export class BackgroundCalls {
   readonly #gateway: Pick<BrokerGateway, 'call'>;
   readonly #clock: Clock;
   readonly #counters: EndpointCounters;
-  readonly #waiting = new Map<string, BrokerRequest>();
+  readonly #waiting = new FairQueue<string, Waiting>();
+  readonly #shares: Shares;
   readonly #running = new Set<Promise<void>>();
   readonly #stop = new AbortController();
+  #inRowCount = 0;
+  #pause: Timer | null = null;
 
-  constructor(gateway: Pick<BrokerGateway, 'call'>, clock: Clock, counters: EndpointCounters) {
+  constructor(
+    gateway: Pick<BrokerGateway, 'call'>,
+    clock: Clock,
+    counters: EndpointCounters,
+    bound: Bound = CLIENT_SHARES.notices,
+  ) {
+    this.#shares = new Shares(bound);
     this.#gateway = gateway;
     this.#clock = clock;
     this.#counters = counters;
@@ -26,28 +42,37 @@ export class BackgroundCalls {
     setMaxListeners(0, this.#stop.signal);
   }
 
-  /** @param subject a later call with the same subject replaces a queued one */
-  submit(subject: string, request: BrokerRequest): void {
+  /** @param subject a later call of the user with the same subject replaces a queued one */
+  submit(holder: Holder, subject: string, request: BrokerRequest): void {
     if (this.#stop.signal.aborted) return;
-    if (this.#waiting.size >= BACKGROUND_QUEUE_MAX && !this.#waiting.has(subject)) {
+    const isCounted = this.#waiting.get(holder.user, subject) !== undefined;
+    if (!isCounted && this.#shares.take(holder, sizeBytesOf(subject)) !== null) {
       this.#counters.backgroundFailures++;
       return;
     }
-    this.#waiting.set(subject, request);
+    this.#waiting.set(holder.user, subject, { holder, request });
     this.#startMore();
   }
 
   /** Drops the queued calls and aborts the running ones. Idempotent. */
   async close(): Promise<void> {
     this.#waiting.clear();
+    this.#pause?.cancel();
     this.#stop.abort();
     await Promise.all(this.#running);
   }
 
   #startMore(): void {
-    for (const [subject, request] of this.#waiting) {
-      if (this.#running.size >= BACKGROUND_CALLS_MAX) return;
-      this.#waiting.delete(subject);
+    while (this.#pause === null && this.#running.size < LIMITS.runningMax) {
+      const next = this.#waiting.shift();
+      if (next === null) {
+        if (this.#running.size === 0) this.#inRowCount = 0;
+        return;
+      }
+      const [subject, { holder, request }] = next;
+      this.#shares.give(holder, sizeBytesOf(subject));
+      if (++this.#inRowCount >= LIMITS.inRowMax)
+        this.#pause = this.#clock.setTimer(LIMITS.pauseMs, this.#resume);
       const running = this.#perform(request).finally(() => {
         this.#running.delete(running);
         this.#startMore();
@@ -56,8 +81,14 @@ export class BackgroundCalls {
     }
   }
 
+  readonly #resume = (): void => {
+    this.#pause = null;
+    this.#inRowCount = 0;
+    this.#startMore();
+  };
+
   async #perform(request: BrokerRequest): Promise<void> {
-    const deadlineAtMonotonicMs = this.#clock.monotonicMs() + BACKGROUND_CALL_MS;
+    const deadlineAtMonotonicMs = this.#clock.monotonicMs() + LIMITS.timeoutMs;
     try {
       await this.#gateway.call(request, { deadlineAtMonotonicMs, signal: this.#stop.signal });
     } catch (error) {
@@ -66,4 +97,8 @@ export class BackgroundCalls {
       this.#counters.backgroundFailures++;
     }
   }
+}
+
+function sizeBytesOf(subject: string): number {
+  return LIMITS.sizeBytes + subject.length;
 }

@@ -2,9 +2,11 @@ import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { extent } from '../../../../../test/extent.ts';
 import { ManualClock, settled } from '../../../../../test/memory/manual-clock.ts';
+import type { Holder } from '../../../../base/shares.ts';
 import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
 import type { Settings } from '../../../../protocol/grpc-v2/types.ts';
 import type { BrokerGateway, BrokerRequest } from '../../../common/broker-api.ts';
+import { holderOf } from '../../access/holder.ts';
 import { EndpointCounters } from '../counters.ts';
 import {
   CLIENT_GONE_GRACE_MS,
@@ -36,7 +38,7 @@ function setUp() {
     requests.map((request) =>
       'clientId' in request ? `${request.kind} ${request.clientId}` : request.kind,
     );
-  return { clock, gateway, registry, counters, background, notices };
+  return { clock, gateway, registry, counters, background, notices, requests };
 }
 
 const ALICE = { user: 'alice' };
@@ -143,7 +145,7 @@ test('good-bye is reported at once, and not again when the streams end', async (
   const stream = aStream();
   registry.streamOpened('c', stream);
   await settled();
-  registry.terminated('c');
+  registry.terminated('c', ALICE);
   registry.streamClosed('c', stream);
   clock.advance(2 * CLIENT_GONE_GRACE_MS);
   await settled();
@@ -234,7 +236,7 @@ test('settings count for as long as a stream or a client keeps them', () => {
   registry.streamClosed('a', second);
   isFull();
   clock.advance(CLIENT_GONE_GRACE_MS);
-  registry.terminated('a');
+  registry.terminated('a', ALICE);
   open('d', aStream('1:5'));
   isFull();
   registry.streamClosed('a', first);
@@ -297,8 +299,31 @@ test('the check of a transaction visits one producer, and they take turns', () =
   for (const topic of ['orders', 'orders', 'own9']) ask(topic, 'all');
   ask('orders', 'proven');
   deepEqual(asked, ['0', '1', '9', '7']);
-  registry.terminated('c7');
+  registry.terminated('c7', ALICE);
   deepEqual([ask('orders', 'proven'), registry.hasProducer('own7', 'all')], [false, false]);
+});
+
+test('topics with transactions are bounded for each user, until their client is gone', () => {
+  const { background, clock } = setUp();
+  const proofs = { what: 'topics', userMax: 80 };
+  const registry = new ClientRegistry(clock, background, { ...CLIENT_SHARES, proofs });
+  const provenCountOf = (clientId: string, holder: Holder, count: number) => {
+    registry.streamOpened(clientId, { ...aStream(), holder });
+    const topics = Array.from({ length: count }, (_, at) => `${clientId}${at}`);
+    for (const topic of topics) registry.sent({ ...CALLER, clientId }, topic, true);
+    return topics.filter((topic) => registry.hasProducer(topic, 'proven')).length;
+  };
+  equal(provenCountOf('a', ALICE, 10 * proofs.userMax), proofs.userMax);
+  deepEqual([provenCountOf('second', ALICE, 1), provenCountOf('b', BOB, 10)], [0, 10]);
+  registry.terminated('a', ALICE);
+  equal(provenCountOf('third', ALICE, 10), 10);
+});
+
+test("the leader is told the client's user", async () => {
+  const { registry, requests } = setUp();
+  registry.heartbeat('c', 0, holderOf({ kind: 'user', name: 'alice', from: '' }, '10.0.0.1:1'));
+  await settled();
+  deepEqual(requests, [{ kind: 'clientSeen', clientId: 'c', userName: 'alice' }]);
 });
 
 test('a producer without a stream is listed until it falls silent', async () => {

@@ -7,11 +7,17 @@
  */
 
 import { SetMap } from '../../../../base/set-map.ts';
-import { type Holder, type Lease, Shares } from '../../../../base/shares.ts';
+import {
+  type Bound,
+  estimatedBytesOf,
+  type Holder,
+  type Lease,
+  Shares,
+} from '../../../../base/shares.ts';
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
 import type { Settings, WireMessage } from '../../../../protocol/grpc-v2/types.ts';
-import type { ReceiveRequest } from '../../../common/broker-api.ts';
+import type { BrokerRequest, ReceiveRequest } from '../../../common/broker-api.ts';
 import type { Caller } from '../caller.ts';
 import {
   CLIENT_GONE_GRACE_MS,
@@ -31,9 +37,6 @@ import { isLiteClient, isLiteType, languageOf } from './settings.ts';
 
 /** An application adds this to a client id to say that no other thread has it. */
 const UUID_SUFFIX = /@[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-
-/** The heap that an empty decoded message takes. */
-const OBJECT_SIZE_BYTES = 110;
 
 export interface OrphanedTransaction {
   readonly message: WireMessage;
@@ -103,9 +106,9 @@ interface Client {
 export class ClientRegistry {
   readonly senders = new RecentSenders();
   readonly #clients = new Map<string, Client>();
-  readonly #streamless = new Shares(CLIENT_SHARES.streamless);
-  readonly #settingsBytes = new Shares(CLIENT_SHARES.settings);
-  readonly #proofs = new Shares(CLIENT_SHARES.proofs);
+  readonly #streamless: Shares;
+  readonly #settingsBytes: Shares;
+  readonly #proofs: Shares;
   /** The memory of each open stream's settings. A stream may outlast its client. */
   readonly #leases = new Map<ClientStream, Lease>();
   /** Producers by topic: those that have sent transactional messages to it, and with them those that announce it. */
@@ -116,7 +119,14 @@ export class ClientRegistry {
   #sweepTimer: Timer;
   #closed = false;
 
-  constructor(clock: Clock, background: BackgroundCalls) {
+  constructor(
+    clock: Clock,
+    background: BackgroundCalls,
+    bounds: Record<keyof typeof CLIENT_SHARES, Bound> = CLIENT_SHARES,
+  ) {
+    this.#streamless = new Shares(bounds.streamless);
+    this.#settingsBytes = new Shares(bounds.settings);
+    this.#proofs = new Shares(bounds.proofs);
     this.#clock = clock;
     this.#background = background;
     this.#sweepTimer = clock.setTimer(CLIENT_SWEEP_MS, () => this.#sweep());
@@ -283,10 +293,10 @@ export class ClientRegistry {
   }
 
   /** The client announced its termination. Its open streams end on their own. */
-  terminated(clientId: string): void {
+  terminated(clientId: string, caller: Holder): void {
     const client = this.#clients.get(clientId);
     if (client !== undefined) this.#forget(client);
-    this.#report(clientId, 'clientGone');
+    this.#report(client?.holder ?? caller, { kind: 'clientGone', clientId });
   }
 
   /** Ends all streams with OK, without reporting the clients as gone. */
@@ -354,7 +364,7 @@ export class ClientRegistry {
 
   #gone(client: Client): void {
     this.#forget(client);
-    this.#report(client.id, 'clientGone');
+    this.#report(client.holder, { kind: 'clientGone', clientId: client.id });
   }
 
   #forget(client: Client): void {
@@ -373,11 +383,12 @@ export class ClientRegistry {
 
   #reportSeen(client: Client): void {
     client.reportedAtMs = this.#clock.monotonicMs();
-    this.#report(client.id, 'clientSeen');
+    const { holder, id: clientId } = client;
+    this.#report(holder, { kind: 'clientSeen', clientId, userName: holder.name });
   }
 
-  #report(clientId: string, kind: 'clientSeen' | 'clientGone'): void {
-    this.#background.submit(`client ${clientId}`, { kind, clientId });
+  #report(holder: Holder, notice: BrokerRequest & { readonly clientId: string }): void {
+    this.#background.submit(holder, `client ${notice.clientId}`, notice);
   }
 
   /** An open stream counts as activity; a silent client without one is removed. It may talk to other nodes, so it is not reported as gone. */
@@ -397,12 +408,4 @@ export class ClientRegistry {
 
 function refuseIf(refusal: string | null): void {
   if (refusal !== null) throw new StatusError(CODE.tooManyRequests, refusal);
-}
-
-function estimatedBytesOf(value: unknown): number {
-  if (typeof value === 'string') return value.length;
-  if (typeof value !== 'object' || value === null) return 0;
-  let sizeBytes = OBJECT_SIZE_BYTES;
-  for (const member of Object.values(value)) sizeBytes += estimatedBytesOf(member);
-  return sizeBytes;
 }

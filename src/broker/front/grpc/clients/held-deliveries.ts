@@ -6,6 +6,7 @@
  * (answer-path.ts), it does so only if the answer had arrived, and the client is heard again.
  */
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
+import { type Bound, type Holder, Shares } from '../../../../base/shares.ts';
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import {
   ask,
@@ -16,7 +17,7 @@ import {
 import { AUTO_RENEW } from '../../../common/limits/consume.ts';
 import type { Closing } from '../closing.ts';
 import type { EndpointCounters } from '../counters.ts';
-import { HELD_ANSWERS_MAX } from '../limits.ts';
+import { CLIENT_SHARES } from '../limits.ts';
 import type { AnswerPath } from './answer-path.ts';
 import type { ClientRegistry } from './client-registry.ts';
 
@@ -25,6 +26,7 @@ export interface AnsweredPoll {
   readonly group: string;
   readonly topic: string;
   readonly clientId: string;
+  readonly holder: Holder;
   /** See `callKeyOf`. */
   readonly callKey: string;
   /** Names the client, consumer group and queue. */
@@ -56,19 +58,22 @@ export interface HeldDeliveriesOptions {
 
 export class HeldDeliveries {
   readonly #options: HeldDeliveriesOptions;
+  readonly #shares: Shares;
   readonly #byCall = new InFlightMap<string, Answer>();
   readonly #byHandle = new InFlightMap<string, Answer>();
   /** The answers that no poll has followed yet. */
   readonly #byLane = new InFlightMap<string, Answer>();
   #timer: Timer | null = null;
 
-  constructor(options: HeldDeliveriesOptions) {
+  constructor(options: HeldDeliveriesOptions, bound: Bound = CLIENT_SHARES.deliveries) {
+    this.#shares = new Shares(bound);
     this.#options = options;
     options.closing.onClose(() => this.#timer?.cancel());
   }
 
+  /** Beyond the user's share, the messages are not renewed. */
   hold(poll: AnsweredPoll, messages: readonly DeliveredMessage[]): void {
-    if (this.#byCall.size >= HELD_ANSWERS_MAX) return;
+    if (this.#shares.take(poll.holder, messages.length) !== null) return;
     const handles = messages.map(({ handle }) => handle);
     const leftMs = messages.reduce((ms, each) => Math.min(ms, each.invisibleMs), Infinity);
     const expiresAtMs = this.#options.clock.monotonicMs() + leftMs;
@@ -95,7 +100,8 @@ export class HeldDeliveries {
     if (answer?.poll.clientId !== clientId) return;
     this.#byHandle.delete(handle);
     if (--answer.heldCount > 0) return;
-    const { callKey, lane } = answer.poll;
+    const { callKey, holder, lane } = answer.poll;
+    this.#shares.give(holder, answer.handles.length);
     this.#byCall.delete(callKey);
     if (this.#byLane.get(lane) === answer) this.#byLane.delete(lane);
   }

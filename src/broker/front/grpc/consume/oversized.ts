@@ -2,6 +2,7 @@
 import type { Resource } from '../../../../protocol/grpc-v2/types.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../../common/broker-api.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
+import { holderOf } from '../../access/holder.ts';
 import type { Caller } from '../caller.ts';
 import { toWireMessage } from '../delivery.ts';
 import type { Environment } from '../environment.ts';
@@ -16,7 +17,7 @@ interface AnsweredPoll {
 
 /** @throws StatusError if no other message is left, so that the client's log names the cause */
 export function withoutOversized(
-  { background, gateway, logger }: Environment,
+  { background, gateway, logger, principal }: Environment,
   { caller, request: { group, topic }, subscribed }: AnsweredPoll,
   messages: readonly DeliveredMessage[],
 ): readonly DeliveredMessage[] {
@@ -34,7 +35,7 @@ export function withoutOversized(
     // A group that consumes its own dead letters would copy this one for ever.
     if (topic === letters) continue;
     // If this fails, the message is delivered again after its invisible time.
-    background.submit(`handle ${handle}`, {
+    background.submit(holderOf(principal ?? null, caller.peer), `handle ${handle}`, {
       kind: 'deadLetter',
       group,
       topic,

@@ -7,6 +7,7 @@
  * client's current filter (`STOPPED`).
  */
 
+import type { Holder } from '../../../../base/shares.ts';
 import { FILTER_TYPE } from '../../../../protocol/grpc-v2/enums.ts';
 import { msToWireTime, wireTimeToMs } from '../../../../protocol/grpc-v2/time.ts';
 import type {
@@ -25,6 +26,7 @@ import {
 } from '../../../common/broker-api.ts';
 import { AUTO_RENEW, CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
+import { holderOf } from '../../access/holder.ts';
 import { WithheldAnswer } from '../../access/while-authorized.ts';
 import { reportOnClose } from '../../poller-connections.ts';
 import { type PollBudget, pollBudget, remainingMs } from '../budgets.ts';
@@ -61,7 +63,7 @@ async function answerPoll(
   const abort = new AbortController();
   call.onCancel = () => abort.abort();
   const forget = environment.closing.onClose(() => abort.abort());
-  const { status, messages } = await poll(environment, call, {
+  const { status, messages, own } = await poll(environment, call, {
     failedPolls,
     signal: abort.signal,
   });
@@ -69,14 +71,14 @@ async function answerPoll(
   // This write cancels the call if the client is far behind with reading.
   call.write({ status });
   if (call.cancelled) {
-    giveBack(environment, call, messages);
+    giveBack(own, call, messages);
     return;
   }
   // Before the end of the call, which drops its request.
   const [first] = messages;
   if (first !== undefined) {
-    if (call.request.autoRenew) hold(environment, call, messages);
-    else watchClient(environment, callerOf(call), first.handle);
+    if (call.request.autoRenew) hold(own, call, messages);
+    else watchClient(own, callerOf(call), first.handle);
     const { namespace, software } = callerOf(call);
     const topic = call.request.messageQueue?.topic ?? null;
     for (const message of messages)
@@ -93,6 +95,8 @@ interface Polling {
 
 interface PollResult extends UnaryResponse {
   readonly messages: readonly DeliveredMessage[];
+  /** Names the caller, if the poll has passed the gate. */
+  readonly own: Environment;
 }
 
 async function poll(
@@ -101,15 +105,16 @@ async function poll(
   polling: Polling,
 ): Promise<PollResult> {
   let messages: readonly DeliveredMessage[] = [];
+  let own = environment;
   const { status } = await serve(environment, 'ReceiveMessage', call, async () => {
     const caller = callerOf(call);
-    const own = await admitted(environment, 'ReceiveMessage', call);
+    own = await admitted(environment, 'ReceiveMessage', call);
     messages = await receiveAsGuest(own, call, caller, polling);
     return { status: messages.length === 0 ? nothingFound() : OK };
   });
   // The poll was cut short because this node stops: make the client poll elsewhere.
   const isCut = environment.closing.isClosing && messages.length === 0;
-  return { status: isCut ? nothingFound() : status, messages };
+  return { status: isCut ? nothingFound() : status, messages, own };
 }
 
 async function receiveAsGuest(
@@ -228,6 +233,10 @@ function pathOf({ clients, connections }: Environment, { clientId, peer }: Calle
   return new AnswerPath(connections.signalOf(peer), clients.streamEndOf(clientId));
 }
 
+function holderIn({ principal }: Environment, peer: string): Holder {
+  return holderOf(principal ?? null, peer);
+}
+
 function hold(
   environment: Environment,
   call: ReceiveCall,
@@ -238,14 +247,19 @@ function hold(
   const topic = storageName(call.request.messageQueue?.topic ?? null, namespace);
   const callKey = callKeyOf(call.getPeer(), call.id);
   const path = pathOf(environment, callerOf(call));
-  environment.held.hold({ group, topic, clientId, callKey, lane: laneOf(call), path }, messages);
+  const holder = holderIn(environment, call.getPeer());
+  environment.held.hold(
+    { group, topic, clientId, holder, callKey, lane: laneOf(call), path },
+    messages,
+  );
 }
 
 function watchClient(environment: Environment, caller: Caller, handle: string): void {
   const [{ clientId }, path] = [caller, pathOf(environment, caller)];
   const lost = { kind: 'connectionLost', clientId, handle, isGone: false } as const;
+  const [{ background }, holder] = [environment, holderIn(environment, caller.peer)];
   reportOnClose(path.end, lost, (request) => {
-    if (path.isBroken) environment.background.submit(`connection ${request.handle}`, request);
+    if (path.isBroken) background.submit(holder, `connection ${request.handle}`, request);
   });
 }
 
@@ -259,8 +273,9 @@ function giveBack(
   const { namespace } = callerOf(call);
   const group = storageName(call.request.group, namespace);
   const topic = storageName(call.request.messageQueue?.topic ?? null, namespace);
+  const holder = holderIn(environment, call.getPeer());
   for (const { handle } of messages) {
     const request = { kind: 'changeInvisible', group, topic, handle, invisibleMs: 0 } as const;
-    environment.background.submit(`handle ${handle}`, { ...request, isSuspended: true });
+    environment.background.submit(holder, `handle ${handle}`, { ...request, isSuspended: true });
   }
 }

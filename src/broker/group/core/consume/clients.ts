@@ -3,7 +3,7 @@
  * node stays alive. In memory only: a new leader treats all clients as alive until the longest allowed silence has
  * passed.
  */
-import { LruCache } from '../../../../base/lru-cache.ts';
+import { FairCache } from '../../../../base/fair-cache.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { AUTO_RENEW, CLIENTS_MAX } from '../../../common/limits/consume.ts';
 
@@ -17,9 +17,9 @@ interface Sign {
 
 export class ClientTable {
   readonly #clock: Clock;
-  readonly #signs = new LruCache<string, Sign>(CLIENTS_MAX);
+  readonly #signs = new FairCache<Sign>(CLIENTS_MAX);
   /** Clients that are not lite consumers. A client keeps its type, so this outlives a leadership. */
-  readonly #ordinary = new LruCache<string, true>(CLIENTS_MAX);
+  readonly #ordinary = new FairCache<true>(CLIENTS_MAX);
   #leadingSinceMs: number;
 
   constructor(clock: Clock) {
@@ -37,13 +37,14 @@ export class ClientTable {
     return this.#clock.monotonicMs() - this.#leadingSinceMs;
   }
 
-  seen(clientId: string): void {
-    this.#signs.set(clientId, { heardAtMs: this.#clock.monotonicMs(), isGone: false });
+  /** @param userName omitted: the client is anonymous, or its user is not known here */
+  seen(clientId: string, userName?: string): void {
+    this.#signs.set(clientId, { heardAtMs: this.#clock.monotonicMs(), isGone: false }, userName);
   }
 
   /** Records that the client is not a lite consumer. */
-  noteOrdinary(clientId: string): void {
-    if (!this.isOrdinary(clientId)) this.#ordinary.set(clientId, true);
+  noteOrdinary(clientId: string, userName?: string): void {
+    if (!this.isOrdinary(clientId)) this.#ordinary.set(clientId, true, userName);
   }
 
   isOrdinary(clientId: string): boolean {

@@ -20,6 +20,7 @@ export interface LiteChange {
   readonly isExclusive: boolean;
   /** The consumer's number of subscriptions after the change. */
   readonly countAfter: number;
+  readonly countBefore: number;
 }
 
 export function liteChangeOf(
@@ -45,5 +46,5 @@ export function liteChangeOf(
   const removed = action === 'add' ? [] : [...before].filter(isRemoved);
   const newCount = added.filter((name) => !before.has(name)).length;
   const countAfter = before.size + newCount - removed.length;
-  return { added, removed, lost, isExclusive, countAfter };
+  return { added, removed, lost, isExclusive, countAfter, countBefore: before.size };
 }

@@ -18,6 +18,7 @@ import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import type { LiteExpiry } from './lite-expiry.ts';
 import type { LiteUses } from './lite-uses.ts';
+import { SubscriptionShares } from './subscription-shares.ts';
 
 /** A consumer of the lite topics in one home topic. */
 export interface LiteClient {
@@ -34,6 +35,7 @@ export interface LiteReconcilerOptions {
 }
 
 export class LiteReconciler {
+  readonly subscriptions: SubscriptionShares;
   readonly #context: GroupContext;
   readonly #options: LiteReconcilerOptions;
   readonly #sweeps: PeriodicTask;
@@ -47,6 +49,7 @@ export class LiteReconciler {
   constructor(context: GroupContext, options: LiteReconcilerOptions) {
     this.#context = context;
     this.#options = options;
+    this.subscriptions = new SubscriptionShares(context.state);
     this.#sweeps = new PeriodicTask(context.clock, () => {
       this.sweep();
       return LIMITS.sweepPeriodMs;
@@ -59,6 +62,7 @@ export class LiteReconciler {
 
   stop(): void {
     this.#sweeps.stop();
+    this.subscriptions.recount();
     this.#silent = new Set();
     this.#nextOf.clear();
   }
@@ -71,6 +75,7 @@ export class LiteReconciler {
 
   sweep(): void {
     this.#arrivals = new Shares(LEADER_SHARES.liteArrivals);
+    this.subscriptions.recount();
     const { state } = this.#context;
     const homes = state.topics().filter(({ topic }) => isLiteHome(topic));
     if (this.#isSweeping || homes.length === 0) return;

@@ -197,7 +197,7 @@ export class LiteTopics implements LeaderTask {
     if (hasChanged) {
       this.#checkRoom(home, request.topic, added, change.countAfter);
       if (!isKnown) this.#reconciler.admitConsumer(request.topic);
-      const result = await proposer.proposeCommand(proposer.requireTerm(), {
+      const command = {
         kind: 'liteSubscribe',
         topic: home,
         group,
@@ -206,7 +206,11 @@ export class LiteTopics implements LeaderTask {
         isExclusive,
         added: added.map((liteTopic) => ({ liteTopic })),
         removed: removed.map((liteTopic) => ({ liteTopic })),
-      });
+      } as const;
+      const byCount = change.countAfter - change.countBefore;
+      const result = await this.#reconciler.subscriptions.admit({ ...subscriber, byCount }, () =>
+        proposer.proposeCommand(proposer.requireTerm(), command),
+      );
       assert(result.kind === 'liteSubscribed', 'a subscription has its own result');
       this.#orderKeys.delete(keyOf(subscriber));
       for (const loss of result.taken) {
@@ -277,15 +281,10 @@ export class LiteTopics implements LeaderTask {
           : `Topic "${topic}" has had ${counts.lastOrderKey} lite topics, and can have no new ones. Use another topic.`,
       );
     }
-    if (added.length === 0 || ownCount === 0) return;
-    const allCount = counts.subscriptionCount + added.length;
-    const isOwn = ownCount > LIMITS.subscriptionsPerClientMax;
-    if (!isOwn && allCount <= LIMITS.subscriptionsMax) return;
+    if (added.length === 0 || ownCount <= LIMITS.subscriptionsPerClientMax) return;
     throw new BrokerError(
       'tooManyLiteSubscriptions',
-      isOwn
-        ? `The consumer would subscribe to ${ownCount} lite topics; the limit is ${LIMITS.subscriptionsPerClientMax}. Unsubscribe from some, or use more consumers.`
-        : `Topic "${topic}" has ${counts.subscriptionCount} subscriptions to lite topics; the limit is ${LIMITS.subscriptionsMax}. Unsubscribe from some.`,
+      `The consumer would subscribe to ${ownCount} lite topics; the limit is ${LIMITS.subscriptionsPerClientMax}. Unsubscribe from some, or use more consumers.`,
     );
   }
 }

@@ -62,8 +62,8 @@ export function consumeHandlers(
       kind: 'deadLettersReplayed',
       outcomes: await deadLetters.replay(request),
     })),
-    clientSeen: decided(({ clientId }) => {
-      clients.seen(checkedClientId(clientId));
+    clientSeen: decided(({ clientId, userName }) => {
+      clients.seen(checkedClientId(clientId), userName);
       return { kind: 'noted' };
     }),
     clientGone: decided(({ clientId }) => {

@@ -97,12 +97,12 @@ export class ReceiveMessage {
       context.isRetry || asked.isContinued === true ? 'late' : 'new',
     );
     // A node repeats a waiting poll after an election, also if its client has died silently.
-    if (!context.isRetry) clients.seen(asked.clientId);
+    if (!context.isRetry) clients.seen(asked.clientId, asked.quotaUser);
     checkReadable(replica.state.topic(asked.topic), asked.topic);
     const request = await lite.pollOf(asked);
     const topic = replica.state.topic(request.topic);
     if (topic === null) throw topicNotFound(request.topic);
-    if (asked.isLite === false) clients.noteOrdinary(asked.clientId);
+    if (asked.isLite === false) clients.noteOrdinary(asked.clientId, asked.quotaUser);
     if (asked.mayBeLite === true && !request.isLite && !clients.isOrdinary(asked.clientId))
       return this.#nothingYet(asked, context);
     await metadata.groupForReceive(request.group);

@@ -1,0 +1,31 @@
+/**
+ * Listening to a signal that thousands of calls share, as those of a classic connection do. Node.js walks all listeners of a
+ * signal to add or remove one.
+ */
+
+const SHARED = new WeakMap<AbortSignal, Set<() => void>>();
+
+/** With its signal, `onAbort` and `offAbort` cost the same for any number of listeners. */
+export function sharedAbortController(): AbortController {
+  const [controller, listeners] = [new AbortController(), new Set<() => void>()];
+  SHARED.set(controller.signal, listeners);
+  controller.signal.addEventListener('abort', () => {
+    for (const listener of listeners) listener();
+    listeners.clear();
+  });
+  return controller;
+}
+
+/** Takes any signal. One that is already aborted never calls the listener. */
+export function onAbort(signal: AbortSignal, listener: () => void): void {
+  if (signal.aborted) return;
+  const listeners = SHARED.get(signal);
+  if (listeners === undefined) signal.addEventListener('abort', listener);
+  else listeners.add(listener);
+}
+
+export function offAbort(signal: AbortSignal, listener: () => void): void {
+  const listeners = SHARED.get(signal);
+  if (listeners === undefined) signal.removeEventListener('abort', listener);
+  else listeners.delete(listener);
+}
