@@ -209,9 +209,8 @@ const NEEDS = new Map<number, (request: Frame) => Needs>([
 ]);
 
 /** Joining a consumer group takes queues from the other members, so it needs a permission. */
-function membership(heartbeat: Heartbeat, earlier: Heartbeat | null = null): Needs {
-  const groups = [...heartbeat.consumerGroups.keys(), ...(earlier?.consumerGroups.keys() ?? [])];
-  return [...new Set(groups)].map((group) => onGroup(group, 'sub'));
+function membership(heartbeat: Heartbeat | null): Needs {
+  return Array.from(heartbeat?.consumerGroups.keys() ?? [], (group) => onGroup(group, 'sub'));
 }
 
 function ofGroup(name: string, action: Action): (request: Frame) => Needs {
@@ -252,20 +251,25 @@ export const dispatch: Handler = (request, peer, environment) => {
       peer.principal = principalOf(request, peer, environment.access);
     return handler(request, peer, unguarded(peer, environment));
   }
+  const serve = (caller: Principal) => {
+    const answer = handler(request, peer, behindGate(caller, peer, environment));
+    // The handler has put the heartbeat in force, or refused it, before its first `await`.
+    if (request.code === REQUEST.heartbeat) identify(peer, caller, environment);
+    return answer;
+  };
   const principal = authorized(request, peer, environment.access);
-  if (!(principal instanceof Promise))
-    return handler(request, peer, behindGate(principal, request, peer, environment));
+  if (!(principal instanceof Promise)) return serve(principal);
   return principal.then((late) => {
     // Later sends of the connection may have been stored meanwhile.
     if (isSend(request)) throw brokerError('staleRules', { why: worded('rulesJustConfirmed') });
-    return handler(request, peer, behindGate(late, request, peer, environment));
+    return serve(late);
   });
 };
 
 /** The environment of a send that was authorized when it arrived. Its further requests are authorized again. */
 export function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
   if (!needsGate(request, environment)) return unguarded(peer, environment);
-  return behindGate(principalOf(request, peer, environment.access), request, peer, environment);
+  return behindGate(principalOf(request, peer, environment.access), peer, environment);
 }
 
 function needsGate({ code }: Frame, { access }: Environment): boolean {
@@ -278,8 +282,7 @@ function unguarded(peer: Peer, environment: Environment): Environment {
     : environment;
 }
 
-function behindGate(principal: Principal, request: Frame, peer: Peer, environment: Environment) {
-  if (request.code === REQUEST.heartbeat) identify(peer, principal, request, environment);
+function behindGate(principal: Principal, peer: Peer, environment: Environment) {
   const gateway = authorizedGateway(
     environment.access,
     principal,
@@ -297,19 +300,12 @@ function principalOf({ body, fields }: Frame, peer: Peer, access: AccessGate): P
 }
 
 /** A consumer whose user loses the right leaves its groups at once, so that the others get its queues. */
-function identify(
-  peer: Peer,
-  principal: Principal,
-  heartbeat: Frame,
-  { access, members }: Environment,
-) {
+function identify(peer: Peer, principal: Principal, { access, members }: Environment) {
   if (peer.signal.aborted) return;
   if (peer.unwatch === undefined) peer.signal.addEventListener('abort', () => peer.unwatch?.());
   peer.unwatch?.();
   peer.principal = principal;
-  // The earlier heartbeat stays in force if this one is refused.
-  const needs = membership(decodeHeartbeat(heartbeat.body), peer.heartbeat);
-  peer.unwatch = access.watch(principal, needs, () => {
+  peer.unwatch = access.watch(principal, membership(peer.heartbeat), () => {
     // The promise rejects only on a bug.
     void members.left(peer);
     peer.heartbeat = null;

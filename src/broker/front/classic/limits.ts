@@ -12,6 +12,9 @@ export const CLASSIC_SHARES = {
   queues: { what: 'pulled queues', userMax: 1_000_000 },
 } as const satisfies Record<string, Bound>;
 
+/** Notices that the members of a consumer group have changed. One takes up to 50 µs, with its write. */
+export const MEMBER_NOTICES = { perTurnMax: 256, pauseMs: 5 } as const;
+
 export const REMOTING_LIMITS = {
   /** A membership counts once for each such number of bytes in its client id and group. */
   membershipSizeBytes: 128,

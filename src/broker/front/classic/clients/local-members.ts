@@ -4,7 +4,6 @@
  */
 import { SetMap } from '../../../../base/set-map.ts';
 import type { Clock, Timer } from '../../../../io/clock.ts';
-import { REQUEST_CODE } from '../../../../protocol/remoting/codes.ts';
 import {
   ask,
   BrokerError,
@@ -15,6 +14,7 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import type { ConsumerGroup, Heartbeat, Subscription } from './heartbeat-body.ts';
 import { HeartbeatShares } from './heartbeat-shares.ts';
 import { LastPulls } from './last-pulls.ts';
+import { type MemberNotice, MemberNotices } from './member-notices.ts';
 import type { Peer } from './peer.ts';
 import { QueueStarts } from './queue-starts.ts';
 
@@ -39,6 +39,7 @@ export class LocalMembers {
   /** By consumer group and topic: the answers of `subscriptionOf` since the last heartbeat in that group. */
   readonly #newest = new Map<string, Map<string, Subscription>>();
   readonly #options: LocalMembersOptions;
+  readonly #notices: MemberNotices;
   readonly #peers = new Set<Peer>();
   /** Consumers by consumer group; read on every pull. */
   readonly #byGroup = new Map<string, Set<Peer>>();
@@ -54,6 +55,7 @@ export class LocalMembers {
 
   constructor(options: LocalMembersOptions) {
     this.#options = options;
+    this.#notices = new MemberNotices(options.clock);
     this.pulls = new LastPulls(options.clock);
     this.starts = new QueueStarts(options.clock);
   }
@@ -183,7 +185,7 @@ export class LocalMembers {
         { kind: 'membersReport', bootId, groups, ...left },
         context,
       );
-      for (const each of answer.groups) this.#tell(each);
+      this.#tell(answer.groups);
       return new Map(answer.groups.map(({ group, clientIds }) => [group, clientIds]));
     } catch (error) {
       // Without a leader no client is notified, and members keep their queues.
@@ -193,12 +195,14 @@ export class LocalMembers {
   }
 
   #groups(): readonly GroupMembers[] {
-    return [...this.#byGroup].flatMap(([group, peers]) => {
-      const clientIds = [...peers].flatMap(({ heartbeat }) =>
-        heartbeat?.consumerGroups.get(group)?.isClustering === true ? heartbeat.clientId : [],
-      );
-      return clientIds.length === 0 ? [] : { group, clientIds };
-    });
+    const groups: GroupMembers[] = [];
+    for (const [group, peers] of this.#byGroup) {
+      const clientIds: string[] = [];
+      for (const { heartbeat } of peers)
+        if (heartbeat?.consumerGroups.get(group)?.isClustering) clientIds.push(heartbeat.clientId);
+      if (clientIds.length > 0) groups.push({ group, clientIds });
+    }
+    return groups;
   }
 
   #unlist(peer: Peer): void {
@@ -220,21 +224,24 @@ export class LocalMembers {
    * an outdated subscription for half a minute, so it is notified later. A lite pull consumer waits for the notification,
    * and sends its subscription with each pull.
    */
-  #tell({ group, clientIds }: GroupMembers): void {
-    const before = this.#told.get(group) ?? [];
-    if (before.join(' ') === clientIds.join(' ')) return;
-    this.#told.set(group, clientIds);
-    const known = new Set(before);
-    for (const peer of this.consumersOf(group)) {
-      const { heartbeat } = peer;
-      const member = heartbeat?.consumerGroups.get(group);
-      if (heartbeat === null || member?.isClustering !== true) continue;
-      const notify = () =>
-        peer.notify(REQUEST_CODE.notifyConsumerIdsChanged, { consumerGroup: group });
-      const isPulling = member.said['consumeType'] === 'CONSUME_ACTIVELY';
-      if (isPulling || known.has(heartbeat.clientId)) notify();
-      else this.#options.clock.setTimer(LIMITS.newcomerPauseMs, notify);
+  #tell(groups: readonly GroupMembers[]): void {
+    const [now, later]: [MemberNotice[], MemberNotice[]] = [[], []];
+    for (const { group, clientIds } of groups) {
+      const before = this.#told.get(group) ?? [];
+      if (before.join(' ') === clientIds.join(' ')) continue;
+      this.#told.set(group, clientIds);
+      const known = new Set(before);
+      for (const peer of this.consumersOf(group)) {
+        const { heartbeat } = peer;
+        const member = heartbeat?.consumerGroups.get(group);
+        if (heartbeat === null || member?.isClustering !== true) continue;
+        const isPulling = member.said['consumeType'] === 'CONSUME_ACTIVELY';
+        (isPulling || known.has(heartbeat.clientId) ? now : later).push({ peer, group });
+      }
     }
+    this.#notices.send(now);
+    if (later.length > 0)
+      this.#options.clock.setTimer(LIMITS.newcomerPauseMs, () => this.#notices.send(later));
   }
 }
 

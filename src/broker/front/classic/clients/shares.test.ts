@@ -6,7 +6,7 @@ import { ManualClock } from '../../../../../test/memory/manual-clock.ts';
 import { Shares } from '../../../../base/shares.ts';
 import { BrokerError, type BrokerGateway } from '../../../common/broker-api.ts';
 import { parsed } from '../json-body.ts';
-import { CLASSIC_SHARES, REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import { CLASSIC_SHARES, REMOTING_LIMITS as LIMITS, MEMBER_NOTICES } from '../limits.ts';
 import { ConnectionSeat } from './connection-seat.ts';
 import { decodeHeartbeat, type Heartbeat } from './heartbeat-body.ts';
 import { HeartbeatShares } from './heartbeat-shares.ts';
@@ -96,6 +96,34 @@ test('pulled queues count until their connection closes', () => {
   ok(pullAll(peerOf('b')));
   closing.abort();
   ok(pullAll(peerOf('a')));
+});
+
+test('so do queues that a connection has only asked about', () => {
+  const pulls = new LastPulls(new ManualClock(), { what: 'queues', userMax: 8 });
+  const seeks = (peer: Peer) => isTaken(() => pulls.noteSeek(peer, { topic: 't', queueId: 0 }));
+  const flood = Array.from({ length: 80 }, () => peerOf('a'));
+  equal([...flood, ...flood].filter(seeks).length, 2 * 8);
+  ok(seeks(peerOf('b')));
+  deepEqual(pulls.queuesOf(flood[0]!, 'g'), []);
+});
+
+test('a report that changes every membership is told in turns, also to another user', async () => {
+  const { perTurnMax } = MEMBER_NOTICES;
+  const users = [...Array<string>(40).fill('a'), 'b'];
+  const heartbeats = users.map((_, at) => heartbeatOf(`c${at}`, perTurnMax / 4));
+  const clientIds = heartbeats.map(({ clientId }) => clientId);
+  const groups = [...heartbeats[0]!.consumerGroups.keys()].map((group) => ({ group, clientIds }));
+  const gateway = { call: async () => ({ kind: 'members', groups }) } as unknown as BrokerGateway;
+  const clock = new ManualClock();
+  const members = new LocalMembers({ gateway, clock, bootId: 'b' });
+  const told: string[] = [];
+  for (const [at, user] of users.entries())
+    void members.heard({ ...peerOf(user), notify: () => told.push(user) > 0 }, heartbeats[at]!);
+  await clock.advanceSettling(LIMITS.newcomerPauseMs);
+  deepEqual([told.length, told.includes('b')], [perTurnMax, true]);
+  await clock.advanceSettling(10 * MEMBER_NOTICES.pauseMs);
+  equal(told.length, users.length * groups.length);
+  members.close();
 });
 
 test('a pull with a huge name leaves no note', () => {
