@@ -2,10 +2,11 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import type { BrokerGateway, MessageFilter } from '../../src/broker/common/broker-api.ts';
+import type { MessageFilter } from '../../src/broker/common/broker-api.ts';
 import { STOPPED } from '../../src/broker/common/limits/consume.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
+import { PULL_FLAG } from '../../src/protocol/remoting/requests.ts';
 import { type Fixture, GROUP, ids, openBroker, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { numberIn, openClassic } from './classic-client.ts';
 import { messagesIn, pullAt } from './follower-scene.ts';
@@ -153,54 +154,37 @@ test('a poll that goes round the broker groups skips nothing in a later round', 
   await client.stop({ clock });
 });
 
-test('a classic pull that was on its way during the heartbeat with the change skips nothing', async (t) => {
-  const { promise: arrived, resolve: onArrival } = deferred();
-  const { promise: released, resolve: release } = deferred();
-  const around = (gateway: BrokerGateway): BrokerGateway => ({
-    ...gateway,
-    call: async (request, context) => {
-      if (request.kind === 'pull') {
-        onArrival();
-        await released;
-      }
-      return gateway.call(request, context);
-    },
+for (const [name, sysFlag] of [
+  ['push', PULL_FLAG.suspend],
+  ['lite pull', PULL_FLAG.suspend | PULL_FLAG.subscription | PULL_FLAG.lite],
+] as const) {
+  test(`a pull of a ${name} consumer that arrives after the change and its messages skips nothing`, async (t) => {
+    const { connect, send, serve } = await openClassic(t);
+    await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+    const client = await connect();
+    const subscribe = (subString: string, subVersion: number) => {
+      const subscriptionDataSet = [{ topic: TOPIC, subString, expressionType: 'TAG', subVersion }];
+      const consumerDataSet = [
+        { groupName: GROUP, messageModel: 'CLUSTERING', subscriptionDataSet },
+      ];
+      const body = JSON.stringify({ clientID: 'c', consumerDataSet });
+      return client.ask(REQUEST_CODE.heartbeat, {}, body);
+    };
+    const pull = async (queueOffset: number, subscription: string, subVersion: number) => {
+      const place = { consumerGroup: GROUP, topic: TOPIC, queueId: 0, queueOffset };
+      const rest = { maxMsgNums: 32, commitOffset: 0, sysFlag, suspendTimeoutMillis: WAIT_MS };
+      const fields = { ...place, ...rest, subscription, subVersion };
+      const answer = await client.ask(REQUEST_CODE.pullMessage, fields);
+      return [answer.code, numberIn(answer, 'nextBeginOffset')];
+    };
+    await subscribe('A', 1);
+    await send(tagged('B1'), tagged('B2'));
+    const again = RESPONSE_CODE.pullRetryImmediately;
+    deepEqual(await pull(0, 'A', 1), [again, 0], 'the first pull knows no message');
+    // The next pull is made here, and the subscription changes.
+    await send(tagged('C1'), tagged('A1'));
+    deepEqual(await pull(0, 'A', 1), [again, 2]);
+    await subscribe('A || C', 2);
+    deepEqual(await pull(2, 'A || C', 2), [RESPONSE_CODE.success, 4]);
   });
-  const { connect, send, serve } = await openClassic(t, { around });
-  await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
-  const client = await connect();
-  const subscribe = (subString: string, subVersion: number) => {
-    const subscriptionDataSet = [{ topic: TOPIC, subString, expressionType: 'TAG', subVersion }];
-    const consumerDataSet = [{ groupName: GROUP, messageModel: 'CLUSTERING', subscriptionDataSet }];
-    return client.ask(
-      REQUEST_CODE.heartbeat,
-      {},
-      JSON.stringify({ clientID: 'c', consumerDataSet }),
-    );
-  };
-  const pull = (subVersion: number) => {
-    const place = { consumerGroup: GROUP, topic: TOPIC, queueId: 0, queueOffset: 0 };
-    const rest = { maxMsgNums: 32, commitOffset: 0, sysFlag: 0, suspendTimeoutMillis: 0 };
-    return client.ask(REQUEST_CODE.pullMessage, { ...place, ...rest, subVersion });
-  };
-  await subscribe('A', 1);
-  const pulling = pull(1);
-  await arrived;
-  await subscribe('A || C', 2);
-  await send(tagged('C1'), tagged('A1'));
-  release();
-  const outdated = await pulling;
-  deepEqual(
-    [outdated.code, numberIn(outdated, 'nextBeginOffset')],
-    [RESPONSE_CODE.pullRetryImmediately, 0],
-  );
-  equal(numberIn(await pull(2), 'nextBeginOffset'), 2);
-});
-
-function deferred() {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
 }

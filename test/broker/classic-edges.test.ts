@@ -125,6 +125,8 @@ test('a held pull ends when its own tag comes, and the next passes over the othe
     tool.ask(REQUEST.sendMessageV2, { ...SEND, i: `TAGS\x01${tag}` }, tag);
   await send('other');
   const hold = { sysFlag: 6, suspendTimeoutMillis: 15_000, subscription: 'wanted' };
+  const first = await consumer.ask(REQUEST.pullMessage, { ...PULL, ...hold });
+  equal(numberIn(first, 'nextBeginOffset'), 0);
   let isAnswered = false;
   const held = consumer.ask(REQUEST.pullMessage, { ...PULL, ...hold }).finally(() => {
     isAnswered = true;

@@ -77,6 +77,8 @@ export const pull = defineRequest('pull', 60, {
     isSeeking: field(23, optional(flag)),
     /** The offset is from the named member's earlier requests, and is no checkpoint. Older versions ignore it. */
     isResuming: field(24, optional(flag)),
+    /** The filter may be outdated for all but this many messages from the offset on. Older versions ignore it. */
+    knownCount: field(25, optional(u32)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),

@@ -33,6 +33,7 @@ export const LEADER_SHARES = {
 /**
  * A client may change its filter while its pull or poll waits, and need not tell anybody. So a request never skips a message
  * that was stored after it arrived. It stops there and ends early, and the client's next request has the filter that counts.
+ * A classic pull may have been on its way for long, so it skips only messages of which the previous answer has told.
  */
 export const STOPPED = {
   /** How long it still waits for a match, so that a run of unwanted messages costs one more request, not one each. */

@@ -111,6 +111,9 @@ public final class ClassicSituations {
       case "writableQueues": return producer.fetchPublishMessageQueues(topic).size();
       case "readableQueues": return readableQueues(topic);
       case "select": return select(topic, args.get(0), String.join(" ", args.subList(1, args.size())));
+      case "consumeTags": return consumeTags(topic, args.get(0), args.get(1));
+      case "subscribe": consumers.get(args.get(0)).subscribe(topic, args.get(1)); return "";
+      case "sendTagged": return sendTagged(topic, args);
       case "pop": return pop(topic, args.get(0));
       case "statistic": return statistic(topic, args.get(0), args.get(1));
       case "runJob": return runJob(topic, args.get(0), Long.parseLong(args.get(1)), Integer.parseInt(args.get(2)));
@@ -326,6 +329,18 @@ public final class ClassicSituations {
     consumer.setHeartbeatBrokerInterval(PERIOD_MS);
     consumer.subscribe(topic, MessageSelector.bySql(sql));
     return start(consumer);
+  }
+
+  private Object consumeTags(String topic, String group, String tags) throws Exception {
+    DefaultMQPushConsumer consumer = consumerOf(topic, group, message -> true);
+    consumer.subscribe(topic, tags);
+    return start(consumer);
+  }
+
+  /** The first letter of a body is its tag. */
+  private Object sendTagged(String topic, List<String> bodies) throws Exception {
+    for (String body : bodies) producer.send(new Message(topic, body.substring(0, 1), body.getBytes(UTF_8)));
+    return "";
   }
 
   private Object pop(String topic, String group) throws Exception {

@@ -23,6 +23,8 @@ export class LastPulls {
   readonly #atFollower = new WeakMap<object, Map<string, number>>();
   /** The queues whose first offset was asked for, and those in which a lite pull of a consumer group was answered. */
   readonly #seeks = new WeakMap<object, Set<string>>();
+  /** The end of each queue in the last answer to a pull that told how many messages it knew. */
+  readonly #toldEnds = new WeakMap<object, Map<string, number>>();
   readonly #pulledAtMs = new WeakMap<object, Map<string, number>>();
   readonly #shares: Shares;
   readonly #counted = new WeakMap<object, { readonly lease: Lease; count: number }>();
@@ -84,15 +86,21 @@ export class LastPulls {
     return this.#topicNumbers.get(connection)?.get(`${queueId} ${group} ${topic}`);
   }
 
+  /** The messages from the offset on that existed before the client made this pull: the previous answer has told of them. */
+  knownCountOf(connection: object, { group, topic, queueId }: GroupQueue, offset: number): number {
+    const end = this.#toldEnds.get(connection)?.get(`${queueId} ${group} ${topic}`) ?? 0;
+    return Math.max(0, Math.min(end - offset, 0xffff_ffff));
+  }
+
   /** An offset refers to a re-created topic only once the member has pulled from that topic's beginning. */
   answered(connection: object, request: PullRequest, pulled: AnswerTo<PullRequest>): void {
     const { group, topic, queueId, queueOffset } = request;
+    const key = `${queueId} ${group} ${topic}`;
+    if (request.knownCount !== undefined)
+      remember(this.#toldEnds, connection, key, pulled.queueEnd);
     if (pulled.topicNumber === undefined) return;
     if (request.topicNumber !== undefined && queueOffset > pulled.queueMin) return;
-    const numbers = this.#topicNumbers.get(connection) ?? new Map<string, number>();
-    if (numbers.size >= LIMITS.commitsRememberedMax) numbers.clear();
-    numbers.set(`${queueId} ${group} ${topic}`, pulled.topicNumber);
-    this.#topicNumbers.set(connection, numbers);
+    remember(this.#topicNumbers, connection, key, pulled.topicNumber);
   }
 
   /**
@@ -109,9 +117,7 @@ export class LastPulls {
     const stays = nextPullAt === 'same' && known?.get(key) === queueOffset;
     known?.delete(key);
     if (nextPullAt !== 'follower' && !stays) return false;
-    const offsets = known ?? new Map<string, number>();
-    if (offsets.size >= LIMITS.commitsRememberedMax) offsets.clear();
-    this.#atFollower.set(connection, offsets.set(key, nextOffset));
+    remember(this.#atFollower, connection, key, nextOffset);
     return true;
   }
 
@@ -123,4 +129,15 @@ export class LastPulls {
       return { topic, queueId: Number(queueId), idleMs: Math.round(nowMs - atMs) };
     });
   }
+}
+
+function remember(
+  table: WeakMap<object, Map<string, number>>,
+  connection: object,
+  key: string,
+  value: number,
+): void {
+  const values = table.get(connection) ?? new Map<string, number>();
+  if (values.size >= LIMITS.commitsRememberedMax && !values.has(key)) values.clear();
+  table.set(connection, values.set(key, value));
 }

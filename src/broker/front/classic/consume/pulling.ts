@@ -16,7 +16,6 @@ import {
   type PullRequest,
 } from '../../../common/broker-api.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
-import { filterText } from '../../../common/parse-sql-filter.ts';
 import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
 import { type Answer, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
@@ -44,7 +43,6 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(PULL, fields);
   const { brokerName, group, topic, queueId, sysFlag } = header;
   const filter = filterFor(header, environment);
-  const announced = announcedFilter(header, peer);
   environment.members.pulls.note(peer, header);
   if ((sysFlag & PULL_FLAG.commitOffset) !== 0) noteCommit(header, peer, environment);
   const mayWait = (sysFlag & PULL_FLAG.suspend) !== 0;
@@ -68,6 +66,11 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     ...(SITE_NAME.test(header.zone) && { zone: header.zone }),
     ...broadcastFields(header, peer, environment),
     ...caller,
+    // The subscription may have changed while the pull was on its way. A pull that does not wait is the application's own call.
+    ...(mayWait &&
+      isFiltered(filter) && {
+        knownCount: environment.members.pulls.knownCountOf(peer, header, queueOffset),
+      }),
     ...(isSeeking && { isSeeking }),
     // Without its name, a member that has entered and only reconnects would look like one that has missed a reset.
     ...(isLite && !isSeeking && caller.member !== undefined && { isResuming: true }),
@@ -80,9 +83,6 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     const pulled = await (request.broadcaster === undefined
       ? ask(environment.gateway, request, context)
       : pullAsBroadcaster(request, peer, environment, context));
-    // The pull may have been on its way for long, as during an election, and has then skipped messages newer than the change.
-    if (pulled.nextOffset > queueOffset && hasChanged(announced, announcedFilter(header, peer)))
-      return answerOf({ ...pulled, outcome: 'passed', nextOffset: queueOffset, records: NOTHING });
     // Tools call a message consumed only if its store host is the master, from which they pull.
     const shownHost = group === TOOLS_GROUP ? environment.storeHost : undefined;
     const { records, restOffset } = await pulledRecords(pulled.records, environment, shownHost);
@@ -190,16 +190,8 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
   );
 }
 
-function announcedFilter(
-  { group, topic }: PullHeader,
-  { heartbeat }: Peer,
-): MessageFilter | undefined {
-  return heartbeat?.consumerGroups.get(group)?.subscriptions.get(topic)?.filter;
-}
-
-function hasChanged(before: MessageFilter | undefined, now: MessageFilter | undefined): boolean {
-  if (before === now || before === undefined || now === undefined) return false;
-  return filterText(before) !== filterText(now);
+function isFiltered(filter: MessageFilter): boolean {
+  return 'sql' in filter || filter.tags.length > 0;
 }
 
 /** Runs in the background and is rate-limited: the client also saves its offsets every 5 s. */

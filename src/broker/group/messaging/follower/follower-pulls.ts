@@ -13,7 +13,7 @@ import type { PullPermitRequest } from '../../../../protocol/requests/follower-r
 import type { AnswerTo } from '../../../common/broker-api.ts';
 import { FOLLOWER_READS as LIMITS } from '../../../common/limits/pull.ts';
 import type { GroupContext } from '../../core/context.ts';
-import type { LocalPull, LocalPulled } from '../pull/pull-scan.ts';
+import { type LocalPull, type LocalPulled, skipEndOf } from '../pull/pull-scan.ts';
 import type { Pulling } from '../pull/pulling.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
@@ -42,7 +42,7 @@ export class FollowerPulls {
   async confirmed(request: LocalPull, signal: AbortSignal): Promise<LocalPulled | null> {
     const { places } = this.#pulling;
     if (!places.isForFollower(request)) return null;
-    const skipEnd = this.#context.state.queueRange(request.topic, request.queueId).next;
+    const skipEnd = skipEndOf(this.#context.state, request);
     const isNear = request.zone !== undefined && places.isNearerThanLeader(request.zone);
     const isWanted = isNear
       ? await this.#hasSoon(request, signal)
@@ -87,7 +87,11 @@ export class FollowerPulls {
     if (queueOffset < state.progress(group, topic, queueId).consumerOffset) return null;
     const { min: queueMin, next: queueEnd } = state.queueRange(topic, queueId);
     const topicNumber = state.topicNumber(topic);
-    const pulled = await this.#read(request, { topicNumber, queueMin, queueEnd }, queueEnd);
+    const pulled = await this.#read(
+      request,
+      { topicNumber, queueMin, queueEnd },
+      skipEndOf(state, request),
+    );
     // Routes still name the last leader as the master.
     const nextPullAt = this.#contact.wasLastLeader ? 'same' : 'follower';
     return pulled && { ...pulled, nextPullAt };

@@ -28,6 +28,7 @@ import {
   type LocalPulled,
   mustResolveReset,
   resetOf,
+  skipEndOf,
   spanEndOf,
 } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
@@ -63,9 +64,8 @@ export class PullMessages {
     const matcher = this.#reader.matchers.of(request);
     checkGroupName(request.group);
     // A repeated pull may have waited for long at another leader.
-    const skipEnd = call.isRetry
-      ? 0
-      : replica.state.queueRange(request.topic, request.queueId).next;
+    const arrivalEnd = replica.state.queueRange(request.topic, request.queueId).next;
+    const skipEnd = call.isRetry ? 0 : skipEndOf(replica.state, request);
     this.#turns.onArrival(request);
     if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
     const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
@@ -115,7 +115,9 @@ export class PullMessages {
       }
       const leftMs = untilMs - clock.monotonicMs();
       if (isStopped) {
-        await this.#awaitMatch({ ...request, queueOffset: from }, matcher, leftMs, call.signal);
+        // A pull that could skip nothing of a backlog is repeated at once.
+        if (from > request.queueOffset || from >= arrivalEnd)
+          await this.#awaitMatch({ ...request, queueOffset: from }, matcher, leftMs, call.signal);
         return this.#answer(request, 'passed', from);
       }
       const isOver =

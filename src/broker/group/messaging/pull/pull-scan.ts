@@ -83,6 +83,12 @@ export function scanQueue(options: PullScanOptions): PullScan {
   return { units, nextOffset: at, invisibleUntilMs: null };
 }
 
+/** Call this when the pull arrives. Its filter skips no message from this offset on (`STOPPED`). */
+export function skipEndOf(state: DerivedState, request: LocalPull): number {
+  const { knownCount = Number.POSITIVE_INFINITY, queueId, queueOffset, topic } = request;
+  return Math.min(state.queueRange(topic, queueId).next, queueOffset + knownCount);
+}
+
 /** The local offset at which the pulled span ends. A pull from before its topic became fixed is in the first span. */
 export function spanEndOf(state: DerivedState, { epoch = 0, queueId, topic }: PulledQueue): number {
   const span = state.layout(topic)?.queues[queueId]?.own.find((each) => each.epoch === epoch);

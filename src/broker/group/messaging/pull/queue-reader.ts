@@ -51,7 +51,7 @@ export class QueueReader {
     return unit === null ? 0 : this.#endOffset - unit.physicalOffset;
   }
 
-  /** @param skipEnd the end of the queue when the pull arrived; the filter skips no later message (`STOPPED`) */
+  /** @param skipEnd the filter skips no message from this offset on (`STOPPED`) */
   async read(
     request: LocalPull,
     matcher: Matcher,
