@@ -1,5 +1,5 @@
 /** A member that first appears after a reset was taken up begins at its checkpoint. One that has only paused does not. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
@@ -255,3 +255,66 @@ for (const name of ['a', 'b'] as const) {
     );
   });
 }
+
+/** The members are classic ones that do not seek, and the owner of the fixed queue is `a`. */
+async function openFixed(t: TestContext) {
+  const scene = await openGroups(t);
+  const { a, groups } = scene;
+  await groups.createFixed([a]);
+  const at = (member: string, to: number) => ({
+    ...QUEUE,
+    member,
+    connection: member,
+    queueOffset: QueueOffset(to),
+  });
+  return {
+    ...scene,
+    storeAt: (owner: Fixture, count: number) =>
+      owner.serve(
+        { kind: 'send', messages: Array.from({ length: count }, () => outgoing()), queueId: 0 },
+        'sent',
+      ),
+    pull: async (member: string, offset: number) =>
+      (await a.call({ kind: 'pull', ...at(member, offset), ...ONE })).nextOffset,
+    save: (member: string, offset: number) => a.call({ kind: 'offsetPut', ...at(member, offset) }),
+  };
+}
+
+for (const doubt of ['none', 'a silent owner', 'a restored owner'] as const) {
+  test(`in a queue that has moved, a position past a later message counts unless there is doubt: ${doubt}`, async (t) => {
+    const { a, b, c, groups, pull, save, storeAt } = await openFixed(t);
+    await storeAt(a, 1);
+    await pull('job', 0);
+    await groups.move(0, c);
+    await storeAt(c, 1);
+    await groups.move(0, b);
+    await storeAt(b, 3);
+    await save('job', 5);
+    await a.call(RESET);
+    for (const offset of [0, 1, 2]) await pull('job', offset);
+    await save('job', 3);
+    await storeAt(b, 2);
+    c.isSilent = doubt === 'a silent owner';
+    if (doubt === 'a restored owner')
+      await c.replica.propose({ records: recoveryNote(0).payload, messageRecordAt: [] });
+    if (c.isSilent) return rejects(pull('new', 6), /broker-c does not answer/);
+    const next = await pull('new', 6);
+    ok(doubt === 'none' ? next === 7 : next <= 3, `${next}`);
+    ok((await pull('paused', 5)) <= 3);
+  });
+}
+
+test('a consumer group that began while a broker group was silent is not fenced once that has answered', async (t) => {
+  const { a, c, pull, save, storeAt } = await openFixed(t);
+  await storeAt(a, STORED_COUNT);
+  c.isSilent = true;
+  await pull('job', 0);
+  await save('job', SAVED);
+  equal(await pull('early', CHECKPOINT), SAVED);
+  c.isSilent = false;
+  await elect(a);
+  equal(await pull('next job', CHECKPOINT), CHECKPOINT + 1);
+  await a.call(RESET);
+  await pull('job', 0);
+  equal(await pull('next job', CHECKPOINT), 0);
+});

@@ -12,6 +12,9 @@ import { moveTo, retire } from './move-scene.ts';
 import { aRestorableCluster, backUp } from './restore-scene.ts';
 
 const NEW = ['one', 'two', 'three'];
+const WORDS = { actor: 'ann', action: END_REWINDS_ACTION, phase: 'done', details: '' };
+const LINE = { ...WORDS, planHash: '', atMs: 1, configIndex: LogIndex(0) };
+const CONSUMERS_BACK = { kind: 'admin', deed: { kind: 'note' }, line: LINE } as const;
 
 /** The queue begins in `broker-a`. `broker-b` is backed up before it has heard of any consumer. */
 async function open(t: TestContext) {
@@ -141,9 +144,7 @@ for (const end of ['retires', 'has nothing left of its span']) {
     await store(...NEW);
     deepEqual(await (await join(member)).consume(), NEW);
     if (end === 'retires') match(waits ?? '', /mq-raft resume --consumers-back/);
-    const words = { actor: 'ann', action: END_REWINDS_ACTION, phase: 'done', details: '' };
-    const line = { ...words, planHash: '', atMs: 1, configIndex: LogIndex(0) };
-    await restored.commit({ kind: 'admin', deed: { kind: 'note' }, line });
+    await restored.commit(CONSUMERS_BACK);
     await run(120_000);
     equal(placement()?.spans.length, 1);
     if (end === 'retires') equal((await scene.progress(retire('broker-b'))).isDone, true);
@@ -163,3 +164,18 @@ test('a member that paused is fenced, although the cluster id does not show the 
   await store(...NEW);
   deepEqual(await paused.consume(), NEW);
 });
+
+for (const areBack of [true, false]) {
+  test(`a move from a restored broker group ${areBack ? 'raises no epoch after' : 'raises the epoch before'} its consumers are back`, async (t) => {
+    const { b, c, move, newMember, restoreB, store } = await open(t);
+    await move('broker-b');
+    const restored = await restoreB(backUp(b));
+    const member = await newMember();
+    await store(...NEW);
+    deepEqual(await member.consume(), NEW);
+    if (areBack) await restored.commit(CONSUMERS_BACK);
+    await move('broker-c');
+    const { epoch } = c.replica.state.pulling.epoch({ group: GROUP, topic: TOPIC, queueId: 0 });
+    equal(epoch, areBack ? 0 : 1);
+  });
+}

@@ -276,6 +276,8 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
     isRewound: field(3, optional(flag)),
     /** The consumer group began in a deleted topic of this name, so a member may have a position in any queue. */
     isOlder: field(4, optional(flag)),
+    /** No consumer is still to come with a position that a restore of this broker group has lost. Older versions do not tell. */
+    isWhole: field(5, optional(flag)),
   }),
   routeBy: 'namedGroup',
 });

@@ -3,7 +3,8 @@
  * name may have those queues in other groups, where running members would go on at their old offsets.
  *
  * So before a consumer group first uses a queue, the other broker groups are asked. While one is silent, a pull that
- * passes messages is refused. A member may start at the first message, and the other members are then fenced.
+ * passes messages is refused. A member may start at the first message, and the other members are then fenced until all
+ * broker groups have answered (newcomers.ts).
  */
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
@@ -12,6 +13,7 @@ import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { FormerQueuesRequest } from '../../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { formerQueues } from '../../../../store/state/features/consumers/former-queues.ts';
+import { lostGroups } from '../../../../store/state/features/placement/lost-groups.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import {
@@ -33,6 +35,7 @@ import { rewindUnknownGroup } from './reused-offsets.ts';
 interface FormerQueues {
   readonly queueIds: readonly number[];
   readonly isOlder?: boolean | undefined;
+  readonly isWhole?: boolean | undefined;
 }
 
 export class FormerOwners {
@@ -61,19 +64,33 @@ export class FormerOwners {
       await writePosition(this.#context, queue, { kind: 'follow', queueId: queue.queueId });
   }
 
-  /** Whether another broker group knows the consumer group from a deleted topic of this name, or is silent. */
-  async mayHaveNamesake({ group, topic }: GroupQueue): Promise<boolean> {
+  /**
+   * Whether another broker group may have given a member its position: in a deleted topic of this name or, if the queue has
+   * moved, in a part of its log that is lost. True if one is silent.
+   */
+  async mayHaveOldPosition({ group, queueId, topic }: GroupQueue): Promise<boolean> {
+    const { state } = this.#context;
+    const hasMoved = (state.layout(topic)?.queues[queueId]?.epoch ?? 0) > 0;
+    const [lost] = state.rows(lostGroups).rows();
+    if (hasMoved && lost !== undefined) return true;
     try {
       const former = await this.#formerElsewhere(group, topic);
-      return former.some(({ isOlder, queueIds }) => isOlder || queueIds.length > 0);
+      return former.some(
+        ({ isOlder, isWhole, queueIds }) =>
+          isOlder || queueIds.length > 0 || (hasMoved && !isWhole),
+      );
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return true;
     }
   }
 
-  async #rewindIf(queue: GroupQueue, isStillWanted: () => boolean): Promise<void> {
-    const intent = { kind: 'rewind', queueIds: [queue.queueId], isStillWanted } as const;
+  async #rewindIf(
+    queue: GroupQueue,
+    isStillWanted: () => boolean,
+    isInDoubt = false,
+  ): Promise<void> {
+    const intent = { kind: 'rewind', queueIds: [queue.queueId], isInDoubt, isStillWanted } as const;
     if (isStillWanted()) await writePosition(this.#context, queue, intent);
   }
 
@@ -98,14 +115,16 @@ export class FormerOwners {
     if (!this.#isInDoubt(queue, at, epoch)) return;
     const { metadata } = this.#context;
     const { group, topic, queueId } = queue;
+    let isSilent = false;
     try {
       const former = await this.#formerElsewhere(group, topic);
       if (!former.some(({ isOlder, queueIds }) => isOlder || queueIds.includes(queueId))) return;
     } catch (error) {
       if (!(error instanceof BrokerError) || this.#passesMessages(queue, at, epoch)) throw error;
+      isSilent = true;
     }
     await metadata.groupForReceive(group);
-    await this.#rewindIf(queue, () => this.#isInDoubt(queue, at, epoch));
+    await this.#rewindIf(queue, () => this.#isInDoubt(queue, at, epoch), isSilent);
   }
 
   /**

@@ -7,6 +7,8 @@
  * - the position is past a message that this leader has stored, and the leader has not met the member before. Only gRPC
  *   members can show this: each of their requests has their name, and reaches the leader.
  *
+ * No proof is needed if the epoch was raised only because a broker group was silent, and that has denied the doubt since.
+ *
  * Until its consumer group first saves an offset, a member without a proof is served but does not enter. That can carry an
  * old position past any message, so the log records it first, and the last two proofs no longer hold.
  *
@@ -29,7 +31,7 @@ import {
   savesOffsets,
   whileInEpoch,
 } from './member-fence.ts';
-import { writePosition } from './position-commands.ts';
+import { IN_DOUBT, writePosition } from './position-commands.ts';
 import type { LocalPull } from './pull-scan.ts';
 import { mayHaveLostPositions } from './reused-offsets.ts';
 
@@ -96,25 +98,30 @@ export class Newcomers {
       ...this.#proofsOf(request, at),
       ...(isSeeking && { isNew: true }),
     });
-    if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveNamesake(request)))) {
+    if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveOldPosition(request)))) {
       const intent = { kind: 'enter', queueId, member: nameOf(request), isStillWanted } as const;
       await writePosition(this.#context, request, intent);
     } else if (state.pulling.reset(request) === null && mayPlaceItself(state, request))
       await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.selfPlaced });
   }
 
-  #proofsOf(queue: MemberQueue, at: LocalOffset): Proofs {
+  #proofsOf(queue: LocalPull, at: LocalOffset): Proofs {
     const { state } = this.#context;
     const { group, topic, queueId } = queue;
-    // Other broker groups have given out positions in a queue that has moved.
-    if ((state.layout(topic)?.queues[queueId]?.epoch ?? 0) > 0) return NO_PROOF;
     if (mayHaveLostPositions(this.#context)) return NO_PROOF;
-    const isUnmet = this.#firstMet.has(keyOf(queue) ?? '') && !this.isOld(queue);
-    const isNew = isUnmet && this.#metFromStart.has(`${group} ${topic}`);
+    const { firstEnteredAt, members } = state.pulling.epoch(queue);
+    const layout = state.layout(topic)?.queues[queueId];
+    // In a queue that has moved, other broker groups meet members too, and give out the offset at which a span begins.
+    const hasMoved = (layout?.epoch ?? 0) > 0;
+    const span = layout?.own.find(({ epoch }) => epoch === queue.epoch);
+    if (hasMoved && at <= (span?.localFirst ?? at)) return NO_PROOF;
+    const isUnmet = !hasMoved && this.#firstMet.has(keyOf(queue) ?? '') && !this.isOld(queue);
+    const isNew =
+      (isUnmet && this.#metFromStart.has(`${group} ${topic}`)) ||
+      (!hasMoved && members.has(IN_DOUBT));
     // The deleted topic had the same offsets.
     if (isOlderThanTopic(state, group, topic)) return { ...NO_PROOF, isNew };
     const passed = state.queueUnit(topic, queueId, QueueOffset(at - 1))?.physicalOffset ?? -1;
-    const { firstEnteredAt } = state.pulling.epoch(queue);
     const isPastLaterMessage =
       passed > firstEnteredAt || (isUnmet && passed >= this.#metFromOffset);
     return { isNew, isPastLaterMessage };

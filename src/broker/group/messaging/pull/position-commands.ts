@@ -49,7 +49,13 @@ export type Intent = { readonly isStillWanted?: () => boolean } & (
   /** Lets the member into the epoch, if one is named, and ends a pending reset. */
   | { kind: 'enter'; queueId: number; member?: string | undefined }
   /** Sends members back to the group's offset, or further to `atMost`; to `ifNew` in a queue without an offset. */
-  | { kind: 'rewind'; queueIds: readonly number[]; atMost?: LocalOffset; ifNew?: LocalOffset }
+  | {
+      kind: 'rewind';
+      queueIds: readonly number[];
+      atMost?: LocalOffset;
+      ifNew?: LocalOffset;
+      isInDoubt?: boolean;
+    }
   /** While nobody pulls the queue, pop consumers and replays move the group's offset away from a pending reset. */
   | { kind: 'follow'; queueId: number }
   | { kind: 'giveBack' }
@@ -66,6 +72,9 @@ export interface Outcome extends Decision {
 
 type Sources = Pick<GroupContext, 'state' | 'time'>;
 export type Writer = Sources & Pick<GroupContext, 'positions' | 'proposer'>;
+
+/** Stands among the members of a first epoch that was raised only because a broker group was silent. */
+export const IN_DOUBT = '(in doubt)';
 
 const NOTHING: Outcome = { commands: [] };
 
@@ -130,7 +139,12 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
         const unread = pending ?? first ?? state.progress(group, topic, queueId).consumerOffset;
         return { queueId, queueOffset: QueueOffset(Math.min(atMost, unread)) };
       });
-      return { commands: pendingReset(queue, queues) };
+      const marks = queues
+        .map(({ queueId }) => ({ group, topic, queueId }))
+        .filter((each) => intent.isInDoubt && state.pulling.epoch(each).epoch === 0)
+        .filter(() => state.featureLevel >= LEVEL_OF.pullFence)
+        .map((each) => ({ kind: 'epochEnter', ...each, epoch: 1, member: IN_DOUBT }) as const);
+      return { commands: [...pendingReset(queue, queues), ...marks] };
     }
     case 'follow': {
       const pending = state.pulling.reset(queue);

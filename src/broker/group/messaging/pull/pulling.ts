@@ -33,7 +33,11 @@ import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
 import { copyIn, RetryHandOver, type StoreAsOriginal } from './retry-hand-over.ts';
-import { rewindPassedSpans, rewindPassingBroadcaster } from './reused-offsets.ts';
+import {
+  mayHaveLostPositions,
+  rewindPassedSpans,
+  rewindPassingBroadcaster,
+} from './reused-offsets.ts';
 import { SendBack } from './send-back.ts';
 import { expectMembers, putAtSpans } from './span-offsets.ts';
 import { pullAtSpan } from './span-pulls.ts';
@@ -199,6 +203,7 @@ export class Pulling {
       ...(sinceMs !== null && { sinceMs }),
       ...(isRewound && { isRewound }),
       ...(isOlder && { isOlder }),
+      ...(!mayHaveLostPositions(this.#context) && { isWhole: true }),
     };
   }
 

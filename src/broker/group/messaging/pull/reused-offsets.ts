@@ -20,8 +20,8 @@ import {
 } from '../../../../store/state/features/consumers/restore-points.ts';
 import { histories, partsOf } from '../../../../store/state/features/placement/histories.ts';
 import { ownSpans } from '../../../../store/state/features/placement/own-spans.ts';
-import type { PullRequest } from '../../../common/broker-api.ts';
-import { ORDER_GATE } from '../../../common/limits/cluster.ts';
+import { BrokerError, type PullRequest } from '../../../common/broker-api.ts';
+import { ORDER_GATE, OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
 import { checkClientId, owedFromMs, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
@@ -29,6 +29,8 @@ import { firstStoredFrom, type GroupQueue } from '../../core/messages/queues.ts'
 import { groupsConsuming } from '../../core/metadata/group-topics.ts';
 import { type Writer, writePosition } from './position-commands.ts';
 import { hasOffset, type LocalPull } from './pull-scan.ts';
+
+type Adopter = Writer & Pick<GroupContext, 'brokerGroups' | 'replica'>;
 
 /** Checks a clustering member. If its offset may be from the lost part, a reset is pending afterwards. */
 export async function rewindUnknownGroup(
@@ -67,22 +69,32 @@ export async function rewindPassedSpans(
 
 /**
  * The next owner of a restored group's queue may give out the rest of the lost offsets. So before it adopts the queue, it
- * sets a reset for each consumer group that it knows. That does not affect a member that comes from the earlier span.
+ * sets a reset for each consumer group that it knows. That does not affect a member that comes from the earlier span. It
+ * ends when the operator has confirmed that the restored group's consumers are back.
  */
 export async function rewindBeforeAdoption(
-  context: Writer,
-  { handOvers, history = '', isAfterRestore, topic }: QueueAdoptRequest,
+  context: Adopter,
+  { from, handOvers, history = '', isAfterRestore, topic }: QueueAdoptRequest,
 ): Promise<void> {
   const { state } = context;
   const isOfRestore = (each: string) => hasSuffix(partsOf(each).id);
-  const restored = [...state.rows(histories).rows()].flatMap(({ brokerGroup, clusterId }) =>
-    isOfRestore(clusterId) ? brokerGroup : [],
-  );
+  const known = [...state.rows(histories).rows()];
+  const queues = state.layout(topic)?.queues ?? [];
+  const restoredOwnersOf = (queueId: number): readonly string[] => [
+    ...(isOfRestore(history) ? [from] : []),
+    ...(queues[queueId]?.spans ?? [])
+      .map(({ brokerGroup }) => brokerGroup)
+      .filter((owner) =>
+        known.some((row) => row.brokerGroup === owner && isOfRestore(row.clusterId)),
+      ),
+  ];
+  const owners = [...new Set(handOvers.flatMap(({ queueId }) => restoredOwnersOf(queueId)))];
+  const areWhole = await Promise.all(owners.map((owner) => isWhole(context, owner, topic)));
   const reusing = handOvers.filter(({ epoch, queueId }) => {
-    const { own = [], spans = [] } = state.layout(topic)?.queues[queueId] ?? {};
-    if (own.some((span) => span.epoch >= epoch)) return false;
-    if (isAfterRestore === true || isOfRestore(history)) return true;
-    return spans.some(({ brokerGroup }) => restored.includes(brokerGroup));
+    if (queues[queueId]?.own.some((span) => span.epoch >= epoch)) return false;
+    return (
+      isAfterRestore || restoredOwnersOf(queueId).some((owner) => !areWhole[owners.indexOf(owner)])
+    );
   });
   if (reusing.length === 0) return;
   await mapBounded(groupsConsuming(state, topic), ORDER_GATE.subscriptionsAtOnce, async (group) => {
@@ -90,6 +102,20 @@ export async function rewindBeforeAdoption(
     const queueIds = reusing.flatMap(({ queueId }) => (pulled.has(queueId) ? queueId : []));
     await writePosition(context, { group, topic }, { kind: 'rewind', queueIds });
   });
+}
+
+/** False if the broker group is silent. */
+async function isWhole(context: Adopter, owner: string, topic: string): Promise<boolean> {
+  if (owner === context.replica.status().groupId) return !mayHaveLostPositions(context);
+  const request = { kind: 'formerQueues', group: TOOLS_GROUP, topic, topicId: '' } as const;
+  try {
+    return (
+      (await context.brokerGroups().ask(owner, request, OTHER_GROUPS.partCallMs)).isWhole === true
+    );
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return false;
+  }
 }
 
 /** The local offset from which a number that another broker group remembers may name a lost message; infinite without a restore. */
@@ -100,7 +126,7 @@ export function firstAmbiguous({ replica, state }: GroupContext, queue: GroupQue
 }
 
 /** Whether a consumer may still come with a position from the lost part of a restored log. */
-export function mayHaveLostPositions({ replica, state }: GroupContext): boolean {
+export function mayHaveLostPositions({ replica, state }: Adopter): boolean {
   const row = state.rows(restorePoints).get(KEY_OF_LOG);
   return row === null ? hasSuffix(replica.status().clusterId) : !row.isBack;
 }
