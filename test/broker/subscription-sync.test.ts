@@ -5,6 +5,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { itemIdOf } from '../../src/broker/group/core/metadata/item-ids.ts';
+import { unconsumedOffsets } from '../../src/broker/group/messaging/retention/unconsumed.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
@@ -62,6 +63,35 @@ test('a broker group in which the topic is opened later learns of stopped consum
   await create(1, false);
   await send(d);
   equal(await lagAt(d), 1);
+});
+
+test('a topic that clients have created counts a stopped consumer in every broker group', async (t) => {
+  const { a, b, c, consume, groups, lagAt, run } = await open(t);
+  const store = (at: BrokerGroup) => at.send({});
+  for (const at of [a, b]) await store(at);
+  await consume(a);
+  await run(1_000);
+  deepEqual([await lagAt(b), await lagAt(c)], [1, null]);
+  // A broker group without the topic is not told again and again.
+  groups.calls.length = 0;
+  await run(60_000);
+  equal(groups.calls.filter(({ request }) => request.kind === 'subscriptionsTell').length, 0);
+  // It asks when it gets the topic, until it has an answer.
+  a.isSilent = true;
+  b.isSilent = true;
+  await store(c);
+  await run(1_000);
+  a.isSilent = false;
+  await run(1_000);
+  equal(await lagAt(c), 1);
+  // Retention keeps the message for this consumer group, although another one has finished it.
+  await c.commit({ kind: 'groupPut', group: 'other', maxAttempts: 3, fifo: false, atMs: 0 });
+  const queues = [0, 1, 2, 3].map((queueId) => ({ group: 'other', topic: TOPIC, queueId }));
+  for (const queue of queues) {
+    const { next } = c.replica.state.queueRange(TOPIC, queue.queueId);
+    await c.commit({ kind: 'offsetSave', ...queue, queueOffset: next });
+  }
+  notEqual(Math.min(...unconsumedOffsets(c.replica.state)), Infinity);
 });
 
 test('a new leader tells what the former one could not, and nothing is written twice', async (t) => {

@@ -55,6 +55,8 @@ export class Witness {
   readonly #watched = new Map<string, Watched[]>();
   /** By broker group and topic. */
   readonly #closed = new Set<string>();
+  /** By broker group and topic: when a client's send created it. */
+  readonly #madeMs = new Map<string, number>();
   /** The events that a failover or a restore can still undo. */
   #noted: (Origin & { readonly copy: Copy; readonly event: CopyEvent })[] = [];
 
@@ -148,6 +150,7 @@ export class Witness {
         this.#noteMoves(origin, all, record.command);
         this.#noteReading(brokerGroup, record.command);
         this.#noteRelease(brokerGroup, record.command);
+        this.#noteCreation(brokerGroup, log, record.command, results[at]!);
         this.#noteStandIn(all, record.command, results[at]!);
         continue;
       }
@@ -186,8 +189,7 @@ export class Witness {
     const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
     const hostGroup = groupOfStoreHost(message.storeHost);
     const isLetter = death !== null && retried === null;
-    const isLocal =
-      this.#ledger.hasSeveral && itemIdOf(state, 'topic', topicOfLiteHome(topic) ?? topic) === 0;
+    const topicMadeMs = this.#madeMs.get(`${brokerGroup} ${topicOfLiteHome(topic) ?? topic}`);
     return {
       ...placeOf(message),
       role: isLetter ? 'letter' : retried === null ? 'original' : 'retry',
@@ -196,7 +198,7 @@ export class Witness {
       death: properties.get(MESSAGE_PROPERTY.death),
       isHeld: (sysFlag & SYS_FLAG.held) !== 0,
       ...(hostGroup !== brokerGroup && { passedBy: hostGroup }),
-      ...(isLocal && { isInLocalTopic: true }),
+      ...(topicMadeMs !== undefined && { topicMadeMs }),
       bornMs,
       storedMs: this.#ledger.nowMs(),
       events: [],
@@ -225,6 +227,16 @@ export class Witness {
       if (isLive) each.removedIndex = origin.index;
       this.#note(each, kind, origin);
     }
+  }
+
+  #noteCreation(brokerGroup: string, log: MemoryReplica, command: Command, result: RecordResult) {
+    if (command.kind !== 'topicPut' || result.kind !== 'topicPut' || !result.created) return;
+    const key = `${brokerGroup} ${command.topic}`;
+    const isOfClient =
+      TOPICS.some((each) => each === command.topic) &&
+      itemIdOf(log.state, 'topic', command.topic) === 0;
+    if (isOfClient && this.#ledger.hasSeveral) this.#madeMs.set(key, this.#ledger.nowMs());
+    else this.#madeMs.delete(key);
   }
 
   #noteRelease(brokerGroup: string, command: Command): void {

@@ -13,7 +13,7 @@ import {
   type ValueOf,
 } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
-import { optional } from './call-fields.ts';
+import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { itemIds } from './item-ids.ts';
 
@@ -122,6 +122,7 @@ const reader = {
 /** The ids are those of the catalogue's items. */
 const subscription = {
   topic: field(1, text),
+  /** 0: a client has created the topic. Versions before 0.6.0 miss such a subscription. */
   topicId: field(2, u64),
   group: field(3, text),
   /** 0: a client has created the consumer group. */
@@ -138,13 +139,18 @@ const subscription = {
 export const subscriptionsTell = defineRequest('subscriptionsTell', 1070, {
   needs: 'operator',
   since: LEVEL_OF.placement,
-  fields: { subscriptions: field(1, list(subscription)) },
+  fields: {
+    subscriptions: field(1, list(subscription)),
+    /** Clients have created these in the caller's broker group, which asks to be told of their consumers. */
+    wantedTopics: field(2, optional(listOf(text))),
+  },
   /** `missed` has the positions of the subscriptions that must be sent again. */
   answer: answer('subscriptionsTold', 1070, { missed: field(1, u32List) }),
   routeBy: 'namedGroup',
 });
 
 export type ToldSubscription = ValueOf<typeof subscription>;
+export type SubscriptionsTellRequest = RequestOf<typeof subscriptionsTell>;
 export type SpanState = ValueOf<typeof spanState>;
 export type SpanStatesRequest = RequestOf<typeof spanStates>;
 export type SpanResetRequest = RequestOf<typeof spanReset>;

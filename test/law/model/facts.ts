@@ -82,8 +82,8 @@ export interface Copy extends Place {
   isOutbound?: true;
   /** A restored broker group still has it as an outbound hold, and passes it on in a new stream. */
   isOutboundAgain?: true;
-  /** A client had created its topic in this broker group alone, so the others tell it of no consumer. */
-  readonly isInLocalTopic?: true;
+  /** When its broker group had created the topic, if a client made it do so. */
+  readonly topicMadeMs?: number;
   /** Tells the tries of a send apart. */
   readonly bornMs: number;
   readonly storedMs: number;

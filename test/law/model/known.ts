@@ -13,7 +13,7 @@ export function knownFromMs(ledger: Ledger, reader: Reader, topic: string, atMs:
   return first === undefined ? Infinity : toldFromMs(ledger, first.untilMs);
 }
 
-/** The same for the broker group that has the copy. */
+/** The same for the broker group that has the copy. One that gets the topic later than the others has to be told anew. */
 export function heardFromMs(
   ledger: Ledger,
   { reader, send }: { readonly reader: Reader; readonly send: Send },
@@ -21,19 +21,8 @@ export function heardFromMs(
   atMs: number,
 ): number {
   const knownMs = knownFromMs(ledger, reader, send.topic, atMs);
-  if (!copy.isInLocalTopic || copy.role !== 'original') return knownMs;
-  const stored = send.isLite ? `%LITE%${send.topic}` : send.topic;
-  const subscriptionIn = (name: string) =>
-    ledger.subscriptions.find(
-      ({ brokerGroup, group, topic, untilMs }) =>
-        brokerGroup === name && group === reader.group && topic === stored && untilMs > atMs,
-    );
-  // All lite topics of a topic are in the broker group that was polled, until that one is lost.
-  const isHomeLost = () =>
-    ledger.lostGroups.some(({ lostMs, name }) => lostMs <= copy.storedMs && subscriptionIn(name));
-  if (send.isLite && !isHomeLost()) return knownMs;
-  const own = subscriptionIn(copy.brokerGroup);
-  return Math.max(knownMs, own?.fromMs ?? Infinity);
+  const { topicMadeMs } = copy;
+  return topicMadeMs === undefined ? knownMs : Math.max(knownMs, toldFromMs(ledger, topicMadeMs));
 }
 
 export function firstPollOf(ledger: Ledger, reader: Reader, topic: string, atMs: number) {

@@ -55,8 +55,8 @@ export class Subscribers {
     this.#onNew = listener;
   }
 
-  /** A member has got its first offset in a queue, which stands for a subscription. */
-  began({ group, topic }: GroupQueue): void {
+  /** Has the subscription told to other broker groups. A member's first offset in a queue stands for one. */
+  began({ group, topic }: Omit<GroupQueue, 'queueId'>): void {
     this.#onNew(group, topic);
   }
 

@@ -36,9 +36,9 @@ export function spanHandlers(
       await resetSpans(fenced(context, request), services, request, signal);
       return { kind: 'spansReset' };
     }),
-    subscriptionsTell: read(async ({ subscriptions }) => ({
+    subscriptionsTell: read(async (request) => ({
       kind: 'subscriptionsTold',
-      missed: await recordSubscriptions(context, subscriptions),
+      missed: await recordSubscriptions(context, request),
     })),
   };
 }

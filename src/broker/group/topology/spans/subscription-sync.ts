@@ -1,6 +1,7 @@
 /**
- * Tells the other broker groups which consumer groups consume a topic of the catalogue. Each counts lag, and spares
- * messages from retention by size, only for those that it knows, and a consumer may never have polled it.
+ * Tells the other broker groups which consumer groups consume a topic. Each counts lag, and spares messages from
+ * retention, only for those that it knows, and a consumer may never have polled it. Clients create a topic in each broker
+ * group at another time, so one that gets such a topic asks the others to tell again.
  *
  * Pending subscriptions are kept in memory only, so a new leader sends them all again. A repetition writes nothing.
  */
@@ -8,20 +9,21 @@
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
-import type { ToldReader, ToldSubscription } from '../../../../protocol/requests/span-order.ts';
+import type {
+  SubscriptionsTellRequest,
+  ToldReader,
+} from '../../../../protocol/requests/span-order.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
-import { liteReaders } from '../../../../store/state/features/lite/lite-readers.ts';
 import { brokerGroups } from '../../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { SUBSCRIPTION_SYNC as LIMITS } from '../../../common/limits/cluster.ts';
 import { READERS } from '../../../common/limits/pull.ts';
-import { liteHomeOf } from '../../../common/names.ts';
+import { isLiteHome } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import { readersToTell } from '../../core/consume/reader-starts.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
-import { groupsReading } from '../../core/metadata/group-topics.ts';
 import { itemIdOf } from '../../core/metadata/item-ids.ts';
-import { reads, sharedIdOf } from './subscriptions.ts';
+import { reads, sharedIdOf, subscriptionsOf } from './subscriptions.ts';
 
 interface Debt {
   readonly topic: string;
@@ -38,6 +40,8 @@ interface Run {
   topics: Set<string> | null;
   /** Pending subscriptions, by topic and consumer group. */
   debts: Map<string, Debt>;
+  /** For each broker group, the topics that it has yet to be asked about. */
+  wanted: Map<string, Set<string>>;
   /** Monotonic time at which there was last something new to tell. */
   newsAtMs: number;
 }
@@ -73,7 +77,7 @@ export class SubscriptionSync implements LeaderTask {
   }
 
   start(): void {
-    this.#run = { topics: new Set(), debts: new Map(), newsAtMs: 0 };
+    this.#run = { topics: new Set(), debts: new Map(), wanted: new Map(), newsAtMs: 0 };
     this.#rounds.start(null);
     this.#noteAll();
   }
@@ -105,22 +109,30 @@ export class SubscriptionSync implements LeaderTask {
     const others = [...state.rows(brokerGroups).rows()].flatMap(({ brokerGroup, heir }) =>
       heir === '' && brokerGroup !== groupId ? brokerGroup : [],
     );
-    const owe = (topic: string, group: string) =>
-      debts.set(`${topic} ${group}`, { topic, group, to: null });
+    run.wanted = new Map(others.map((other) => [other, run.wanted.get(other) ?? new Set()]));
     if (others.length > 0) {
       await forEachInSlices(clock, topics ?? state.topics().map(({ topic }) => topic), (topic) => {
-        const home = liteHomeOf(topic);
-        for (const each of [topic, home])
-          for (const group of groupsReading(state, each)) owe(each, group);
-        for (const { group } of state.rows(liteReaders).rows({ topic })) owe(home, group);
+        for (const each of subscriptionsOf(state, topic))
+          debts.set(`${each.topic} ${each.group}`, { ...each, to: null });
+        if (sharedIdOf(state, topic) === 0 && !isLiteHome(topic))
+          for (const wanted of run.wanted.values()) wanted.add(topic);
       });
       const [all, silent] = [[...debts.values()], new Set<string>()];
+      await mapBounded([...run.wanted], GROUPS_AT_ONCE_MAX, async ([other, wanted]) => {
+        while (wanted.size > 0 && !silent.has(other) && this.#run === run) {
+          const wantedTopics = [...wanted].slice(0, LIMITS.perCallMax);
+          const answer = await this.#ask(other, { subscriptions: [], wantedTopics });
+          if (answer === null) silent.add(other);
+          else for (const topic of wantedTopics) wanted.delete(topic);
+        }
+      });
       while (all.length > 0 && this.#run === run) {
         await this.#tell(run, this.#takePage(all), others, silent);
         await new Promise<void>((resolve) => clock.setTimer(0, resolve));
       }
     }
-    if (run.debts.size === 0) return null;
+    if (run.debts.size === 0 && [...run.wanted.values()].every(({ size }) => size === 0))
+      return null;
     const pauseMs = (clock.monotonicMs() - run.newsAtMs) * LIMITS.pauseShare;
     return Math.min(LIMITS.pauseMsMax, Math.max(LIMITS.pauseMsMin, pauseMs));
   }
@@ -151,7 +163,7 @@ export class SubscriptionSync implements LeaderTask {
     const live = page.flatMap((debt) => {
       const { group, topic } = debt;
       const topicId = sharedIdOf(state, topic);
-      if (topicId === 0 || !reads(state, group, topic)) return [];
+      if (topicId === null || !reads(state, group, topic)) return [];
       const ids = { topicId, groupId: itemIdOf(state, 'group', group) };
       // Members that pull keep their offsets across a deletion, and the next topic may be in any broker group.
       const layout = state.pulling.queues(group, topic).size > 0 ? null : state.layout(topic);
@@ -181,7 +193,7 @@ export class SubscriptionSync implements LeaderTask {
           };
         },
       );
-      const missed = silent.has(other) ? null : await this.#ask(other, told);
+      const missed = silent.has(other) ? null : await this.#ask(other, { subscriptions: told });
       if (missed === null) silent.add(other);
       for (const [at, debt] of own.entries())
         if (missed?.has(at) ?? true) failed.get(debt)?.add(other);
@@ -193,9 +205,9 @@ export class SubscriptionSync implements LeaderTask {
   }
 
   /** @returns the positions of the subscriptions that the group could not record; null if it did not answer */
-  async #ask(brokerGroup: string, subscriptions: readonly ToldSubscription[]) {
+  async #ask(brokerGroup: string, fields: Omit<SubscriptionsTellRequest, 'kind'>) {
     try {
-      const request = { kind: 'subscriptionsTell', subscriptions } as const;
+      const request = { kind: 'subscriptionsTell', ...fields } as const;
       const groups = this.#context.brokerGroups();
       return new Set((await groups.ask(brokerGroup, request, LIMITS.callMs)).missed);
     } catch (error) {

@@ -4,7 +4,10 @@
  */
 
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import type { ToldSubscription } from '../../../../protocol/requests/span-order.ts';
+import type {
+  SubscriptionsTellRequest,
+  ToldSubscription,
+} from '../../../../protocol/requests/span-order.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { queueBitsOf, readers, TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import { liteReaders } from '../../../../store/state/features/lite/lite-readers.ts';
@@ -12,11 +15,17 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { ORDER_GATE as LIMITS, SUBSCRIPTION_SYNC } from '../../../common/limits/cluster.ts';
 import { METADATA_LIMITS, NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { READERS } from '../../../common/limits/pull.ts';
-import { checkGroupName, checkTopicName, topicOfLiteHome } from '../../../common/names.ts';
+import {
+  checkGroupName,
+  checkTopicName,
+  groupOfRetryTopic,
+  liteHomeOf,
+  topicOfLiteHome,
+} from '../../../common/names.ts';
 import { readerCommands } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
-import { groupsConsuming } from '../../core/metadata/group-topics.ts';
+import { groupsConsuming, groupsReading } from '../../core/metadata/group-topics.ts';
 import { itemIdOf } from '../../core/metadata/item-ids.ts';
 import { topicRoleOf } from '../../core/metadata/topic-role.ts';
 
@@ -57,10 +66,25 @@ export function reads(state: DerivedState, group: string, topic: string): boolea
   );
 }
 
-/** The id by which broker groups tell each other of a topic's consumers; 0 if they do not. Lite topics use their parent's. */
-export function sharedIdOf(state: DerivedState, topic: string): number {
+/** The consumer groups that read the topic or its lite topics, each with the stored topic that it reads. */
+export function subscriptionsOf(state: DerivedState, topic: string) {
+  const home = liteHomeOf(topic);
+  return [
+    ...[topic, home].flatMap((each) =>
+      groupsReading(state, each).map((group) => ({ topic: each, group })),
+    ),
+    ...Array.from(state.rows(liteReaders).rows({ topic }), ({ group }) => ({ topic: home, group })),
+  ];
+}
+
+/**
+ * The id by which broker groups tell each other of a topic's consumers. Lite topics use their parent's.
+ * @returns 0 if a client has created the topic; null if there is none, or nothing to tell
+ */
+export function sharedIdOf(state: DerivedState, topic: string): number | null {
   const parent = topicOfLiteHome(topic);
-  if (parent !== null && state.featureLevel < LEVEL_OF.lostGroups) return 0;
+  if (parent !== null && state.featureLevel < LEVEL_OF.lostGroups) return null;
+  if (groupOfRetryTopic(topic) !== null || state.topic(parent ?? topic) === null) return null;
   return itemIdOf(state, 'topic', parent ?? topic);
 }
 
@@ -71,10 +95,10 @@ export function sharedIdOf(state: DerivedState, topic: string): number {
  */
 export async function recordSubscriptions(
   context: GroupContext,
-  subscriptions: readonly ToldSubscription[],
+  { subscriptions, wantedTopics = [] }: SubscriptionsTellRequest,
 ): Promise<readonly number[]> {
-  const { metadata, proposer } = context;
-  if (subscriptions.length > SUBSCRIPTION_SYNC.perCallMax) {
+  const { metadata, proposer, state, subscribers } = context;
+  if (subscriptions.length + wantedTopics.length > SUBSCRIPTION_SYNC.perCallMax) {
     const message = `A request can have at most ${SUBSCRIPTION_SYNC.perCallMax} subscriptions.`;
     throw new BrokerError('badRequest', message);
   }
@@ -83,7 +107,10 @@ export async function recordSubscriptions(
     checkTopicName(topicOfLiteHome(topic) ?? topic);
   }
   checkReaders(subscriptions);
+  for (const topic of wantedTopics) checkTopicName(topic);
   const term = proposer.requireTerm();
+  for (const topic of wantedTopics)
+    for (const each of subscriptionsOf(state, topic)) subscribers.began(each);
   const verdictOf = (told: ToldSubscription) => verdictOn(context, told);
   const first = subscriptions.map(verdictOf);
   const lacking = subscriptions.filter((_, at) => first[at] === 'needsGroup');
@@ -145,7 +172,9 @@ function verdictOn(
   told: ToldSubscription,
 ): 'new' | 'known' | 'needless' | 'differs' | 'needsGroup' {
   const { group, groupId, isBroadcasting, isOnlyIfUsed, topic, topicId } = told;
-  if (topicId === 0 || sharedIdOf(state, topic) !== topicId) return 'differs';
+  const ownId = sharedIdOf(state, topic);
+  // If a client creates the topic here too, this broker group asks.
+  if (ownId !== topicId) return ownId === null && topicId === 0 ? 'needless' : 'differs';
   if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the catalogue's copy creates a listed consumer group. Otherwise a late call would bring a deleted one back.
   if (groupId !== 0 && itemIdOf(state, 'group', group) !== groupId) return 'differs';
