@@ -10,6 +10,7 @@ import {
   type RetentionLimits,
   type SegmentStart,
 } from '../../src/broker/group/messaging/retention/retention-decision.ts';
+import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import type { ArchiveReportRequest } from '../../src/protocol/requests/archive.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -64,37 +65,37 @@ class Stage {
 
   async send(count = 1): Promise<void> {
     for (let i = 0; i < count; i++) {
-      await this.#serve({ kind: 'send', messages: [outgoing()] });
+      await this.serve({ kind: 'send', messages: [outgoing()] });
     }
   }
 
   /** @returns its recall handle */
   async sendLater(messageId: string, delayMs: number): Promise<string> {
     const message = outgoing({ messageId, deliverAtMs: this.clock.wallMs() + delayMs });
-    const response = await this.#serve({ kind: 'send', messages: [message] });
+    const response = await this.serve({ kind: 'send', messages: [message] });
     assert.ok(response.kind === 'sent');
     return response.receipts[0]?.recallHandle ?? '';
   }
 
   async recall(handle: string): Promise<void> {
-    await this.#serve({ kind: 'recall', topic: TOPIC, handle });
+    await this.serve({ kind: 'recall', topic: TOPIC, handle });
   }
 
   async receive(batchSize: number): Promise<readonly string[]> {
     const request = receiveRequest({ batchSize, waitMs: 0 });
-    const response = await this.#serve(request);
+    const response = await this.serve(request);
     assert.ok(response.kind === 'received');
     return response.messages.map(({ handle }) => handle);
   }
 
   async ack(handles: readonly string[]): Promise<readonly string[]> {
-    const response = await this.#serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles });
+    const response = await this.serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles });
     assert.ok(response.kind === 'acked');
     return response.outcomes;
   }
 
   report(end: ArchiveReportRequest['end'], knownManifest = '', url = '/a') {
-    return this.#serve({ kind: 'archiveReport', url, archiver: 'x', end, knownManifest });
+    return this.serve({ kind: 'archiveReport', url, archiver: 'x', end, knownManifest });
   }
 
   async propose(command: Command): Promise<void> {
@@ -139,7 +140,7 @@ class Stage {
     }).reduce((sum, count) => sum + count, 0);
   }
 
-  #serve(request: Parameters<Broker['serve']>[0]) {
+  serve(request: Parameters<Broker['serve']>[0]) {
     const signal = new AbortController().signal;
     return this.broker.serve(request, { remainingMs: 60_000, signal, isRetry: false });
   }
@@ -230,6 +231,28 @@ test('by size only what every group has consumed goes, and at least the limit st
   const size = stage.endOffset - stage.segments.at(-2)!.physicalOffset;
   assert.deepEqual((await stage.decide({ sizeBytesMax: size }))?.start, stage.segments.at(-2));
   assert.equal(await stage.decide({ sizeBytesMax: stage.endOffset }), null, 'it is not that large');
+  stage.broker.close();
+});
+
+test('by size no original goes whose replay is on its way into the log', async () => {
+  const stage = await Stage.open({ ageMsMax: null, sizeBytesMax: 1 });
+  const { replica } = stage;
+  await replica.raiseLevel(LEVEL_OF.putBack);
+  await stage.send();
+  const [handle = ''] = await stage.receive(1);
+  await stage.serve({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId: '' });
+  replica.commitMode = 'held';
+  const order = { group: GROUP, offsets: [QueueOffset(0)], runId: 'r', copyTo: null };
+  const replay = stage.serve({ kind: 'deadLetterReplay', ...order, isRepeated: false });
+  await stage.pass(0);
+  replica.commitMode = 'auto';
+  replica.commitOpen();
+  assert.deepEqual(await replay, { kind: 'deadLettersReplayed', outcomes: ['replayed'] });
+  await stage.pass(0);
+  const again = await stage.receive(1);
+  assert.deepEqual(await stage.ack(again), ['ok']);
+  await stage.pass(0);
+  assert.equal(stage.queuedCount, 0);
   stage.broker.close();
 });
 

@@ -21,6 +21,13 @@ import { type EncodedRecord, RecordBatch } from './record-batch.ts';
 
 export type { EncodedRecord };
 
+const REWINDS = new Set<Command['kind']>([
+  'redeliver',
+  'queueReset',
+  'spanReset',
+  'subscriptionPut',
+]);
+
 /** The request needs a feature level that the group has not activated yet. */
 export class FeatureNotYet extends BrokerError {
   constructor() {
@@ -38,7 +45,7 @@ export class FeatureNotYet extends BrokerError {
 export function commandRecord(command: Command): EncodedRecord {
   checkNameSizes(command);
   try {
-    return { kind: 'command', bytes: encodeCommandRecord(command) };
+    return { kind: 'command', bytes: encodeCommandRecord(command), isRewind: isRewind(command) };
   } catch (error) {
     if (!(error instanceof UnstorableValue)) throw error;
     throw brokerError(
@@ -49,11 +56,20 @@ export function commandRecord(command: Command): EncodedRecord {
   }
 }
 
+function isRewind(command: Command): boolean {
+  if (command.kind === 'offsetSave') return command.cause === 'reset';
+  return REWINDS.has(command.kind);
+}
+
 export class Proposer {
+  /** The proposals with a rewind that are not applied yet. Retention cannot see those in the state. */
+  readonly rewinds: Set<Promise<unknown>>;
   readonly #replica: Replica;
 
-  constructor(replica: Replica) {
+  /** @param parent the proposer that this one stands in for */
+  constructor(replica: Replica, parent?: Proposer) {
     this.#replica = replica;
+    this.rewinds = parent?.rewinds ?? new Set();
   }
 
   /** @throws LeadershipLost when this node may not serve. */
@@ -77,7 +93,10 @@ export class Proposer {
   ): Promise<readonly [RecordResult, ...RecordResult[]]> {
     const batch = new RecordBatch(records.reduce((sum, { bytes }) => sum + bytes.length, 0));
     for (const record of records) batch.add(record);
-    return this.proposeBatch(term, batch, onQueued);
+    const applied = this.proposeBatch(term, batch, onQueued);
+    if (!records.some((each) => each.isRewind)) return applied;
+    this.rewinds.add(applied);
+    return applied.finally(() => this.rewinds.delete(applied));
   }
 
   async proposeBatch(

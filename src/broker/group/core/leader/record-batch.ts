@@ -40,6 +40,8 @@ export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
 export interface EncodedRecord {
   readonly kind: 'message' | 'command';
   readonly bytes: Uint8Array;
+  /** The command can make a consumer group need messages again. */
+  readonly isRewind?: boolean;
 }
 
 export interface DraftLayout extends MessageLayout {

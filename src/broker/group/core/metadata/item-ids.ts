@@ -109,7 +109,7 @@ class FencedProposer extends Proposer {
   readonly #request: Named;
 
   constructor(context: Proposing, request: Named) {
-    super(context.replica);
+    super(context.replica, context.proposer);
     this.#source = context;
     this.#request = request;
   }

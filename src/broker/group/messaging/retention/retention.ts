@@ -12,10 +12,12 @@
 import { assert } from '../../../../base/assert.ts';
 import { LogIndex, PhysicalOffset, type Term } from '../../../../base/units.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Change } from '../../../../store/state/derived-state.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
+import { type EncodedRecord, Proposer } from '../../core/leader/proposer.ts';
 import { needsSteps } from '../../core/leader/stepwise-removal.ts';
 import { firstUnarchivedOf } from '../archive/archived-end.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
@@ -29,7 +31,7 @@ import {
   type LogStartDecision,
   retentionLimitsOf,
 } from './retention-decision.ts';
-import type { TopicPurger } from './topic-purger.ts';
+import { TopicPurger } from './topic-purger.ts';
 
 /** Called before every decision, since what may be removed depends on the peers at that moment. */
 export type RetentionBounds = () => LogExtent;
@@ -127,7 +129,7 @@ export class Retention implements LeaderTask {
 
   async #pass(nowMs: number, changes: Map<string, LateChange>, pace: Pace): Promise<void> {
     const { clock, proposer, settings, state, subscribers } = this.#context;
-    const { bounds, carrier, purger } = this.#options;
+    const { bounds, carrier } = this.#options;
     const limitsNow = () => retentionLimitsOf((key) => settings.get(key));
     const limits = limitsNow();
     const term = proposer.requireTerm();
@@ -159,11 +161,13 @@ export class Retention implements LeaderTask {
       // Once an operator has raised a limit, nothing more may be deleted under the old one.
       limitsNow().ageMsMax === limits.ageMsMax &&
       limitsNow().sizeBytesMax === limits.sizeBytesMax;
+    const remover = decision.reason === 'size' ? new SizeRemover(this.#context, changes) : proposer;
+    const purger = new TopicPurger({ ...this.#context, proposer: remover });
     for await (const cuts of this.#cutsBefore(decision.start.physicalOffset, pace)) {
       if (!(await purger.removeExpired(term, cuts, decision.reason, isAllowed))) return;
       await pace.rest();
     }
-    if (await isAllowed()) await this.#advance(term, decision, nowMs);
+    if (await isAllowed()) await this.#advance(remover, term, decision, nowMs);
   }
 
   /**
@@ -181,9 +185,14 @@ export class Retention implements LeaderTask {
     if (batches.rest.some((cut) => needsSteps(this.#context, cut))) yield batches.rest;
   }
 
-  async #advance(term: Term, { start, reason }: LogStartDecision, atMs: number): Promise<void> {
+  async #advance(
+    proposer: Proposer,
+    term: Term,
+    { start, reason }: LogStartDecision,
+    atMs: number,
+  ): Promise<void> {
     const { firstIndex, physicalOffset } = start;
-    const { counters, proposer, state } = this.#context;
+    const { counters, state } = this.#context;
     const storeTimestampMs = state.storeTimeFrom(physicalOffset) ?? 0;
     const command = { firstIndex, physicalOffset, reason, storeTimestampMs, atMs };
     const result = await proposer.proposeCommand(term, {
@@ -193,5 +202,23 @@ export class Retention implements LeaderTask {
     assert(result.kind === 'logStartAdvanced', 'a new log start has its own result');
     counters.expired += result.messageCount;
     counters.expiredInFlight += result.deliveryCount;
+  }
+}
+
+/**
+ * Ends a removal by size if a replay, a retry or a reset would be applied before it, and the decision has not seen that.
+ * The message would count as given back, and be gone. The next pass decides anew.
+ */
+class SizeRemover extends Proposer {
+  readonly #unseen: ReadonlyMap<string, LateChange>;
+
+  constructor({ proposer, replica }: GroupContext, unseen: ReadonlyMap<string, LateChange>) {
+    super(replica, proposer);
+    this.#unseen = unseen;
+  }
+
+  override async propose(term: Term, records: readonly EncodedRecord[], onQueued?: () => void) {
+    if (this.rewinds.size > 0 || this.#unseen.size > 0) throw brokerError('logBusy');
+    return super.propose(term, records, onQueued);
   }
 }
