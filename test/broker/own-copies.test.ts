@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { ids, outgoing, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
-import { aCluster, retire } from './move-scene.ts';
+import { aCluster, moveTo, retire } from './move-scene.ts';
 import { finished } from './moved-scene.ts';
 import { PullingMember, RETRY_MS } from './pulling-member.ts';
 import { backUp, rejoin, restore } from './restore-scene.ts';
@@ -88,6 +88,36 @@ test('no copy is stored while a broker group is silent, even if another has an e
   b.isSilent = true;
   await rejects(sendCopy(c), { code: 'busy', message: /broker-b/ });
   deepEqual(storing(), []);
+});
+
+test('a broker group without a part of the fixed topic may be silent', async (t) => {
+  const { a, c, carryOut, create, groups, send } = await aCluster(t);
+  await create(1);
+  equal(await carryOut(moveTo('broker-a')), null);
+  await send(a, { messageId: 'failing' });
+  const member = new PullingMember(a);
+  const message = await member.takeOne(TOPIC);
+  await member.save(TOPIC, 0);
+  c.isSilent = true;
+  const copy = outgoing({ messageId: 'failing', bornTimestampMs: 1 });
+  equal(await finished(groups, member.fail(message, { copy, isGivenUp: true })), true);
+  equal((await member.letters()).length, 1);
+});
+
+test('a send-back without an id does not name the message that has got its offset after a restore', async (t) => {
+  const { b, groups, run } = await open(t);
+  const restored = await restore(t, groups, 'broker-b', backUp(b));
+  await rejoin(groups, restored);
+  await restored.send({ messageId: 'new' });
+  const reused = (await new PullingMember(restored, 'audit').take(TOPIC))[1]!;
+  const member = new PullingMember(restored);
+  await rejects(member.fail(reused), { code: 'badRequest', message: /before a restore/ });
+  // A member that has gone back and pulled the new message may fail it.
+  for (let pull = 0; pull < 2; pull++) await member.take(TOPIC);
+  await member.save(TOPIC, 1);
+  equal(await member.fail(reused), false);
+  await run(RETRY_MS);
+  equal((await member.take(member.retryTopic)).length, 1);
 });
 
 test('the copy of a retry, and one that the listener has changed, find their broker group too', async (t) => {

@@ -2,8 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
-import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
-import { encodePlacedRecord } from '../../src/protocol/message/message-record.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { diskOf, failOver, keptCountOf, openMainSite, reconcile } from './lost-site.ts';
 import { aCluster } from './move-scene.ts';
@@ -76,17 +75,24 @@ test('a dead letter that was replayed stands for no other: its message may have 
   deepEqual(await resendFirst(), ['retried present', 'dead resent']);
 });
 
-test('a retry that another broker group had handed over to POP consumers is restored, once', async () => {
+test('a retry that another broker group had handed over in 0.5.0 to POP consumers is restored, once', async () => {
   const main = await openMainSite();
   await main.send({ messageId: 'retried' });
   const handles = (await main.receive()).map(({ handle }) => handle);
   await main.serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles }, 'acked');
   const original = await new PullingMember(main, 'audit').takeOne(TOPIC);
   const keptCount = keptCountOf(main);
-  const properties = new Map(original.properties).set(MESSAGE_PROPERTY.retryTopic, TOPIC);
-  const copy = { ...original, topic: `%RETRY%${GROUP}`, properties, reconsumeTimes: 2 };
-  const record = encodePlacedRecord(copy);
-  await main.serve({ kind: 'retryRedeliver', group: GROUP, record }, 'retryRedelivered');
+  const { physicalOffset, queueId, queueOffset } = original;
+  const place = { group: GROUP, topic: TOPIC, physicalOffset, queueId, queueOffset };
+  const note = {
+    deadLetterTopic: '',
+    letterQueueId: 0,
+    letterOffset: queueOffset,
+    atMs: 0,
+    runId: 'retry',
+  };
+  const records = encodeCommandRecord({ kind: 'redeliver', ...note, ...place, attempts: 2 });
+  await main.replica.propose({ records, messageRecordAt: [] });
   await main.send({ topic: 'other', messageId: 'later' });
   const survivor = await failOver(main, keptCount);
   await survivor.serve({ kind: 'topicPut', topic: 'other', queueCount: 1 }, 'topicPut');

@@ -1,10 +1,10 @@
 /** Each failure of a pulling consumer leads to a retry or a dead letter; only a repeated request leads to nothing new. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { PhysicalOffset } from '../../src/base/units.ts';
+import { advance, PhysicalOffset } from '../../src/base/units.ts';
 import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
-import { type Fixture, GROUP, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
+import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 import { PullingMember, RETRY_MS } from './pulling-member.ts';
 
@@ -14,7 +14,7 @@ const SILENCE_MS = 4 * 60_000;
 const DEPARTURE_MS = 15_000;
 const NO_RETRY = { retriesMax: 0 } as const;
 
-async function start(t: TestContext, featureLevel = 3) {
+async function start(t: TestContext, featureLevel: number = LEVEL_OF.purgeUndo) {
   const fixture = await openBroker({ featureLevel });
   t.after(() => fixture.broker.close());
   await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
@@ -145,38 +145,57 @@ for (const maker of ['broker', 'member']) {
     const fixture = await twins(t);
     const more = maker === 'member' ? { copy: outgoing({ messageId: 'twin' }) } : {};
     for (const message of fixture.messages) await fixture.member.fail(message, more);
-    deepEqual((await handedOver(fixture)).map(({ queueOffset }) => queueOffset).sort(), [1, 2]);
+    const offsets = (await handedOver(fixture)).map(({ queueOffset }) => queueOffset).sort();
+    deepEqual(offsets, maker === 'member' ? [3, 4] : [1, 2]);
   });
 }
 
-for (const [what, contents, failed, offsets] of [
-  ['the properties of the first', [{ lap: '1' }, { lap: '2' }], { lap: '1' }, [1]],
-  ['the properties of the second', [{ lap: '1' }, { lap: '2' }], { lap: '2' }, [2]],
-  ['a new trace context', [{ traceparent: 'x' }, { lap: '2' }], { traceparent: 'y' }, [1]],
-  ['a changed property and one candidate', [{}], { note: 'x' }, [1]],
-  ['a changed property and two candidates', [{}, { lap: '2' }], { note: 'x' }, []],
-] as const) {
-  test(`of messages with one id and body, a member's copy with ${what} brings back [${offsets}]`, async (t) => {
-    const fixture = await start(t);
-    const { member, message, send } = fixture;
-    for (const userProperties of contents) await send({ messageId: 'lap', userProperties });
-    await member.take(TOPIC);
-    const copy = outgoing({ messageId: 'lap', userProperties: failed, bornTimestampMs: 1 });
-    await member.fail(message, { copy });
-    deepEqual(
-      (await handedOver(fixture)).map(({ queueOffset }) => queueOffset),
-      offsets,
-    );
-    equal((await member.letters()).length, 1 - offsets.length);
-  });
-}
+test("a member's copy comes as it was sent, to its consumer group alone, and no equal message stands in", async (t) => {
+  const fixture = await start(t);
+  const { clock, member, message, receive, send } = fixture;
+  await send({ messageId: 'lap', tag: 'paid' });
+  await member.take(TOPIC);
+  const copy = outgoing({ messageId: 'lap', tag: 'changed', bornTimestampMs: 1 });
+  await member.fail(message, { copy });
+  await clock.advanceSettling(SILENCE_MS);
+  const poll = () => receive({ filter: { tags: ['paid'] } });
+  const first = await poll();
+  await clock.advanceSettling(100);
+  deepEqual(
+    [...first, ...(await poll())].map(({ tag }) => tag),
+    ['changed'],
+  );
+  const others = await receive({ group: 'audit' });
+  deepEqual([others.length, await member.letters()], [2, []]);
+});
+
+test("below the level of such copies, a member's copy becomes a dead letter", async (t) => {
+  const fixture = await start(t, LEVEL_OF.purgeUndo - 1);
+  await fixture.member.fail(fixture.message, { copy: outgoing({ bornTimestampMs: 1 }) });
+  deepEqual([await handedOver(fixture), (await fixture.member.letters()).length], [[], 1]);
+});
+
+test("POP consumers get the replayed letter of a member's copy once, also without its original", async (t) => {
+  const fixture = await start(t);
+  const { member, message, receive, serve } = fixture;
+  const copy = outgoing({ messageId: 'failing', bornTimestampMs: 1 });
+  await member.fail(message, { copy, ...NO_RETRY });
+  await handedOver(fixture);
+  const beforeOffset = advance(message.physicalOffset, 1);
+  await serve(
+    { kind: 'topicPurge', topic: TOPIC, beforeOffset, withDelayed: false },
+    'topicPurged',
+  );
+  deepEqual(await member.replay(0, 0), ['replayed', 'replayed']);
+  deepEqual([ids(await receive()), await receive({ group: 'audit' })], [['failing'], []]);
+});
 
 test('equal messages each come again for the replayed copies of their member', async (t) => {
   const fixture = await twins(t);
   const copy = outgoing({ messageId: 'twin', bornTimestampMs: 1 });
   for (const message of fixture.messages) await fixture.member.fail(message, { copy, ...NO_RETRY });
   deepEqual(await fixture.member.replay(0, 1), ['replayed', 'replayed']);
-  deepEqual((await handedOver(fixture)).map(({ queueOffset }) => queueOffset).sort(), [1, 2]);
+  deepEqual(ids(await handedOver(fixture)), ['twin', 'twin']);
 });
 
 for (const kind of ['pull', 'POP']) {

@@ -1,6 +1,7 @@
 /** Retries and replies reach their consumers and producers in whichever broker group those are. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { encodePlacedRecord } from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
@@ -50,7 +51,7 @@ test('a conversion waits for a retry whose original it would leave behind, and g
   deepEqual(await member.letters(), []);
 });
 
-test('a copy in a broker group that nobody polls comes back from the group with its original', async (t) => {
+test('a copy that was sent to a broker group which nobody polls comes back', async (t) => {
   const { a, awaitRetries, c, carryOut } = await openScene(t);
   equal(await carryOut(moveTo('broker-a')), null);
   await a.send({ messageId: 'failing' });
@@ -64,60 +65,15 @@ test('a copy in a broker group that nobody polls comes back from the group with 
   deepEqual([group.queues.filter(({ lag }) => lag > 0), await member.letters()], [[], []]);
 });
 
-test('a copy is not taken for a message of its broker group that has only the same id and body', async (t) => {
-  const { a, b, clock } = await openScene(t);
-  const lap = (number: string) => ({ messageId: 'failing', userProperties: { number } });
-  await a.send(lap('1'));
-  await b.send(lap('2'));
-  await new PullingMember(a).take(TOPIC);
-  const message = await new PullingMember(b).takeOne(TOPIC);
-  await new PullingMember(a).fail(message, {
-    copy: outgoing({ ...lap('2'), bornTimestampMs: 1 }),
-    retriesMax: 5,
-  });
-  const received: unknown[] = [];
-  for (let step = 0; step < STEP_COUNT && received.length === 0; step++) {
-    await clock.advanceSettling(STEP_MS);
-    for (const each of [a, b])
-      received.push(...(await each.receive()).map(({ userProperties }) => userProperties));
-  }
-  deepEqual(received, [{ number: '2' }]);
-});
-
-for (const what of ['retry', 'replay']) {
-  test(`a ${what} does not merge with an unfinished equal message while another broker group has its original`, async (t) => {
-    const { a, b, clock } = await openScene(t);
-    for (const each of [a, b]) await each.send({ messageId: 'twin' });
-    const member = new PullingMember(a);
-    await member.take(TOPIC);
-    await member.save(TOPIC, 0);
-    const message = await new PullingMember(b).takeOne(TOPIC);
-    const copy = outgoing({ messageId: 'twin', bornTimestampMs: 1 });
-    await member.fail(message, { copy, isGivenUp: what === 'replay' });
-    if (what === 'replay') deepEqual(await member.replay(0), ['replayed']);
-    const received: string[] = [];
-    for (let step = 0; step < STEP_COUNT && received.length === 0; step++) {
-      await clock.advanceSettling(STEP_MS);
-      await a.receive();
-      received.push(...ids(await b.receive()));
-    }
-    deepEqual(received, ['twin']);
-  });
-}
-
-test('a copy does not merge with an unfinished equal message of a second broker group while a third has its original', async (t) => {
-  const { a, b, c, clock } = await openScene(t);
-  for (const each of [b, c]) await each.send({ messageId: 'twin' });
-  const message = await new PullingMember(c).takeOne(TOPIC);
-  await b.receive({ invisibleMs: STEP_COUNT * STEP_MS * 2 });
-  await new PullingMember(a).fail(message, { copy: outgoing({ messageId: 'twin' }) });
-  const received: string[] = [];
-  for (let step = 0; step < STEP_COUNT && received.length === 0; step++) {
-    await clock.advanceSettling(STEP_MS);
-    await a.receive();
-    received.push(...ids(await c.receive()));
-  }
-  deepEqual(received, ['twin']);
+test('an older leader that looks for the original of a copy is told that there is none', async (t) => {
+  const { a } = await openScene(t);
+  await a.send({ messageId: 'failing' });
+  const record = encodePlacedRecord(await new PullingMember(a).takeOne(TOPIC));
+  const answer = await a.serve(
+    { kind: 'retryRedeliver', group: GROUP, record },
+    'retryRedelivered',
+  );
+  equal(answer.outcome, 'absent');
 });
 
 /** One retry waits. Then `act` runs every few seconds for three minutes. @returns the member */

@@ -4,6 +4,7 @@ import { PhysicalOffset, type QueueOffset } from '../../src/base/units.ts';
 import { topicOfLiteHome } from '../../src/broker/common/names.ts';
 import { itemIdOf } from '../../src/broker/group/core/metadata/item-ids.ts';
 import { parseDeath } from '../../src/protocol/dead-letter-origin.ts';
+import { addresseeOf } from '../../src/protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
 import { type StoredMessage, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
 import type { CommittedEntry, RecordResult } from '../../src/store/state/derived-state.ts';
@@ -151,7 +152,6 @@ export class Witness {
         this.#noteReading(brokerGroup, record.command);
         this.#noteRelease(brokerGroup, record.command);
         this.#noteCreation(brokerGroup, log, record.command, results[at]!);
-        this.#noteStandIn(all, record.command, results[at]!);
         continue;
       }
       const { message } = record;
@@ -186,7 +186,8 @@ export class Witness {
       return { brokerGroup, queueId: at.queueId, queueOffset };
     };
     const death = parseDeath(properties.get(MESSAGE_PROPERTY.death));
-    const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
+    const addressee = retryAddresseeOf(message);
+    const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : addressee;
     const hostGroup = groupOfStoreHost(message.storeHost);
     const isLetter = death !== null && retried === null;
     const topicMadeMs = this.#madeMs.get(`${brokerGroup} ${topicOfLiteHome(topic) ?? topic}`);
@@ -197,6 +198,7 @@ export class Witness {
       source: isLetter ? placeOf(death) : null,
       death: properties.get(MESSAGE_PROPERTY.death),
       isHeld: (sysFlag & SYS_FLAG.held) !== 0,
+      ...(addressee !== null && { isAddressed: true }),
       ...(hostGroup !== brokerGroup && { passedBy: hostGroup }),
       ...(topicMadeMs !== undefined && { topicMadeMs }),
       bornMs,
@@ -262,28 +264,6 @@ export class Witness {
       const kind = moveBy(command, each);
       const group = 'group' in command ? command.group : each.copy.group;
       if (kind !== null) this.#note(each, kind, origin, group);
-    }
-  }
-
-  #noteStandIn(all: readonly Watched[], command: Command, result: RecordResult): void {
-    if (command.kind !== 'redeliver' || result.kind !== 'redelivered' || result.outcome !== 'ok')
-      return;
-    const equal = all.find((each) => each.physicalOffset === command.physicalOffset)?.send;
-    // The command names no topic if the copy is a retry in another broker group.
-    const isHere = command.deadLetterTopic !== '';
-    const sources = isHere ? all : [...this.#watched.values()].filter((log) => log !== all).flat();
-    for (const { copy, localOffset, send, topic } of sources) {
-      const isNamed =
-        topic === (isHere ? command.deadLetterTopic : RETRY_PREFIX + command.group) &&
-        copy.queueId === command.letterQueueId &&
-        localOffset === command.letterOffset;
-      if (!isNamed || copy.isHeld || send === equal) continue;
-      if (send.token !== equal?.token || send.topic !== equal.topic) continue;
-      // The broker's copies keep the born time, and must bring back their own original.
-      if (send.copies.some(({ bornMs, role }) => role === 'original' && bornMs === copy.bornMs))
-        continue;
-      copy.standIn = { send: equal, atMs: this.#ledger.nowMs() };
-      this.#ledger.tell(send, `${command.group} [${equal.name} comes again for its ${copy.role}]`);
     }
   }
 
@@ -405,6 +385,11 @@ function moveBy(command: Command, { copy, localOffset, topic }: Watched): CopyEv
     default:
       return null;
   }
+}
+
+/** The consumer group for which a retry is stored in the consumed topic. */
+export function retryAddresseeOf(message: StoredMessage): string | null {
+  return message.properties.has(MESSAGE_PROPERTY.originMessageId) ? addresseeOf(message) : null;
 }
 
 export function originTopicOf({ properties, topic }: StoredMessage): string {

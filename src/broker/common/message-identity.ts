@@ -185,10 +185,7 @@ export function originOf(message: {
   return `${host === null ? '' : formatHostAddress(host)} ${message.bornTimestampMs}`;
 }
 
-export function hasSameContents(
-  a: ReadonlyMap<string, string>,
-  b: ReadonlyMap<string, string>,
-): boolean {
+function hasSameContents(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
   const contentsOf = (properties: ReadonlyMap<string, string>) =>
     [...properties].filter(([name]) => !NO_CONTENTS.has(name) && !isTraceProperty(name));
   const contents = contentsOf(a);

@@ -70,7 +70,6 @@ import { TopicPurger } from './messaging/retention/topic-purger.ts';
 import { transactionHandlers } from './messaging/transactions/handlers.ts';
 import { exportHandlers } from './recovery/exports/handlers.ts';
 import { importHandlers } from './recovery/imports/handlers.ts';
-import { storeAsOriginal } from './recovery/imports/imported-retry.ts';
 import { Declarations } from './recovery/lost/declarations.ts';
 import { reconcileHandlers } from './recovery/reconcile/handlers.ts';
 import { rejoinHandlers } from './recovery/rejoin/handlers.ts';
@@ -157,7 +156,7 @@ export class Broker {
     this.#holding = new DueHoldsTask(context);
     const lite = new LiteTopics(context);
     const putBack = new PutBack(context, lite, new KeyRegister(context));
-    const pulling = new Pulling(context, this.meters, storeAsOriginal.bind(null, context, putBack));
+    const pulling = new Pulling(context, this.meters, putBack);
     this.#pulling = pulling;
     this.freshness = freshnessOf(context, catalogue, options);
     this.#followerReads = new FollowerReads(context, pulling, this.freshness);

@@ -2,9 +2,7 @@
  * Follows a RocketMQ cluster. Each look takes up what has appeared there, wakes the queues that have new messages,
  * carries the consumer offsets over, and finds the state of the migration.
  *
- * Retries are imported last. RocketMQ stores a copy of a failed message, whereas mq-raft redelivers the original, which
- * must already be imported and below the group's offset. A group's retries are therefore imported once its consumers at
- * RocketMQ have stopped.
+ * Retries are imported last, once the group's consumers at RocketMQ have stopped: until then those may still finish them.
  */
 import { setMaxListeners } from 'node:events';
 import { mapBounded } from '../../base/map-bounded.ts';

@@ -25,7 +25,7 @@ import {
 import { RETRY } from './retry-owners.ts';
 import { survey } from './source.ts';
 import { type Finding, QueueComparison, type QueueReport } from './verify-queue.ts';
-import { foreignRetries, Originals } from './verify-retries.ts';
+import { DoomedRetries, foreignRetries } from './verify-retries.ts';
 
 /** Each queue that is being compared holds a page from both sides in memory. */
 const QUEUES_AT_ONCE_MAX = 8;
@@ -75,8 +75,6 @@ export interface Verification {
   readonly positions: readonly PositionReport[];
   /** What groups have yet to consume in RocketMQ's system topics. */
   readonly passedOver: readonly PositionReport[];
-  /** Retries whose originals were not looked for. */
-  readonly unsoughtCount: number;
   readonly findings: readonly Finding[];
   readonly unseen: readonly UnseenQueue[];
   /** Topics that the operator has left out. */
@@ -91,7 +89,7 @@ export class Verifier {
   readCount = 0;
   readonly #options: VerifierOptions;
   readonly #findings: Finding[] = [];
-  readonly #originals = new Originals();
+  readonly #doomed = new DoomedRetries();
 
   constructor(options: VerifierOptions) {
     this.#options = options;
@@ -125,7 +123,7 @@ export class Verifier {
       const positions = await this.#positions(planned.topic, reports, own);
       return { queues: reports.map((each) => ({ ...each, topic: planned.topic })), positions };
     };
-    // Retries come first, because their originals are looked for in the other topics.
+    // Retries come first in the report.
     const retries = plan.topics.filter(({ retriesOf }) => retriesOf !== null);
     const others = plan.topics.filter(({ retriesOf }) => retriesOf === null);
     const topics = [
@@ -149,7 +147,6 @@ export class Verifier {
         ...this.#wrongRetries(parts, plan),
       ],
       passedOver: passedOver.filter((each) => !lostRetries.includes(each)),
-      unsoughtCount: this.#originals.unsoughtCount,
       findings: this.#findings,
       unseen: unseenIn(surveys, plan, brokers),
       omitted: plan.omitted,
@@ -177,11 +174,8 @@ export class Verifier {
     parts: ReadonlyMap<string, readonly QueuePart[]>,
     plan: ImportPlan,
   ): readonly PositionReport[] {
-    const isWhole = (topic: string): boolean =>
-      plan.topics.some((each) => each.topic === topic) &&
-      (parts.get(topic) ?? []).every(({ queue }) => queue.min === 0);
     return [
-      ...this.#originals.absent(isWhole).map((each) => ({ ...each, standing: 'skips' as const })),
+      ...this.#doomed.counts.map((each) => ({ ...each, standing: 'skips' as const })),
       ...foreignRetries(parts, plan).map((each) => ({ ...each, standing: 'foreign' as const })),
     ];
   }
@@ -257,18 +251,16 @@ export class Verifier {
 
   async #read(comparisons: ReadonlyMap<string, QueueComparison>, part: QueuePart): Promise<void> {
     const { min, next } = part.queue;
-    const needsOriginals = (part.at.featureLevel ?? 0) < LEVEL_OF.purgeUndo;
+    const isBelowLevel = (part.at.featureLevel ?? 0) < LEVEL_OF.purgeUndo;
     for (let at = min; at < next; ) {
       const page = await this.#options.here.read(part, at, next);
       for (const message of page.messages) {
-        this.#originals.meet(message);
         const from = importedFrom(part, message);
         if (from === null) continue;
         const key = keyOf(part.topic.topic, { source: from.source, queueId: from.sourceQueueId });
         const comparison = comparisons.get(key);
         await comparison?.take(part, message, from.sourceOffset);
-        if (needsOriginals && comparison?.isOwedToPop(from.sourceOffset))
-          this.#originals.seek(message);
+        if (isBelowLevel && comparison?.isOwedToPop(from.sourceOffset)) this.#doomed.add(message);
       }
       this.readCount += page.messages.length;
       at = page.next;
@@ -318,7 +310,7 @@ function keyOf(
   return `${topic} ${queueId} ${source}`;
 }
 
-/** The offsets by group. Retries have no position here: they are redelivered as their originals. */
+/** The offsets by group. Retries have no position here: POP consumers get them in the consumed topic. */
 function offsetsIn(
   brokers: readonly SourceBroker[],
   { groups }: ImportPlan,

@@ -115,7 +115,6 @@ function gapsOf(result: Verification): readonly string[] {
     ...counted('removedThere', 'that RocketMQ has removed'),
     ...counted('removedHere', 'that retention or a purge has removed here'),
     ...unseen,
-    ...(result.unsoughtCount === 0 ? [] : [`the originals of ${result.unsoughtCount} retries`]),
     ...result.passedOver.map(
       ({ count, topic, group }) =>
         `${plural(count, 'message')} of ${topic} that ${group} has yet to consume`,

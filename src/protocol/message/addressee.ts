@@ -17,3 +17,11 @@ export function addresseeOf({ properties, sysFlag, topic }: StoredMessage): stri
   const [named, group = null] = (properties.get(MESSAGE_PROPERTY.addressee) ?? '').split(' ');
   return named === topic ? group : null;
 }
+
+/** The failures of a message that POP consumers have had this often. Their attempts at an addressed retry go on from its count. */
+export function failureCountOf(message: StoredMessage, attempts: number): number {
+  const { reconsumeTimes } = message;
+  return addresseeOf(message) === null
+    ? reconsumeTimes + attempts
+    : Math.max(reconsumeTimes, attempts);
+}

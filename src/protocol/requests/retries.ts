@@ -2,7 +2,7 @@
 import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, text } from '../wire/record-fields.ts';
 import { body, listOf, optional, word } from './call-fields.ts';
-import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { answer, defineRequest } from './define-request.ts';
 
 /** How a consumer group has consumed from the asked broker group in the last minute. */
 export const retryReaders = defineRequest('retryReaders', 2005, {
@@ -18,7 +18,7 @@ export const retryReaders = defineRequest('retryReaders', 2005, {
   routeBy: 'namedGroup',
 });
 
-/** Redelivers the message of which a pull consumer has sent a copy to another broker group. */
+/** Versions 0.4.0 and 0.5.0 search for the original of a pull consumer's copy. Later ones always answer `absent`. */
 export const retryRedeliver = defineRequest('retryRedeliver', 2006, {
   needs: 'operator',
   since: LEVEL_OF.retryHandOver,
@@ -40,5 +40,3 @@ export const copySource = defineRequest('copySource', 2007, {
   answer: answer('copySource', 2007, { isSource: field(1, flag) }),
   routeBy: 'namedGroup',
 });
-
-export type RetryRedeliverRequest = RequestOf<typeof retryRedeliver>;

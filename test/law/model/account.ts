@@ -3,6 +3,7 @@
  * was stored twice, and no decision has touched a message.
  */
 import {
+  addressedCopiesOf,
   chosenFromMs,
   hasEvent,
   isAt,
@@ -53,7 +54,9 @@ export function judgeAccount(
   };
   // The counts of a topic begin again when it is deleted.
   const all = ledger.sends.filter(
-    (send) => send.topic === topic && originalsOf(send).some((copy) => !isOfFormerTopic(copy)),
+    (send) =>
+      send.topic === topic &&
+      [...originalsOf(send), ...addressedCopiesOf(send)].some((copy) => !isOfFormerTopic(copy)),
   );
   const sure = all.filter((send) => ledger.judges('the account of a topic', doubtAbout(send)));
   judge(topic, null, boundsOfTopic({ sure, all }, counts));
@@ -78,7 +81,9 @@ function boundsOfTopic({ all, sure }: Sends, counts: OfTopic): readonly Bounds[]
     total(sends, (send) =>
       Math.max(
         countedCopiesOf(send).length,
-        send.asked.length + originalsOf(send).filter((copy) => copy.isLostWithGroup).length,
+        send.asked.length +
+          addressedCopiesOf(send).length +
+          originalsOf(send).filter((copy) => copy.isLostWithGroup).length,
       ),
     );
   const isKept = (send: Send) => originalsOf(send).some((copy) => !hasEvent(copy, 'siteLoss'));
@@ -149,9 +154,11 @@ function boundsOfConsumption(
     if (end !== undefined) settled[end.kind]++;
   }
   const rejected = (sends: readonly Send[]) =>
-    sends
-      .filter((send) => !reader.accepts(send))
-      .flatMap((send) => countedCopiesOf(send).map((copy) => ({ send, copy })));
+    sends.flatMap((send) =>
+      countedCopiesOf(send)
+        .filter(({ group }) => (group === null ? !reader.accepts(send) : group !== reader.group))
+        .map((copy) => ({ send, copy })),
+    );
   const passed = rejected(sure).filter(({ copy, send }) => {
     const isTaken =
       takingsOf(ledger, { reader, send }, copy).length > 0 ||
@@ -245,7 +252,9 @@ function isForgotten({ decisions }: Ledger, { group }: Reader, atMs: number): bo
 
 /** A failover takes a copy out of the counts. A lost broker group keeps its own, and the heir counts the message again. */
 function countedCopiesOf(send: Send): readonly Copy[] {
-  return queuedCopiesOf(send).filter((copy) => copy.isLostWithGroup || !hasEvent(copy, 'siteLoss'));
+  return [...queuedCopiesOf(send), ...addressedCopiesOf(send)].filter(
+    (copy) => copy.isLostWithGroup || !hasEvent(copy, 'siteLoss'),
+  );
 }
 
 function originalsOf({ copies }: Send): readonly Copy[] {

@@ -28,6 +28,11 @@ export function queuedCopiesOf({ copies }: Send): readonly Copy[] {
   return copies.filter(({ isHeld, role }) => role === 'original' && !isHeld);
 }
 
+/** The retries that take an offset in the send's own topic. */
+export function addressedCopiesOf({ copies }: Send): readonly Copy[] {
+  return copies.filter(({ isAddressed, isHeld }) => isAddressed && !isHeld);
+}
+
 /** The queued copies without those that were lost with a site by then. */
 export function keptCopiesOf(send: Send, untilMs = Infinity): readonly Copy[] {
   const isLoss = ({ atMs, kind }: CopyEvent) => kind === 'siteLoss' && atMs <= untilMs;
@@ -122,7 +127,7 @@ export function takingsOf(
   copy: Copy,
   untilMs = Infinity,
 ): readonly CopyEvent[] {
-  const topic = copy.role === 'retry' ? `%RETRY%${copy.group}` : send.topic;
+  const topic = copy.role === 'retry' && !copy.isAddressed ? `%RETRY%${copy.group}` : send.topic;
   // Routes name the home of a fixed queue, so an advance does not tell which broker group it is about.
   const isOver = (each: Advance) =>
     each.reader === reader &&

@@ -38,20 +38,6 @@ test('a failed classic try is stored again only after a later one has taken the 
   deepEqual([verdictOf(2_990), verdictOf(3_010)], [['twice'], []]);
 });
 
-test('an equal message that comes again for a copy settles it only by a later delivery', () => {
-  const verdictOf = (isConsumedAgain: boolean) => {
-    const story = new Story();
-    const [first, send] = [story.begin(), story.begin()];
-    const [equal, copy] = [story.store(first, 0), story.store(send, 1)];
-    story.consume(first, equal);
-    const standIn = { send: first, atMs: story.ledger.nowMs() + 1 };
-    send.copies.push({ ...copy, role: 'retry', group: READER.group, standIn });
-    if (isConsumedAgain) story.consume(first, equal);
-    return story.verdictOf((ledger) => judgeMessages(ledger, 0));
-  };
-  deepEqual([verdictOf(false), verdictOf(true)], [['unaccounted'], []]);
-});
-
 test('after a failover has lost its dead letter, a message is excused only by what became of its retry', () => {
   const verdictOf = (isRetryExpired: boolean) => {
     const story = new Story([EXPIRY]);

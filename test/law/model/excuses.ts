@@ -49,10 +49,6 @@ export const NOT_OWED = {
   rollback: { when: 'it was rolled back', row: 'A transaction that was rolled back' },
   recall: { when: 'it was recalled', row: 'a message that was recalled' },
   start: { when: 'it is older than the subscription, and the start passed it', row: SUBSCRIBED },
-  equalInstead: {
-    when: 'an equal message came again for the copy that its consumer had sent back',
-    row: 'It comes again until it is acknowledged',
-  },
   leftBehind: { when: 'a move left it behind before the subscription', row: SUBSCRIBED },
   retry: {
     when: 'it was the retry of a stored try, which is owed instead',

@@ -92,8 +92,8 @@ export interface Copy extends Place {
   isLostWithGroup?: true;
   /** When the leader chose it for a consumer that acknowledges each message. */
   readonly handOuts: { readonly group: string; readonly atMs: number }[];
-  /** A consumer made this copy, which names no original, and the log has given back an equal message for it. */
-  standIn?: { readonly send: Send; readonly atMs: number };
+  /** This retry is in the send's own topic, where only its consumer group gets it. */
+  readonly isAddressed?: true;
 }
 
 export interface CopyEvent {
@@ -193,7 +193,7 @@ export interface Reader {
 export interface Delivery {
   readonly reader: Reader;
   readonly send: Send;
-  /** null: it came from a retry topic. */
+  /** null: it was a retry. */
   readonly place: Place | null;
   readonly askedMs: number;
   readonly receivedMs: number;

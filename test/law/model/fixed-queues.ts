@@ -1,5 +1,5 @@
 /** The offsets of a fixed queue are dense, and each is given once, whichever broker groups store them. */
-import { isAt, queuedCopiesOf } from './copies.ts';
+import { addressedCopiesOf, isAt, queuedCopiesOf } from './copies.ts';
 import type { Copy, Place, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -25,7 +25,7 @@ export function judgeFixedQueues(ledger: Ledger): void {
       if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send, isIn);
     }
     const copies = sends
-      .flatMap(queuedCopiesOf)
+      .flatMap((send) => [...queuedCopiesOf(send), ...addressedCopiesOf(send)])
       .filter(({ storedMs }) => storedMs >= fixing.fromMs);
     for (const [queueId, seen] of queues) {
       const own = copies.filter((copy) => copy.queueId === queueId);

@@ -52,20 +52,9 @@ function verdictOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   const owed = lastOpening(ledger, reader, send);
   const fate = fateOf(ledger, reader, send, owed);
   if (fate !== 'open') return fate;
-  if (isSettledByEqual(ledger, reader, send, owed.fromMs)) return 'equalInstead';
   const lostBy = send.lostBy ?? ledger.accountOf(reader, send).lostBy;
   if (lostBy !== undefined) return lostBy;
   return isLeftAtStart(ledger, reader, send, { ...owed, untilMs: Infinity }) ? 'start' : fate;
-}
-
-/** The reader is owed the equal message from the moment at which the log gave it back. */
-function isSettledByEqual(ledger: Ledger, reader: Reader, send: Send, fromMs: number): boolean {
-  return send.copies.some(({ group, standIn }) => {
-    if (group !== reader.group || standIn === undefined || standIn.atMs <= fromMs) return false;
-    const { atMs, send: equal } = standIn;
-    const fate = fateOf(ledger, reader, equal, { fromMs: atMs, untilMs: atMs });
-    return fate !== 'open' || isSettledByEqual(ledger, reader, equal, atMs);
-  });
 }
 
 function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Interval): Fate {

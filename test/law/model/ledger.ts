@@ -1,5 +1,5 @@
 /** Keeps the facts of a run, and checks what can be told at the moment of a delivery. The other checks run at its end. */
-import { hasEvent, isAt, placeOfSeen, queuedCopiesOf } from './copies.ts';
+import { addressedCopiesOf, hasEvent, isAt, placeOfSeen, queuedCopiesOf } from './copies.ts';
 import type { Excuse } from './excuses.ts';
 import {
   type Account,
@@ -201,7 +201,8 @@ export class Ledger {
     }
     const receivedMs = this.nowMs();
     this.lastDeliveryMs = receivedMs;
-    const stored = place && placeOfSeen(send, place);
+    const isRetry = addressedCopiesOf(send).some(({ bornMs }) => bornMs === stamp.bornMs);
+    const stored = place === null || isRetry ? null : placeOfSeen(send, place);
     if (stored !== null) notePlace(send, stored);
     const delivery = { reader, send, place: stored, askedMs, receivedMs, acknowledgedMs: null };
     const account = this.accountOf(reader, send);

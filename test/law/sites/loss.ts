@@ -13,7 +13,7 @@ import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts
 import type { Ledger } from '../model/ledger.ts';
 import { mayPassForRetried } from '../model/repeats.ts';
 import { OUTLIVES } from '../model/undone.ts';
-import { sendOf } from '../witness.ts';
+import { retryAddresseeOf, sendOf } from '../witness.ts';
 
 /** Shorter than any invisible time, also after a frozen connection. */
 const PROMPT_MS = 500;
@@ -218,6 +218,7 @@ function trueItemsOf(
     if (item.kind !== 'message') return true;
     if (item.found.role === 'sentBack' || item.found.role === 'deadLetter') return false;
     const { message } = item.found;
+    if (retryAddresseeOf(message) !== null) return false;
     const itsTry = { brokerGroup: name, bornMs: message.bornTimestampMs };
     const isKept =
       keptTries.has(tryOf(message)) && !(send && hasReturnedSince(send, itsTry, fromMs));

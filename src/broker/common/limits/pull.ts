@@ -88,8 +88,6 @@ export const QUEUE_LOCKS = {
 export const RETRY_HAND_OVER = {
   /** Copies that are settled together. */
   countMax: 64,
-  /** Messages with the same id that are compared to find the original of a copy that does not name it. */
-  sameIdMax: 64,
 } as const;
 
 export const RESET = {
@@ -103,6 +101,8 @@ export const RESET = {
 
 /** Limits for messages that a pulling consumer failed to consume. */
 export const SEND_BACK = {
+  /** Messages with the id of a member's copy that are read to see whether one is unfinished. */
+  sameIdMax: 64,
   /** RocketMQ's value: 10 s after the first attempt, then one level more with each attempt. */
   firstDelayLevel: 3,
   /** Retries that clients request by default. */

@@ -114,3 +114,9 @@ export interface LeaderTask {
   /** Idempotent, and may be called before `start`. */
   stop(): void;
 }
+
+/** Retired broker groups are left out. */
+export function otherBrokerGroups({ brokerGroups, groupId, state }: GroupContext) {
+  const isServing = (name: string) => !state.listedGroup(name)?.heir;
+  return brokerGroups().groups.filter((name) => name !== groupId && isServing(name));
+}

@@ -1,6 +1,6 @@
 /**
- * A broker group that hands a retry over to another one forgets it (broker/group/messaging/pull/retry-hand-over.ts). If a failover
- * loses the redelivery there, nothing brings the message again. So the retry is made anew from its original.
+ * In 0.4.0 and 0.5.0, a broker group could hand a retry over to another one and forget it. If a failover loses the
+ * redelivery there, nothing brings the message again. So the retry is made anew from its original.
  */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';

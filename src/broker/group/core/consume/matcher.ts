@@ -138,7 +138,10 @@ class GroupMatcher implements Matcher {
   }
 
   matches(message: StoredMessage): boolean {
-    if ((addresseeOf(message) ?? this.#group) !== this.#group) return false;
+    const addressee = addresseeOf(message);
+    if ((addressee ?? this.#group) !== this.#group) return false;
+    // A retry has passed the filter before, and its listener may have changed it since.
+    if (addressee !== null && message.properties.has(MESSAGE_PROPERTY.originMessageId)) return true;
     return this.#resultAt(message.physicalOffset) ?? this.condition.matches(message);
   }
 

@@ -3,8 +3,9 @@
  *
  * A replay redelivers the original message from its own queue: it keeps its id and position, no other consumer group
  * sees it, and nothing is stored twice. Pull consumers never return to an offset that they have passed, so they get a
- * copy in their retry topic. A copy in another topic serves when retention has removed the original, or for other
- * consumers; every consumer group of that topic gets it.
+ * copy in their retry topic. A letter that names no original is stored for its consumer group alone (addressed-retry.ts).
+ * A copy in another topic serves when retention has removed the original, or for other consumers; every consumer group of
+ * that topic gets it.
  *
  * The mark that a dead letter was replayed is applied with the replay, so an interrupted run continues with the rest.
  */
@@ -49,19 +50,20 @@ import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { readMessage } from '../../core/messages/message-reader.ts';
 import { shownOffsetOf } from '../../core/messages/shown-message.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
+import { storeAddressed } from '../pull/addressed-retry.ts';
 import { rewindUnseenMembers } from '../pull/position-commands.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import {
   consumedTopicOf,
-  descentOf,
   formatDescent,
   GONE_ORIGINAL,
   isLeftBehind,
+  namesOriginal,
   type OriginalPlace,
   originalOf,
 } from '../pull/retry-copy.ts';
 import { checkOldMessage, type PutBack } from '../put-back/put-back.ts';
-import { storeCopy } from '../put-back/store-copy.ts';
+import { type MarkedCopy, storeCopy } from '../put-back/store-copy.ts';
 
 /** Dead letters are stored in the first queue of their topic. */
 const QUEUE_ID = 0;
@@ -160,65 +162,51 @@ export class DeadLetters {
       atMs: time.nowMs(),
       runId: order.runId,
     };
-    if (order.copyTo === null) return this.#redeliver(term, letter, order.group, note);
-    await this.#copy(term, letter, { topic: order.copyTo, lastRunId: before?.runId ?? '' }, note);
+    // A run that follows an interrupted one has the same sender, and so finds the copy in another broker group.
+    const { physicalOffset, storeTimestampMs } = letter.message;
+    const sender = senderOf(
+      `${groupId} ${physicalOffset} ${storeTimestampMs} ${before?.runId ?? ''}`,
+    );
+    const { copyTo, group } = order;
+    const run = { term, sender, note };
+    if (copyTo === null)
+      return this.#turns.whileReceiving(group, () => this.#redeliver(letter, group, run));
+    await this.#copy(letter, copyTo, run);
     return 'replayed';
   }
 
   /** Every consumer group of the topic gets the copy. */
-  async #copy(
-    term: Term,
-    letter: Letter,
-    { topic, lastRunId }: { readonly topic: string; readonly lastRunId: string },
-    note: ReplayNote,
-  ): Promise<void> {
+  async #copy(letter: Letter, topic: string, { term, sender, note }: Run): Promise<void> {
     const context = this.#context;
-    const { gate, groupId } = context;
     checkPlainTopic(topic);
     const origin = originTopicOf(letter.message);
     const into = { topic, isOwnTopic: (topicOfLiteHome(origin) ?? origin) === topic };
-    // A run that follows an interrupted one has the same sender, and so finds the copy in another broker group.
-    const { physicalOffset, storeTimestampMs } = letter.message;
-    const sender = senderOf(`${groupId} ${physicalOffset} ${storeTimestampMs} ${lastRunId}`);
     const message = copyOf(letter, into, sender);
     checkOldMessage(message);
-    gate.requireRoom();
+    context.gate.requireRoom();
     await storeCopy(context, this.#putBack, { term, message, into, note });
   }
 
-  async #redeliver(
-    term: Term,
-    letter: Letter,
-    group: string,
-    note: ReplayNote,
-  ): Promise<ReplayOutcome> {
-    return this.#turns.whileReceiving(group, () =>
-      this.#redeliverInTurn(term, letter, group, note),
-    );
-  }
-
-  async #redeliverInTurn(
-    term: Term,
-    letter: Letter,
-    group: string,
-    note: ReplayNote,
-  ): Promise<ReplayOutcome> {
+  async #redeliver(letter: Letter, group: string, run: Run): Promise<ReplayOutcome> {
     const { proposer, replica, wake } = this.#context;
+    const { term, note } = run;
     const topic = topicOfDeath(letter);
-    const original = await this.#originalOf(letter, group, topic);
+    const original = await this.#originalOf(letter, topic);
     const isPulled = (each: string) => replica.state.pulling.queues(group, each).size > 0;
+    // A member's own copy has become the letter, or the first release has written it.
+    const isUnnamed =
+      original === null && !letter.death?.clientId && !namesOriginal(letter.message);
+    const copy = replayedOf(letter.message, topic, original ?? (isUnnamed ? null : GONE_ORIGINAL));
     // A member may send its own copy to any broker group, even one in which nobody pulls the topic.
-    const isOwnCopy = letter.death?.clientId === '' && !descentOf(letter.message)?.original;
-    const isStray = original === null && isOwnCopy;
-    if (isPulled(topic) || (isStray && isPulled(retryTopicOf(group)))) {
-      // A letter without a cause does not tell where its original was, so another broker group may have it.
-      const named = original ?? (letter.death === null ? null : GONE_ORIGINAL);
-      // Several letters of members' copies may have found the same equal message. The hand-over gives each copy another one.
-      const copy = replayedOf(letter.message, topic, isOwnCopy ? null : named);
+    if (isPulled(topic) || (isUnnamed && isPulled(retryTopicOf(group)))) {
       await this.#sendAgain(term, copy, group, note);
       return 'replayed';
     }
-    if (original === null) return 'originalGone';
+    if (original === null) {
+      const retry = { ...run, group, copy, topic };
+      const isStored = isUnnamed && (await storeAddressed(this.#context, this.#putBack, retry));
+      return isStored ? 'replayed' : 'originalGone';
+    }
     const { queueId, queueOffset, physicalOffset } = original;
     await rewindUnseenMembers(this.#context, { group, topic, queueId }, queueOffset);
     const place = { group, topic, queueId, queueOffset, physicalOffset };
@@ -238,7 +226,7 @@ export class DeadLetters {
     term: Term,
     message: StoredMessage,
     group: string,
-    note: ReplayNote,
+    note: Run['note'],
   ): Promise<void> {
     this.#context.gate.requireRoomForCopy(roughSizeOf(message));
     const copy = { ...message, topic: retryTopicOf(group), queueId: 0 };
@@ -247,23 +235,16 @@ export class DeadLetters {
   }
 
   /** The original of the dead letter, if it is still in the log and no other message has taken its position. */
-  async #originalOf(
-    { message, death }: Letter,
-    group: string,
-    topic: string,
-  ): Promise<StoredMessage | null> {
-    const { replica } = this.#context;
-    if (death?.topic === topic) {
-      const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
-      const found = unit === null ? null : await readMessage(replica.log, unit);
-      if (found !== null && isOriginal(found, message))
-        return isLeftBehind(this.#context, found) ? null : found;
-      // A pop consumer had the message at exactly that position. Others with the same id and body are different
-      // messages.
-      if (death.clientId !== '') return null;
-    }
-    // The failed message was a retry copy; the consumer group must get the original.
-    return originalOf(this.#context, { group, topic }, message);
+  async #originalOf({ message, death }: Letter, topic: string): Promise<StoredMessage | null> {
+    const { log, state } = this.#context.replica;
+    const unit = death?.topic === topic && state.queueUnit(topic, death.queueId, death.queueOffset);
+    const died = unit ? await readMessage(log, unit) : null;
+    // If a retry has died, the consumer group must get the original of that.
+    const found =
+      died !== null && isOriginal(died, message)
+        ? died
+        : await originalOf(this.#context, topic, message);
+    return found === null || isLeftBehind(this.#context, found) ? null : found;
   }
 
   /** null if the offset holds no dead letter of this consumer group. */
@@ -307,12 +288,9 @@ export class DeadLetters {
   }
 }
 
-interface ReplayNote {
-  readonly deadLetterTopic: string;
-  readonly letterQueueId: number;
-  readonly letterOffset: QueueOffset;
-  readonly atMs: number;
-  readonly runId: string;
+/** One replay of a letter. */
+interface Run extends Pick<MarkedCopy, 'term' | 'note'> {
+  readonly sender: string;
 }
 
 const OUTCOMES = { ok: 'replayed', held: 'held', gone: 'originalGone' } as const;

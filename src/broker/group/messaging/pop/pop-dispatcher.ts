@@ -12,6 +12,7 @@ import { assert } from '../../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import type { GroupConfig, TopicConfig } from '../../../../store/state/derived-state.ts';
 import type { DeliveredMessage } from '../../../common/broker-api.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
@@ -346,7 +347,9 @@ export class PopDispatcher {
         idsByQueue[pick.queueId] ??
         this.#options.nextDeliveryId(term, poll.request.isClassic === true, crashCount);
       if (hasRuns) idsByQueue[pick.queueId] = deliveryId;
-      messages.push({ pick, message, deliveryId });
+      const isRetry = pick.again === null && addresseeOf(message) !== null;
+      const counted = isRetry ? { ...pick, attempt: message.reconsumeTimes + 1 } : pick;
+      messages.push({ pick: counted, message, deliveryId });
     }
     return messages;
   }

@@ -4,12 +4,14 @@
  * nothing would deliver the message again.
  *
  * The copy does not name its source, and a listener may have changed its contents. So every broker group that has an
- * unfinished message with its id stores it.
+ * unfinished message with its id stores it. The owners of a fixed topic are asked first, so that no other need be up.
  */
+import { CorruptionError } from '../../../../base/errors.ts';
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
+  decodeMessageRecord,
   encodePlacedRecord,
   isHeld,
   messageIdOf,
@@ -17,12 +19,11 @@ import {
 } from '../../../../protocol/message/message-record.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
-import { RETRY_HAND_OVER } from '../../../common/limits/pull.ts';
+import { SEND_BACK } from '../../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName, retryTopicOf } from '../../../common/names.ts';
-import type { GroupContext } from '../../core/context.ts';
+import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import { readMessageAt } from '../../core/messages/message-reader.ts';
 import { consumedTopicOf, isFinished, isLeftBehind } from './retry-copy.ts';
-import { otherBrokerGroups } from './retry-hand-over.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
 
 /**
@@ -37,10 +38,18 @@ export async function sourcesOfCopy(
   const { groupId, state } = context;
   const names = [groupId, ...otherBrokerGroups(context)];
   if (names.length === 1 || state.featureLevel < LEVEL_OF.copySources) return [];
-  const answers = await mapBounded(names, GROUPS_AT_ONCE_MAX, (name) =>
-    name === groupId ? takesCopy(context, group, copy) : askOther(context, name, group, copy),
-  );
-  return names.filter((_, at) => answers[at]);
+  const sourcesAmong = async (asked: readonly string[]) => {
+    const answers = await mapBounded(asked, GROUPS_AT_ONCE_MAX, (name) =>
+      name === groupId ? takesCopy(context, group, copy) : askOther(context, name, group, copy),
+    );
+    return asked.filter((_, at) => answers[at]);
+  };
+  const layout = state.layout(copy.topic);
+  if (!isFixed(layout)) return sourcesAmong(names);
+  const owners = new Set([groupId, ...layout.placement.spans.map((span) => span.brokerGroup)]);
+  const sources = await sourcesAmong(names.filter((name) => owners.has(name)));
+  // Another broker group may have a retry whose own source was not found, or a queue that has only just moved.
+  return sources.length > 0 ? sources : sourcesAmong(names.filter((name) => !owners.has(name)));
 }
 
 async function askOther(
@@ -84,13 +93,22 @@ async function mayHaveSource(context: GroupContext, group: string, copy: StoredM
     !(isFixed(state.layout(each.topic)) && isLeftBehind(context, each));
   for (const topic of [copy.topic, retryTopicOf(group)]) {
     if (state.topic(topic) === null) continue;
-    const places = state.findByKey(topic, messageIdOf(copy) ?? '', RETRY_HAND_OVER.sameIdMax);
+    const places = state.findByKey(topic, messageIdOf(copy) ?? '', SEND_BACK.sameIdMax);
     // The source may be beyond the limit.
-    if (places.length === RETRY_HAND_OVER.sameIdMax) return true;
+    if (places.length === SEND_BACK.sameIdMax) return true;
     for (const at of places) {
       const other = await readMessageAt(replica.log, at);
       if (other !== null && mayBeSource(other)) return true;
     }
   }
   return false;
+}
+
+export function copyIn(record: Uint8Array): StoredMessage {
+  try {
+    return decodeMessageRecord(record);
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    throw new BrokerError('badRequest', 'The copy is not the record of a message.');
+  }
 }

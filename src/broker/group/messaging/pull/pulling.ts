@@ -19,8 +19,9 @@ import { firstStoredFrom, queueOf } from '../../core/messages/queues.ts';
 import { shownOffsetOf } from '../../core/messages/shown-message.ts';
 import { requireNotDeleted } from '../../core/metadata/item-ids.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
+import type { PutBack } from '../put-back/put-back.ts';
 import { ClusterStarts } from './cluster-starts.ts';
-import { takesCopy } from './copy-source.ts';
+import { copyIn, takesCopy } from './copy-source.ts';
 import { expectReset, formerQueuesOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
 import { watchInheritance } from './inherited-locks.ts';
@@ -32,7 +33,7 @@ import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
-import { copyIn, RetryHandOver, type StoreAsOriginal } from './retry-hand-over.ts';
+import { RetryHandOver } from './retry-hand-over.ts';
 import {
   mayHaveLostPositions,
   rewindPassedSpans,
@@ -69,14 +70,14 @@ export class Pulling {
   readonly #starts: ClusterStarts;
   readonly #handOver: RetryHandOver;
 
-  constructor(context: GroupContext, meters: Meters, storeAsOriginal: StoreAsOriginal) {
+  constructor(context: GroupContext, meters: Meters, putBack: PutBack) {
     this.#context = context;
     this.#members = new GroupMemberTable(context);
     this.turns = new PullTurns(context, this.#members, (group, topic) => {
       context.wake(group, topic);
       this.#handOver.begin(group);
     });
-    this.#handOver = new RetryHandOver(context, this.turns, storeAsOriginal);
+    this.#handOver = new RetryHandOver(context, this.turns, putBack);
     this.retries = new UnreadRetries(context, this.turns, this.#handOver);
     this.sendingBack = new SendBack(context);
     this.reader = new QueueReader(context);
@@ -232,7 +233,8 @@ export class Pulling {
         kind: 'retryReaders',
         ...this.retries.readersOf(group),
       })),
-      retryRedeliver: read((request) => this.#handOver.redeliver(request)),
+      // A leader before 0.6.0 asks, and then makes a dead letter of its copy.
+      retryRedeliver: read(async () => ({ kind: 'retryRedelivered', outcome: 'absent' })),
       copySource: read(async ({ group, record }) => ({
         kind: 'copySource',
         isSource: await takesCopy(this.#context, group, copyIn(record)),

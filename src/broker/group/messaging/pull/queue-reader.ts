@@ -1,10 +1,12 @@
 /** Reads the messages of one pull from this node's applied state and log. It writes nothing, so followers use it too. */
+
 import {
   advance,
   type LocalOffset,
   type PhysicalOffset,
   QueueOffset,
 } from '../../../../base/units.ts';
+import { failureCountOf } from '../../../../protocol/message/addressee.ts';
 import {
   decodeMessageRecord,
   encodePlacedRecord,
@@ -107,6 +109,6 @@ function isMatch(matcher: Matcher, { unit }: FoundUnit, record: Uint8Array): boo
 /** Writes the attempts that pop consumers have made into the record. */
 function withAttempts(record: Uint8Array, attempts: number): Uint8Array {
   const message = decodeMessageRecord(record);
-  const reconsumeTimes = message.reconsumeTimes + attempts;
+  const reconsumeTimes = failureCountOf(message, attempts);
   return encodePlacedRecord({ ...message, reconsumeTimes });
 }

@@ -1,42 +1,37 @@
 /**
  * Hands retries over from pull to pop. Pull consumers get their failed messages as copies in the retry topic. Once none
- * of them is left, pop consumers get the originals instead, each in its own queue, and the attempts keep counting.
+ * of them is left, pop consumers get the originals instead, each in its own queue, and the attempts keep counting. For a
+ * copy that names no original they get the copy (addressed-retry.ts).
  *
  * Invariants:
  * - A copy is handed over once: its mark is applied together with the outcome.
  * - No member starts to pull meanwhile (PullTurns.whileReceiving).
- *
- * If another broker group has the original, it redelivers that before the mark is written here. A leader change in
- * between can repeat the delivery.
  */
 
 import { assert } from '../../../../base/assert.ts';
-import { CorruptionError } from '../../../../base/errors.ts';
-import { advance, QueueOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import {
-  decodeMessageRecord,
-  encodePlacedRecord,
-  type StoredMessage,
-} from '../../../../protocol/message/message-record.ts';
+import { advance, QueueOffset, type Term } from '../../../../base/units.ts';
+import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
+import { sourcePlaceOf } from '../../../../protocol/message/migration-marks.ts';
 import { deadLetterOf } from '../../../../protocol/message-contents.ts';
-import type { RetryRedeliverRequest } from '../../../../protocol/requests/retries.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
-import { loneMarkOf } from '../../../../store/state/features/dead-letters/commands.ts';
 import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
-import { type AnswerTo, BrokerError, type DeathReason } from '../../../common/broker-api.ts';
+import type { DeathReason } from '../../../common/broker-api.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../../common/limits/pull.ts';
-import { checkGroupName, deadLetterTopicOf, retryTopicOf } from '../../../common/names.ts';
+import { senderOf } from '../../../common/message-identity.ts';
+import { deadLetterTopicOf, retryTopicOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { readMessage } from '../../core/messages/message-reader.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
+import { allEnded } from '../produce/proposed-sends.ts';
+import type { PutBack } from '../put-back/put-back.ts';
+import type { MarkedCopy } from '../put-back/store-copy.ts';
+import { storeAddressed } from './addressed-retry.ts';
 import { rewindUnseenMembers, writePosition } from './position-commands.ts';
 import type { PullTurns } from './pull-turns.ts';
-import { consumedTopicOf, descentOf, isFinished, originalOf, originalsOf } from './retry-copy.ts';
-import { UNREAD_RETRIES } from './retry-limits.ts';
+import { consumedTopicOf, isLeftBehind, namesOriginal, originalOf } from './retry-copy.ts';
 
 /** A message in the retry topic. */
 interface Copy {
@@ -47,41 +42,23 @@ interface Copy {
   readonly origin: string;
 }
 
-type Answer = AnswerTo<RetryRedeliverRequest>;
-/** `merged`: the consumer group has not finished the message that was found, so it does not come again. */
-type Redelivery = Answer['outcome'] | 'merged';
-
-/** The mark of a copy that is settled. */
-interface Note {
-  readonly deadLetterTopic: string;
-  readonly letterQueueId: number;
-  readonly letterOffset: QueueOffset;
-  readonly atMs: number;
-  readonly runId: string;
-}
-
-/** Settles a copy that has no original (imports/imported-retry.ts). @returns false if it must become a dead letter */
-export type StoreAsOriginal = (copy: Copy, note: Note) => Promise<boolean>;
-
-const REDELIVERIES = { ok: 'redelivered', held: 'merged', gone: 'absent' } as const;
+type Note = MarkedCopy['note'];
 
 /** The run id in the marks of handed-over copies. */
 const RUN_ID = 'retry';
-/** No topic has a longer name, and a much longer one does not fit in a database key. */
-const NAME_SIZE_BYTES_MAX = 255;
 
 export class RetryHandOver {
   readonly #context: GroupContext;
   readonly #turns: PullTurns;
-  readonly #storeAsOriginal: StoreAsOriginal;
+  readonly #putBack: PutBack;
   readonly #running = new Set<string>();
   /** For each consumer group, the topics whose retries no member will read (unread-retries.ts). */
   readonly #givenUp = new Map<string, ReadonlySet<string>>();
 
-  constructor(context: GroupContext, turns: PullTurns, storeAsOriginal: StoreAsOriginal) {
+  constructor(context: GroupContext, turns: PullTurns, putBack: PutBack) {
     this.#context = context;
     this.#turns = turns;
-    this.#storeAsOriginal = storeAsOriginal;
+    this.#putBack = putBack;
   }
 
   /** Called when a member polls, or the retry topic has a new message. */
@@ -115,23 +92,6 @@ export class RetryHandOver {
     return this.#firstWithBacklog(group) !== null;
   }
 
-  /** Redelivers the original of a copy that is in another broker group. */
-  async redeliver({ group, record }: RetryRedeliverRequest): Promise<Answer> {
-    const kind = 'retryRedelivered';
-    checkGroupName(group);
-    const message = copyIn(record);
-    const origin = consumedTopicOf(group, message);
-    if (Buffer.byteLength(origin) > NAME_SIZE_BYTES_MAX) return { kind, outcome: 'absent' };
-    // No topic has the empty name, so nothing is marked here.
-    const note = { ...this.#noteOf(message), deadLetterTopic: '' };
-    const outcome = await this.#turns.whileReceiving(group, () =>
-      this.#redeliver({ group, message, origin }, note),
-    );
-    return outcome === 'merged'
-      ? { kind, outcome: 'redelivered', isMerged: true }
-      : { kind, outcome };
-  }
-
   /** @returns null while members pull */
   #next(group: string): GroupQueue | null {
     const isPulled = this.#context.state.pulling.queues(group, retryTopicOf(group)).size > 0;
@@ -158,8 +118,9 @@ export class RetryHandOver {
 
   /** @returns false if the next copy has to wait */
   async #handOver(queue: GroupQueue): Promise<boolean> {
-    const { replica } = this.#context;
+    const { proposer, replica } = this.#context;
     if (this.#next(queue.group) === null) return false;
+    const term = proposer.requireTerm();
     const { group, topic, queueId } = queue;
     const { next: end } = replica.state.queueRange(topic, queueId);
     const copies: Copy[] = [];
@@ -175,13 +136,7 @@ export class RetryHandOver {
       }
       copies.push(copy);
     }
-    await Promise.all(copies.filter(namesOriginal).map((copy) => this.#settle(copy)));
-    // These are settled in sequence, or copies of equal messages would all choose the same original.
-    for (const copy of copies) {
-      if (namesOriginal(copy) || (await this.#settle(copy))) continue;
-      at = copy.queueOffset;
-      break;
-    }
+    await allEnded(copies.map((copy) => this.#settle(term, copy)));
     if (at === from) return false;
     // After a reset the next round starts at the new offset, and passes the copies that have a mark.
     await writePosition(this.#context, queue, { kind: 'pass', queueId, from, at });
@@ -196,67 +151,49 @@ export class RetryHandOver {
     if (message === null) return null;
     const copy = { group, queueOffset, message, origin: consumedTopicOf(group, message) };
     // A member sends a copy of its own to any broker group, also to one that never had the topic.
-    return namesOriginal(copy) && state.topic(copy.origin) === null ? null : copy;
+    return namesOriginal(message) && state.topic(copy.origin) === null ? null : copy;
   }
 
   #isGivenUp({ group, origin }: Copy): boolean {
     return this.#givenUp.get(group)?.has(origin) === true;
   }
 
-  #noteOf({ topic, queueId, queueOffset }: StoredMessage): Note {
-    const letter = { deadLetterTopic: topic, letterQueueId: queueId, letterOffset: queueOffset };
-    return { ...letter, atMs: this.#context.time.nowMs(), runId: RUN_ID };
-  }
-
-  /** @returns false if the copy has to wait for pull consumers in another broker group */
-  async #settle(copy: Copy): Promise<boolean> {
-    const { proposer, state } = this.#context;
+  async #settle(term: Term, copy: Copy): Promise<void> {
+    const { state, time } = this.#context;
     const { topic, queueId, queueOffset } = copy.message;
     const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
     // The previous leader has handed the copy over already.
-    if (state.rows(replays).get(place) !== null) return true;
-    const note = this.#noteOf(copy.message);
-    const mark = { kind: 'deadLetterCopied', ...note } as const;
-    const isGivenUp = this.#isGivenUp(copy);
-    if (!isGivenUp) {
-      if ((await this.#mayMerge(copy)) && (await this.#redeliverElsewhere(copy)) === 'pulled')
-        return false;
-      const here = await this.#redeliver(copy, note);
-      if (here === 'redelivered' || here === 'merged') return true;
-      const outcome = namesOriginal(copy) ? 'absent' : await this.#redeliverElsewhere(copy);
-      if (outcome === 'redelivered')
-        await proposer.proposeCommand(proposer.requireTerm(), loneMarkOf(state, note));
-      if (outcome !== 'absent') return outcome === 'redelivered';
-      if (await this.#storeAsOriginal(copy, note)) return true;
-    }
-    await this.#moveToDeadLetters(copy, commandRecord(mark), isGivenUp ? 'unwanted' : 'failed');
-    return true;
+    if (state.rows(replays).get(place) !== null) return;
+    const letter = { deadLetterTopic: topic, letterQueueId: queueId, letterOffset: queueOffset };
+    const note = { ...letter, atMs: time.nowMs(), runId: RUN_ID };
+    if (this.#isGivenUp(copy)) return this.#moveToDeadLetters(copy, note, 'unwanted');
+    const isNamed = namesOriginal(copy.message) && sourcePlaceOf(copy.message) === null;
+    const isGiven = await (isNamed
+      ? this.#redeliver(term, copy, note)
+      : this.#store(term, copy, note));
+    if (!isGiven) await this.#moveToDeadLetters(copy, note, 'failed');
   }
 
-  /** Whether the copy would merge with an unfinished equal message here, while its original may be in another broker group. */
-  async #mayMerge({ group, message, origin: topic }: Copy): Promise<boolean> {
-    if (namesOriginal({ message }) || this.#context.state.topic(topic) === null) return false;
-    const equal = await originalOf(this.#context, { group, topic }, message);
-    return equal !== null && !isFinished(this.#context, group, equal);
+  async #store(term: Term, { group, message: copy, origin: topic }: Copy, note: Note) {
+    const context = this.#context;
+    if (copy.reconsumeTimes >= (context.state.group(group)?.maxAttempts ?? 0)) return false;
+    const sender = senderOf(`${context.groupId} ${copy.physicalOffset} ${copy.storeTimestampMs}`);
+    return storeAddressed(context, this.#putBack, { term, group, copy, topic, sender, note });
   }
 
-  async #redeliver(copy: Omit<Copy, 'queueOffset'>, note: Note): Promise<Redelivery> {
+  /** @returns false if the original is out of reach */
+  async #redeliver(
+    term: Term,
+    { group, message, origin: topic }: Copy,
+    note: Note,
+  ): Promise<boolean> {
     const { proposer, state, wake } = this.#context;
-    const { group, message, origin: topic } = copy;
-    if (topic === message.topic || state.topic(topic) === null) return 'absent';
-    // A conversion waits for the retries that name their original, so that original is in reach until the topic is fixed.
-    const isAwaited =
-      note.deadLetterTopic !== '' && namesOriginal(copy) && !isFixed(state.layout(topic));
-    const original = isAwaited
-      ? ((await originalsOf(this.#context, topic, message))[0] ?? null)
-      : await originalOf(this.#context, { group, topic }, message);
-    if (original === null || state.group(group) === null) return 'absent';
-    if (state.pulling.queues(group, topic).size > 0) {
-      this.#turns.giveBackIfSilent(group, topic);
-      return 'pulled';
-    }
+    const original =
+      topic === message.topic ? null : await originalOf(this.#context, topic, message);
+    if (original === null || state.group(group) === null) return false;
+    // A conversion waits for these retries, so their originals are in reach until the topic is fixed.
+    if (isFixed(state.layout(topic)) && isLeftBehind(this.#context, original)) return false;
     const { physicalOffset, queueId, queueOffset } = original;
-    const term = proposer.requireTerm();
     // The copy merges with an original that counts as unread. Its member would save an offset past that.
     if (queueOffset >= state.inFlightOf(group, topic, queueId).nextOffset)
       await rewindUnseenMembers(this.#context, { group, topic, queueId }, queueOffset);
@@ -272,37 +209,13 @@ export class RetryHandOver {
     });
     assert(result.kind === 'redelivered', 'a redelivery has its own result');
     wake(group, topic);
-    return REDELIVERIES[result.outcome];
-  }
-
-  /**
-   * An unfinished equal message counts only if no broker group has a finished one.
-   * @throws BrokerError if a broker group that may have the original does not answer
-   */
-  async #redeliverElsewhere({ group, message }: Copy): Promise<Answer['outcome']> {
-    const { brokerGroups, state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.retryHandOver) return 'absent';
-    const request = { kind: 'retryRedeliver', group, record: encodePlacedRecord(message) } as const;
-    const failures: BrokerError[] = [];
-    let hasMerged = false;
-    for (const name of otherBrokerGroups(this.#context)) {
-      try {
-        const answer = await brokerGroups().ask(name, request, UNREAD_RETRIES.callMs);
-        if (answer.isMerged === true) hasMerged = true;
-        else if (answer.outcome !== 'absent') return answer.outcome;
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error;
-        failures.push(error);
-      }
-    }
-    for (const failure of failures) throw failure;
-    return hasMerged ? 'redelivered' : 'absent';
+    return result.outcome !== 'gone';
   }
 
   /** Moves a copy to the dead-letter topic: nobody can get its original, and the retry topic is no longer read. */
   async #moveToDeadLetters(
     { group, message, origin }: Copy,
-    note: ReturnType<typeof commandRecord>,
+    note: Note,
     reason: DeathReason,
   ): Promise<void> {
     const { appender, counters, metadata, proposer, replica, storeHost } = this.#context;
@@ -323,28 +236,9 @@ export class RetryHandOver {
     await appender.append(topic, 0, {
       term: proposer.requireTerm(),
       messages: [(place) => deadLetterOf(letter, death, topic, place, storeHost)],
-      commands: [note],
+      commands: [commandRecord({ kind: 'deadLetterCopied', ...note })],
       sizeBytes: roughSizeOf(message),
     });
     counters.deadLettered++;
-  }
-}
-
-function namesOriginal({ message }: Pick<Copy, 'message'>): boolean {
-  return (descentOf(message)?.original ?? null) !== null;
-}
-
-/** Retired broker groups are left out. */
-export function otherBrokerGroups({ brokerGroups, groupId, state }: GroupContext) {
-  const isServing = (name: string) => !state.listedGroup(name)?.heir;
-  return brokerGroups().groups.filter((name) => name !== groupId && isServing(name));
-}
-
-export function copyIn(record: Uint8Array): StoredMessage {
-  try {
-    return decodeMessageRecord(record);
-  } catch (error) {
-    if (!(error instanceof CorruptionError)) throw error;
-    throw new BrokerError('badRequest', 'The copy is not the record of a message.');
   }
 }

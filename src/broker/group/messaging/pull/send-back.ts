@@ -14,6 +14,7 @@ import { parseDeath } from '../../../../protocol/dead-letter-origin.ts';
 import { delayMsOfLevel } from '../../../../protocol/delay-levels.ts';
 import { retryDelayMs } from '../../../../protocol/group-policy.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { failureCountOf } from '../../../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import {
   isHeld,
@@ -46,8 +47,9 @@ import { holdRecordsOf, unqueuedAt } from '../../core/messages/hold-records.ts';
 import { findMessageAt, readMessageAt, requireOwnLog } from '../../core/messages/message-reader.ts';
 import { sourcesOfCopy } from './copy-source.ts';
 import { isSkippedRetry } from './pull-scan.ts';
-import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
+import { consumedTopicOf, descentOf, formatDescent, isFinished } from './retry-copy.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
+import { firstAmbiguous, mayHaveLostPositions } from './reused-offsets.ts';
 
 /** A record keeps the count as a signed 32-bit number. */
 const RECONSUME_TIMES_MAX = 2 ** 30;
@@ -152,7 +154,7 @@ export class SendBack {
     }
     const message = await findMessageAt(replica, physicalOffset);
     // A restore or a recovery gives lost offsets to new messages. After a refusal, the client sends a copy or retries by itself.
-    if (message !== null && messageId !== undefined && messageId !== messageIdOf(message)) {
+    if (message !== null && this.#mayBeAnother(group, message, messageId)) {
       throw new BrokerError(
         'badRequest',
         `Another message is at ${physicalOffset} in the log. The offset is from before a restore or a recovery.`,
@@ -164,12 +166,24 @@ export class SendBack {
       const { deliveries } = replica.state.inFlightOf(group, topic, queueId);
       // Counts the earlier attempts of pop consumers.
       const attempts = deliveries.at(queueOffset)?.attempt ?? 0;
-      return { ...message, reconsumeTimes: message.reconsumeTimes + attempts };
+      return { ...message, reconsumeTimes: failureCountOf(message, attempts) };
     }
     throw new BrokerError(
       'badRequest',
       `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another broker group.`,
     );
+  }
+
+  /** Without an id, a reused offset counts only once members have gone back in its queue, and have yet to finish it. */
+  #mayBeAnother(group: string, message: StoredMessage, messageId: string | undefined): boolean {
+    if (messageId !== undefined) return messageId !== messageIdOf(message);
+    const context = this.#context;
+    const { pulling } = context.state;
+    const queue = { group, topic: message.topic, queueId: message.queueId };
+    if (!mayHaveLostPositions(context) || message.queueOffset < firstAmbiguous(context, queue))
+      return false;
+    const isBack = pulling.isPulled(queue) && pulling.reset(queue) === null;
+    return !isBack || isFinished(context, group, message);
   }
 
   /**

@@ -20,14 +20,14 @@ import { commandRecord } from '../../core/leader/proposer.ts';
 import { readMessage, readMessageAt } from '../../core/messages/message-reader.ts';
 import { writePosition } from './position-commands.ts';
 import { isSkippedRetry } from './pull-scan.ts';
-import { consumedTopicOf, originalsOf } from './retry-copy.ts';
+import { consumedTopicOf, originalOf } from './retry-copy.ts';
 
 export interface Skip {
   readonly group: string;
   readonly topic: string;
   /** For each queue, the offset before which messages are skipped. */
   readonly ends: ReadonlyMap<number, QueueOffset>;
-  /** Copies stored up to this time are skipped even if their original is not in this log; null: such copies stay. */
+  /** Copies stored up to this time are skipped even if they name no original in this log; null: such copies stay. */
   readonly allUntilMs: number | null;
   readonly actor: string | undefined;
 }
@@ -135,11 +135,10 @@ async function skipQueued(
   else if (commands.length > 0) await proposer.propose(term, commands.map(commandRecord));
 }
 
-/** Where the copy may come from several messages, all of them must be skipped. */
 async function isSkipped(context: GroupContext, skip: Skip, copy: StoredMessage): Promise<boolean> {
   const { allUntilMs, ends, group, topic } = skip;
   if (consumedTopicOf(group, copy) !== topic) return false;
-  const originals = await originalsOf(context, topic, copy);
-  if (originals.length === 0) return allUntilMs !== null && copy.storeTimestampMs <= allUntilMs;
-  return originals.every(({ queueId, queueOffset }) => queueOffset < (ends.get(queueId) ?? 0));
+  const original = await originalOf(context, topic, copy);
+  if (original === null) return allUntilMs !== null && copy.storeTimestampMs <= allUntilMs;
+  return original.queueOffset < (ends.get(original.queueId) ?? 0);
 }

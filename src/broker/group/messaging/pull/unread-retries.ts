@@ -17,11 +17,11 @@ import { isExpected } from '../../../common/leadership-lost.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
-import type { GroupContext, LeaderTask } from '../../core/context.ts';
+import { type GroupContext, type LeaderTask, otherBrokerGroups } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { isExporting } from '../../core/metadata/export-backlog.ts';
 import type { PullTurns } from './pull-turns.ts';
-import { otherBrokerGroups, type RetryHandOver } from './retry-hand-over.ts';
+import type { RetryHandOver } from './retry-hand-over.ts';
 import { UNREAD_RETRIES as LIMITS } from './retry-limits.ts';
 
 interface Readers {

@@ -36,10 +36,9 @@ import {
   originOf,
 } from '../../../common/message-identity.ts';
 import { groupOfRetryTopic } from '../../../common/names.ts';
-import type { GroupContext } from '../../core/context.ts';
+import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import { readMessageAt } from '../../core/messages/message-reader.ts';
 import { offsetsOfId } from '../../core/messages/same-id.ts';
-import { otherBrokerGroups } from '../../messaging/pull/retry-hand-over.ts';
 import type { LostRecord } from './lost-records.ts';
 
 /** Searches the broker group that lost the message. Equal messages before the fork do not count: the lost leader knew them. */
