@@ -12,11 +12,11 @@ import { PullingMember } from './pulling-member.ts';
 import { backUp, finishAll, restore } from './restore-scene.ts';
 
 /** The standby of `broker-a` lacks everything after this. The topic has one queue, there if it is fixed. */
-async function openScene(t: TestContext, isFixed: boolean, repeats = 'drop') {
+async function openScene(t: TestContext, isFixed: boolean) {
   const scene = await aCluster(t);
   const { a, groups } = scene;
   await scene.ask(
-    { kind: 'settingPut', key: 'classic-repeats', value: repeats, isDryRun: false },
+    { kind: 'settingPut', key: 'classic-repeats', value: 'drop', isDryRun: false },
     a,
   );
   await scene.create(1, isFixed);
@@ -36,27 +36,17 @@ async function openScene(t: TestContext, isFixed: boolean, repeats = 'drop') {
   };
 }
 
-for (const [value, state] of [
-  ['drop', 'present'],
-  ['store', 'resent'],
-] as const) {
-  test(`with classic-repeats ${value}, a message in doubt that another broker group has too is ${state}`, async (t) => {
-    const { a, b, sendAt, idsAt, loseSite } = await openScene(t, false, value);
-    for (const messageId of ['twice on purpose', 'retried']) {
-      await sendAt(a, { messageId, bornTimestampMs: 1, isTraced: true });
-      await sendAt(b, { messageId, bornTimestampMs: 2, isTraced: true });
-    }
-    const resend = await loseSite();
-    b.isSilent = true;
-    deepEqual(await resend(), ['twice on purpose refused', 'retried refused']);
-    b.isSilent = false;
-    deepEqual(await resend(), ['twice on purpose resent', `retried ${state}`]);
-    deepEqual(await idsAt('broker-a'), [
-      'twice on purpose',
-      ...(value === 'store' ? ['retried'] : []),
-    ]);
-  });
-}
+test('a classic message is resent although another broker group has another try, but not while that is silent', async (t) => {
+  const { a, b, sendAt, idsAt, loseSite } = await openScene(t, false);
+  await sendAt(a, { messageId: 'again', bornTimestampMs: 1, isTraced: true });
+  await sendAt(b, { messageId: 'again', bornTimestampMs: 2, isTraced: true });
+  const resend = await loseSite();
+  b.isSilent = true;
+  deepEqual(await resend(), ['again refused']);
+  b.isSilent = false;
+  deepEqual(await resend(), ['again resent']);
+  deepEqual(await idsAt('broker-a'), ['again']);
+});
 
 test('a classic message that went to two nodes at once is two messages, also from one port', async (t) => {
   const { a, b, sendAt, loseSite } = await openScene(t, false);

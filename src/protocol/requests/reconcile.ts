@@ -25,8 +25,6 @@ export const RECONCILE_LIMITS = {
   sizeBytesMax: MIB,
   /** A lost message is compared with at most this many stored messages that have its id. */
   sameIdMax: 16,
-  /** A classic client that has no answer after this long has retried. */
-  answerMsMax: 3_000,
   /** The timeout for a request to another broker group. */
   callMs: 10_000,
 } as const;
@@ -74,11 +72,10 @@ const lostMessage = {
   dueMs: field(4, u64),
   /** The lost log has the same message more than once, so one copy here cannot stand for all of them. */
   hasEquals: field(5, flag),
-  /** No directory proves the message committed, so its producer may have tried another broker group. */
+  /** This and `isRecent` let versions before 0.6.0 take another classic try for the message. Later ones set and read neither. */
   isUncommitted: field(6, flag),
   /** A missing directory may hold a recall of the message, so the message is refused. */
   mayBeRecalled: field(7, flag),
-  /** The message was stored within `answerMsMax` of the last lost one, so its answer may have been lost with the site. */
   isRecent: field(8, flag),
   /** With `hasEquals`: those are other tries, so a copy of this try stands for it. Older versions ignore it. */
   isOnlyOfTry: field(9, optional(flag)),

@@ -238,11 +238,6 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'it is stored again',
       ],
       [
-        'Time before the end of a lost log in which a classic send can have missed its OK',
-        time(RECONCILE.answerMsMax),
-        'an equal message is not taken for its retry',
-      ],
-      [
         'Wait for another broker group that may have a lost message',
         time(RECONCILE.callMs),
         'that message is refused',

@@ -6,8 +6,6 @@ import { type Ledger, storedUntilMs } from './ledger.ts';
 
 /** Half of the time until the first check of a transaction. */
 const HALF_RETRY_MS = 3_000;
-/** `site reconcile` looks for the classic retries of this last part of a lost log. */
-const RECENT_LOSS_MS = 3_000;
 /** How long the broker group of a classic retry waits for that of the first try. */
 const CLAIM_MS = 1_500;
 
@@ -107,15 +105,13 @@ function doubtOf(send: Send, resent: Stored, retry: Stored): Excuse | null {
     (copy) => copy.bornMs === resent.first.bornMs && lostMsOf(copy) < resent.first.storedMs,
   );
   if (lost === undefined) return null;
-  const isFar =
-    lost.brokerGroup !== retry.first.brokerGroup || lostMsOf(lost) - lost.storedMs > RECENT_LOSS_MS;
-  if (isClassic(send) && isFar) return 'repeatUnproven';
   const isLostWithIt = (copy: Copy) =>
     copy.role === 'original' &&
     copy.brokerGroup === lost.brokerGroup &&
     lostMsOf(copy) === lostMsOf(lost);
   const lostTries = new Set(send.copies.filter(isLostWithIt).map(({ bornMs }) => bornMs));
-  return lostTries.size > 1 && !lostTries.has(retry.first.bornMs) ? 'lostMoreThanOnce' : null;
+  const isUnproven = isClassic(send) || lostTries.size > 1;
+  return isUnproven && !lostTries.has(retry.first.bornMs) ? 'repeatUnproven' : null;
 }
 
 /** A classic retry has waited in vain for the broker group of the earlier try, which was cut off from its own. */

@@ -134,21 +134,20 @@ test('no try is resent beside its live copy, although the lost log had the messa
     deepEqual(verdict, ['twice']);
 });
 
-test('a lost try is resent beside its retry only if it is classic, and old or of another broker group', () => {
-  const verdictOf = (port: Send['port'], retriedAt: string, ageMs = 1_000) => {
+test('a lost try is resent beside its retry only if it is classic', () => {
+  const verdictOf = (port: Send['port'], retriedAt: string) => {
     const story = new Story([], true);
     story.ledger.classicRepeats = 'drop';
     const send = Object.assign(story.begin(), { port });
     const lost = story.store(send, 0);
-    lost.events.push({ kind: 'siteLoss', group: null, atMs: lost.storedMs + ageMs });
+    lost.events.push({ kind: 'siteLoss', group: null, atMs: lost.storedMs + 1_000 });
     story.store(send, 1, retriedAt);
     send.copies.push({ ...lost, storedMs: 9_000, events: [] });
     send.okMs = null;
     return story.verdictOf(judgeDuplicates);
   };
-  deepEqual([verdictOf('classic', 'broker-b'), verdictOf('classic', 'broker-a', 4_000)], [[], []]);
-  for (const verdict of [verdictOf('grpc', 'broker-b'), verdictOf('classic', 'broker-a')])
-    deepEqual(verdict, ['twice']);
+  for (const retriedAt of ['broker-a', 'broker-b'])
+    deepEqual([verdictOf('classic', retriedAt), verdictOf('grpc', retriedAt)], [[], ['twice']]);
 });
 
 test('retention excuses an overtaking only if it has removed the earlier message', () => {

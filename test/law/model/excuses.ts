@@ -94,14 +94,9 @@ export const EXCUSES = {
   },
   passingUndone: { when: 'a failover undid that the first copy was passed on', row: UNDONE },
   repeatUnproven: {
-    when: 'a committed classic try was lost, and its retry came late or went to another broker group',
+    when: 'a try was lost, and nothing proved that another one was its retry',
     row: UNDONE,
-    detail: 'A classic repetition of a `committed` message',
-  },
-  lostMoreThanOnce: {
-    when: 'a lost log had several tries, and the retry was not among them',
-    row: UNDONE,
-    detail: 'has the message more than once and the repetition is not among those',
+    detail: 'In doubt a message is stored twice',
   },
 
   // Second deliveries

@@ -37,8 +37,8 @@ export interface Send extends Contents {
   pipelinedAfter?: Send;
   /** It was lost with a site, so it comes again late, and out of order. */
   isLate: boolean;
-  /** After the backup it was stored, or passed on to the broker group that was restored (restores/loss.ts). Or no disk is left of it, or reconcile took an equal send for its retry. */
-  lostBy?: 'newerThanBackup' | 'passedAfterBackup' | 'lostWithGroup' | 'droppedRepeat';
+  /** After the backup it was stored, or passed on to the broker group that was restored (restores/loss.ts). Or no disk is left of it. */
+  lostBy?: 'newerThanBackup' | 'passedAfterBackup' | 'lostWithGroup';
   /** For each try, the broker group of the node that was asked. */
   readonly asked: string[];
   /** Tries at a node that lacked the topic or had it closed for a while, and passed them to any broker group with the topic and a leader. */

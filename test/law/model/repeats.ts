@@ -1,5 +1,4 @@
 /** Sends that got the answer of an equal one. */
-import { hasEvent } from './copies.ts';
 import type { Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -14,14 +13,6 @@ export function repeatFateOf(ledger: Ledger, send: Send): 'retry' | 'droppedRepe
   const okCount = equalsOf(ledger, send).filter(({ okMs }) => okMs !== null).length;
   if (triesStored.size >= okCount) return 'retry';
   return ledger.classicRepeats === 'drop' ? 'droppedRepeat' : null;
-}
-
-/** Whether `site reconcile` may take an object that was sent again on purpose for the retry of this lost send. */
-export function mayPassForRetried(ledger: Ledger, send: Send): boolean {
-  const isKept = ({ copies }: Send) =>
-    copies.some((copy) => copy.role === 'original' && !hasEvent(copy, 'siteLoss'));
-  if (ledger.classicRepeats === 'store' || send.port !== 'classic' || isKept(send)) return false;
-  return equalsOf(ledger, send).some((each) => each.lastTryMs >= send.firstTryMs && isKept(each));
 }
 
 function equalsOf({ sends }: Ledger, { token, topic }: Send): readonly Send[] {

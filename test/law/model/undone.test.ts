@@ -8,7 +8,6 @@ import type { Interval } from './facts.ts';
 import { knownFromMs } from './known.ts';
 import { judgeMessages } from './law.ts';
 import { judgeOrder } from './order.ts';
-import { mayPassForRetried } from './repeats.ts';
 import { EXPIRY, READER, Story, TOPIC } from './test-story.ts';
 
 const { group } = READER;
@@ -112,22 +111,6 @@ test('a group may show no lag until its lost retry is stored again', () => {
     return messagesOf(story);
   };
   deepEqual([verdictOf(50_000), verdictOf(90_000)], ['', 'unaccounted']);
-});
-
-test('a later equal send may stand for a lost one only with classic-repeats drop, and if it is stored', () => {
-  const verdictOf = (repeats: 'drop' | 'store', isStored: boolean) => {
-    const story = new Story();
-    story.ledger.classicRepeats = repeats;
-    const send = Object.assign(story.begin(), { port: 'classic' });
-    story.happen(story.store(send, 0), 'siteLoss');
-    const again = story.ledger.begin(TOPIC, send);
-    if (isStored) story.store(again, 1);
-    return mayPassForRetried(story.ledger, send);
-  };
-  deepEqual(
-    [verdictOf('drop', true), verdictOf('drop', false), verdictOf('store', true)],
-    [true, false, false],
-  );
 });
 
 test('a try that the survivors have is lost too only if it was stored again after its removal', () => {

@@ -11,7 +11,6 @@ import { chosenFromMs, hasReturnedSince, isRecallUndone, lettersOf } from '../mo
 import { excuseOfLostRepeat } from '../model/duplicates.ts';
 import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
-import { mayPassForRetried } from '../model/repeats.ts';
 import { OUTLIVES } from '../model/undone.ts';
 import { retryAddresseeOf, sendOf } from '../witness.ts';
 
@@ -158,9 +157,6 @@ export function noteResent(ledger: Ledger, name: string, item: AssessedMessage):
   const { bornTimestampMs } = item.found.message;
   if (!item.isCommitted)
     send.uncommittedBornMs = [...(send.uncommittedBornMs ?? []), bornTimestampMs];
-  // A repeated request finds the note that the first one has left.
-  const isOmitted = item.state === 'present' || item.state === 'resentBefore';
-  if (isOmitted && mayPassForRetried(ledger, send)) send.lostBy = 'droppedRepeat';
   send.lastTryMs = ledger.nowMs();
 }
 

@@ -307,37 +307,17 @@ test('a message that its producer sends again, before or afterwards, is stored o
   equal((await reconcile(survivor, [diskOf(main)])).states[0], 'before resentBefore');
 });
 
-test('an equal later classic message stands only for one from just before the disaster, and only with classic-repeats drop', async () => {
+test('another try of a classic message never stands for a lost one, even with classic-repeats drop', async () => {
   const main = await openMainSite();
   const keptCount = keptCountOf(main);
-  const classic = (messageId: string, bornTimestampMs: number) => ({
-    messageId,
-    bornTimestampMs,
-    isTraced: true,
-  });
-  await sendAs(main, classic('answered', 1));
-  await main.clock.advanceSettling(RECONCILE_LIMITS.answerMsMax + 1);
-  for (const id of ['retried', 'much later', 'last']) await sendAs(main, classic(id, 1));
+  const classic = { messageId: 'again', isTraced: true };
+  await sendAs(main, { ...classic, bornTimestampMs: 1 });
   const survivor = await failOver(main, keptCount);
-  for (const id of ['answered', 'retried']) await sendAs(survivor, classic(id, 2));
-  await sendAs(survivor, classic('much later', 2 * MINUTE_MS));
-
-  for (const [value, state] of [
-    ['drop', 'present'],
-    ['store', 'lacking'],
-  ] as const) {
-    await survivor.serve(
-      { kind: 'settingPut', key: 'classic-repeats', value, topic: TOPIC, isDryRun: false },
-      'settingPut',
-    );
-    const { states } = await reconcile(survivor, [diskOf(main)]);
-    deepEqual(states, [
-      'answered lacking',
-      `retried ${state}`,
-      'much later lacking',
-      'last lacking',
-    ]);
-  }
+  const setting = { key: 'classic-repeats', value: 'drop', topic: TOPIC, isDryRun: false };
+  await survivor.serve({ kind: 'settingPut', ...setting }, 'settingPut');
+  await sendAs(survivor, { ...classic, bornTimestampMs: 2 });
+  deepEqual((await reconcile(survivor, [diskOf(main)], '--resend')).states, ['again resent']);
+  deepEqual(await idsAt(survivor), ['again', 'again']);
 });
 
 test('held messages keep their due time and their decision', async () => {

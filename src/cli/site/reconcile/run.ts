@@ -103,7 +103,7 @@ class Batch {
 }
 
 function resentOf(item: LostMessage, mayLackRecalls: boolean): ResentMessage {
-  const { coveredFrom, found, hasEquals, isCommitted, isRecent, outcome, record } = item;
+  const { coveredFrom, found, hasEquals, outcome, record } = item;
   const isRecallable = found.form === 'delayed' && found.role === 'sent' && outcome === null;
   return {
     record,
@@ -112,8 +112,8 @@ function resentOf(item: LostMessage, mayLackRecalls: boolean): ResentMessage {
     dueMs: found.dueMs,
     hasEquals,
     ...(hasEquals && item.isOnlyOfTry && { isOnlyOfTry: true }),
-    isRecent,
-    isUncommitted: !isCommitted,
+    isRecent: false,
+    isUncommitted: false,
     mayBeRecalled: mayLackRecalls && isRecallable,
   };
 }

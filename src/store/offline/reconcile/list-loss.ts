@@ -7,7 +7,6 @@ import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
 import { type DeathInGroup, parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import { RECONCILE_LIMITS } from '../../../protocol/requests/reconcile.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts';
 import type { Command } from '../../state/features/commands.ts';
@@ -59,7 +58,6 @@ class Lister {
   readonly #options: ListOptions;
   readonly #notes: BranchNotes;
   #forkOffset: PhysicalOffset | null = null;
-  #lastStoredMs = 0;
   /** The last message from a client, as long as no later entry was skipped. */
   #lastSent: { readonly term: Term; readonly offset: PhysicalOffset } | null = null;
 
@@ -94,7 +92,6 @@ class Lister {
     for (const record of records ?? []) {
       if (record.kind === 'message') {
         notes.add(record);
-        this.#lastStoredMs = record.message.storeTimestampMs;
         continue;
       }
       const { command } = record;
@@ -205,7 +202,6 @@ class Lister {
       coveredFrom: last?.term === entry.term ? advance(last.offset, 1) : offset,
       hasEquals: this.#notes.hasEquals(message),
       isOnlyOfTry: !this.#notes.hasEqualsInTry(message),
-      isRecent: this.#lastStoredMs - message.storeTimestampMs <= RECONCILE_LIMITS.answerMsMax,
     };
   }
 

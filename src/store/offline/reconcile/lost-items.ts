@@ -18,12 +18,11 @@ export interface LostMessage extends LostEntry {
   readonly record: Uint8Array;
   /** How the message's hold ended in the lost entries; null if it did not end, or the message was never held. */
   readonly outcome: string | null;
-  /** These five fields are those of the request `lostResend`. */
+  /** These four fields are those of the request `lostResend`. */
   readonly forkOffset: PhysicalOffset;
   readonly coveredFrom: PhysicalOffset;
   readonly hasEquals: boolean;
   readonly isOnlyOfTry: boolean;
-  readonly isRecent: boolean;
   /** Only in a broker group that was declared lost: every consumer group had finished the message. */
   readonly isConsumed?: boolean;
 }

@@ -6,7 +6,7 @@ import type { PutBack } from '../../messaging/put-back/put-back.ts';
 import { recordReconciled } from '../../topology/moves/unreconciled.ts';
 import { historyOfLost, inOwnLog } from './lost-group-log.ts';
 import { lostRecordsOf } from './lost-records.ts';
-import { hasForeignCopy } from './present-copy.ts';
+import { hasCopy } from './present-copy.ts';
 import { resendLost } from './resend.ts';
 import { termRunsOf } from './term-history.ts';
 
@@ -31,7 +31,7 @@ export function reconcileHandlers(
     lostCopies: read(async ({ messages }) => {
       const places: number[] = [];
       for (const [at, lost] of lostRecordsOf(messages).entries()) {
-        if (await hasForeignCopy(context, lost)) places.push(at);
+        if (await hasCopy(context, lost, 0)) places.push(at);
       }
       return { kind: 'lostCopies', places };
     }),

@@ -1,13 +1,13 @@
 /**
  * Whether the cluster has a lost message after all: its producer got no answer and sent it again, another old log had
- * it too, or it was passed on with its queue. As for any repeated send, the id alone proves nothing, and in doubt the
- * message is stored twice. So if the lost log has a message more than once (`hasEquals`), only a copy of the same try
- * stands for it, and none if that try had it more than once, as a batch can.
+ * it too, or it was passed on with its queue. Only exact proof counts, and in doubt the message is stored twice:
+ * - a copy of the same try, unless that try had the message more than once, as a batch can;
+ * - a later try of a gRPC producer, whose ids are its own, unless the lost log has the message more than once.
+ * A classic application may send one message object again on purpose, so another try of it proves nothing.
  */
 
 import { CorruptionError } from '../../../../base/errors.ts';
 import { mapBounded } from '../../../../base/map-bounded.ts';
-import type { PhysicalOffset } from '../../../../base/units.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import {
   CHECK_TIMES_PROPERTY,
@@ -27,7 +27,6 @@ import { replays } from '../../../../store/state/features/dead-letters/replay-ta
 import { recordsOf } from '../../../../store/state/features/records.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
-import { CLASSIC_REPEATS } from '../../../common/limits/produce.ts';
 import {
   entryGroupOf,
   entryNodeIn,
@@ -41,27 +40,22 @@ import { readMessageAt } from '../../core/messages/message-reader.ts';
 import { offsetsOfId } from '../../core/messages/same-id.ts';
 import type { LostRecord } from './lost-records.ts';
 
-/** Searches the broker group that lost the message. Equal messages before the fork do not count: the lost leader knew them. */
-export async function hasPresentCopy(
+/** @param forkOffset in the broker group that lost the message, whose lost leader knew the equal messages before that; else 0 */
+export async function hasCopy(
   context: GroupContext,
   lost: LostRecord,
-  forkOffset: PhysicalOffset,
+  forkOffset: number,
 ): Promise<boolean> {
+  const { form, hasEquals, message } = lost;
   if (hasTwin(lost)) return false;
+  // A producer that committed had its answer, so a later send began another transaction.
+  const mayBeRetried =
+    !hasEquals && form !== 'committed' && !isClassic(message) && !isLetter(message);
+  // An earlier try may have arrived late. Any other may be an old message that was carried forward or released since.
+  const bornFromMs = forkOffset > 0 && form === 'plain' ? 0 : message.bornTimestampMs;
   for await (const copy of equalsOf(context, lost, forkOffset)) {
-    if (mayRepeat(copy, lost) && standsFor(context, copy, lost)) return true;
-  }
-  return false;
-}
-
-/** Searches another broker group. A classic application may send one message to each group on purpose, so more proof is needed. */
-export async function hasForeignCopy(context: GroupContext, lost: LostRecord): Promise<boolean> {
-  const { hasEquals, isUncommitted, message } = lost;
-  if (hasTwin(lost)) return false;
-  const mayBeRetried = !hasEquals && (isUncommitted || !isClassic(message));
-  for await (const copy of equalsOf(context, lost, 0)) {
-    const isRetry = mayBeRetried && copy.bornTimestampMs >= message.bornTimestampMs;
-    if ((isRetry || isSameTry(copy, message)) && standsFor(context, copy, lost)) return true;
+    const isRetry = mayBeRetried && copy.bornTimestampMs >= bornFromMs;
+    if ((isRetry || isSameTry(copy, message)) && isAlive(context, copy, lost)) return true;
   }
   return false;
 }
@@ -136,10 +130,9 @@ export async function copiesElsewhere<Lost extends LostRecord>(
  */
 function holdersOf(context: GroupContext, lost: LostRecord): readonly string[] {
   const { state } = context;
-  const { form, isUncommitted, message } = lost;
+  const { form, message } = lost;
   if (hasTwin(lost) || form === 'withdrawn' || state.topic(message.topic) === null) return [];
-  if (isSentBack(message) && !isUncommitted) return [];
-  return otherBrokerGroups(context);
+  return groupOfRetryTopic(message.topic) === null ? otherBrokerGroups(context) : [];
 }
 
 async function* equalsOf(
@@ -162,29 +155,9 @@ function hasTwin({ hasEquals, isOnlyOfTry }: LostRecord): boolean {
   return hasEquals && isOnlyOfTry !== true;
 }
 
-function mayRepeat(copy: StoredMessage, lost: LostRecord): boolean {
-  const { hasEquals, isRecent, isUncommitted, message } = lost;
-  if (isSameTry(copy, message)) return true;
-  if (hasEquals) return false;
-  if (isUncommitted || !isClassic(message)) return true;
-  return isRecent && copy.bornTimestampMs - message.bornTimestampMs <= CLASSIC_REPEATS.retryMs;
-}
-
-function standsFor(
-  { settings, state }: GroupContext,
-  copy: StoredMessage,
-  lost: LostRecord,
-): boolean {
-  const { form, message } = lost;
-  // No node is left to prove that a lost classic send had no OK, so another try may be a deliberate repeat.
-  const isInDoubt = isClassic(message) && !isSameTry(copy, message);
-  if (isInDoubt && settings.get('classic-repeats', message.topic) === 'store') return false;
+function isAlive({ state }: GroupContext, copy: StoredMessage, { form }: LostRecord): boolean {
   // After a replay or a purge, the message may have died again in just the same way.
-  if (isLetter(message) && (!isSameTry(copy, message) || isSettled(state, copy))) return false;
-  // The copy may be an equal message from before the fork that was carried forward or released since.
-  if (form !== 'plain' && copy.bornTimestampMs < message.bornTimestampMs) return false;
-  // A producer that committed had its answer, so a later send began another transaction.
-  if (form === 'committed' && !isSameTry(copy, message)) return false;
+  if (isLetter(copy) && isSettled(state, copy)) return false;
   if (!isHeld(copy) || form === 'delayed') return true;
   // An ended transaction counts only by its message in a queue.
   const holdId = state.holds.nameOf(copy.topic, copy.physicalOffset);
@@ -204,13 +177,8 @@ function isSettled(state: GroupContext['state'], letter: StoredMessage): boolean
   return state.rows(replays).get(place) !== null;
 }
 
-/** A classic application may send one message object again on purpose, after an OK. Other clients give it a new id. */
 function isClassic({ properties }: StoredMessage): boolean {
   return properties.has(REGION_PROPERTY);
-}
-
-function isSentBack({ topic }: StoredMessage): boolean {
-  return groupOfRetryTopic(topic) !== null;
 }
 
 /** Connections to two nodes can have the same address and port. */

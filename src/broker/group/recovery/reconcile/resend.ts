@@ -40,7 +40,7 @@ import {
 } from '../../messaging/put-back/put-back.ts';
 import { StoringGroups } from '../../messaging/put-back/storing-group.ts';
 import { type LostRecord, lostRecordsOf, notLost } from './lost-records.ts';
-import { copiesElsewhere, hasForeignCopy, hasPresentCopy, resentCopyOf } from './present-copy.ts';
+import { copiesElsewhere, hasCopy, resentCopyOf } from './present-copy.ts';
 
 const MAY_BE_RECALLED =
   'Its recall may be in a missing directory. Add that directory, or add --even-if-recalled.';
@@ -162,9 +162,8 @@ class Resend {
   }
 
   #hasCopy(lost: Lost): Promise<boolean> {
-    return this.#isOwn && this.#request.lostGroup === undefined
-      ? hasPresentCopy(this.#context, lost, this.#request.forkOffset)
-      : hasForeignCopy(this.#context, lost);
+    const { forkOffset, lostGroup } = this.#request;
+    return hasCopy(this.#context, lost, this.#isOwn && lostGroup === undefined ? forkOffset : 0);
   }
 
   /** @throws BrokerError */
