@@ -1,5 +1,5 @@
 /** Shrunk scripts that once failed, kept as files. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Violation } from './model/facts.ts';
 import type { AnyScript } from './run.ts';
@@ -26,6 +26,8 @@ export function writeRegression(regression: Regression, folder = FOLDER): string
 /** @param state `open`: the cause is known, and not mended yet */
 export function regressionPaths(state: 'mended' | 'open'): readonly string[] {
   const folder = state === 'open' ? join(FOLDER, 'open') : FOLDER;
+  // Git keeps no empty folder.
+  if (state === 'open' && !existsSync(folder)) return [];
   return readdirSync(folder).flatMap((name) => (name.endsWith('.json') ? join(folder, name) : []));
 }
 

@@ -150,7 +150,6 @@ export class Witness {
         this.#noteRemovals(all, log, record.command, { origin, cuts });
         this.#noteMoves(origin, all, record.command);
         this.#noteReading(brokerGroup, record.command);
-        this.#noteRelease(brokerGroup, record.command);
         this.#noteCreation(brokerGroup, log, record.command, results[at]!);
         continue;
       }
@@ -239,13 +238,6 @@ export class Witness {
       itemIdOf(log.state, 'topic', command.topic) === 0;
     if (isOfClient && this.#ledger.hasSeveral) this.#madeMs.set(key, this.#ledger.nowMs());
     else this.#madeMs.delete(key);
-  }
-
-  #noteRelease(brokerGroup: string, command: Command): void {
-    if (command.kind !== 'spanRelease') return;
-    const [{ group, queues, topic }, atMs] = [command, this.#ledger.nowMs()];
-    for (const { queueId } of queues)
-      this.#ledger.spanReleases.push({ brokerGroup, group, topic, queueId, atMs });
   }
 
   #noteMoves(origin: Origin, all: readonly Watched[], command: Command): void {

@@ -62,13 +62,13 @@ function spareNeighbours(stage: Stage, killer: Delivery, program: Program): void
       const wallTimes = handOuts.map(({ atMs }) => atMs + timeline.wallMs() - ledger.nowMs());
       return Math.max(message.inFlight.firstDeliveredAtMs, ...wallTimes);
     };
-    const killed = held.some((each) => isOf(killer, each)) ? null : 'killedFromElsewhere';
+    const killed = held.some((each) => isOf(killer, each)) ? null : 'seemedAlone';
     for (const each of held) {
       const { deliveryId, invisibleUntilMs } = each.inFlight;
       // Otherwise the application has given it back, or has let it time out by the leader's clock.
       const isOpen = !isGivenBack(deliveryId) && invisibleUntilMs > timeline.wallMs() + SKEW_MS_MAX;
       const hasFailed = [killer, ...givingUp].some((delivery) => isOf(delivery, each));
-      const excuse = killed ?? (wasAloneAtCut(program, each, held, sinceMs) ? 'aloneAtCut' : null);
+      const excuse = killed ?? (wasAloneAtCut(program, each, held, sinceMs) ? 'seemedAlone' : null);
       if (!isOpen || hasFailed || !ledger.judges('a neighbour is spared', excuse)) continue;
       stage.saw('neighbours of a lethal message');
       onDeath(log, deliveryKeyOf(each.inFlight), () => {

@@ -43,6 +43,34 @@ test('a classic retry is stored after waiting for a broker group that is cut off
     deepEqual(verdictOf(other), ['twice'], JSON.stringify(other));
 });
 
+test('a try may be stored after another one has waited in vain, and was refused (seed 7100323)', () => {
+  const verdictOf = (waitedMs: number) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-a');
+    Object.assign(send, { asked: ['broker-a', 'broker-b'], okMs: null });
+    Object.assign(copies[1]!, { storedMs: 2_600 });
+    const failure = { host: '10.2.0.1', brokerGroup: 'broker-b', node: 'n4', why: '', code: 14 };
+    send.failures.push({ ...failure, fromMs: 1_000, untilMs: 1_000 + waitedMs });
+    send.triedMs.set(copies[1]!.bornMs, 2_590);
+    story.ledger.cuts.push({ fromMs: 0, untilMs: 1_200, parts: () => true });
+    return story.verdictOf(judgeDuplicates);
+  };
+  deepEqual([verdictOf(1_500), verdictOf(100)], [[], ['twice']]);
+});
+
+test('with classic-repeats store, a retry is stored only after a missing answer, or a fault that silences a node', () => {
+  const verdictOf = (answer: { code?: number }, fault?: { sparesNodes: boolean }) => {
+    const { send, story } = storedIn('broker-a', 'broker-a');
+    story.ledger.classicRepeats = 'store';
+    const failure = { host: '10.2.0.1', brokerGroup: 'broker-a', node: 'n1', why: '' };
+    send.failures.push({ ...failure, ...answer, fromMs: 1_000, untilMs: 1_500 });
+    if (fault !== undefined) story.ledger.faults.push({ host: null, ...fault, ...ALWAYS });
+    return story.verdictOf(judgeDuplicates).join();
+  };
+  const error = { code: 14 };
+  deepEqual([verdictOf({}), verdictOf(error, { sparesNodes: false })], ['', '']);
+  deepEqual([verdictOf(error), verdictOf(error, { sparesNodes: true })], ['twice', 'twice']);
+});
+
 test('tries at one broker group reach two only in a fixed topic', () => {
   const verdictOf = (isFixed: boolean, second: string) => {
     const { send, story } = storedIn('broker-a', second);
@@ -104,7 +132,7 @@ test('two tries of a lost log are both resent only if one had overtaken the othe
     const { copies, send, story } = storedIn('broker-a', 'broker-a');
     const lost = isOvertaken ? copies.toReversed() : copies;
     for (const [at, copy] of lost.entries()) Object.assign(copy, { storedMs: 2_000 + at });
-    for (const copy of lost) story.happen(copy, 'siteLoss');
+    for (const { events } of lost) events.push({ kind: 'siteLoss', group: null, atMs: 3_000 });
     for (const [at, copy] of lost.entries())
       send.copies.push({ ...copy, events: [], storedMs: 9_000 + at });
     send.lastTryMs = 10_000;

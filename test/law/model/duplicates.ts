@@ -1,7 +1,7 @@
 /** The retries of one send are stored once (docs/messages.md#repeated-sends). */
 import { hasEvent, keptCopiesOf, removalOf } from './copies.ts';
 import type { Excuse } from './excuses.ts';
-import { ANSWER_MS_MAX, type Copy, type Send, SKEW_MS_MAX } from './facts.ts';
+import { ANSWER_MS_MAX, type Copy, type Failure, type Send, SKEW_MS_MAX } from './facts.ts';
 import { type Ledger, storedUntilMs } from './ledger.ts';
 
 /** Half of the time until the first check of a transaction. */
@@ -10,16 +10,11 @@ const HALF_RETRY_MS = 3_000;
 const CLAIM_MS = 1_500;
 
 /** What the manual promises for a send. Each is a check. */
-type Promised =
-  | 'one copy'
-  | 'no try stored twice'
-  | 'one copy in each broker group'
-  | 'one copy for each try';
+type Promised = 'one copy' | 'one copy in each broker group' | 'one copy for each try';
 
 /** Why the weaker promises allow a second copy. */
 const SECOND_COPY: Readonly<Record<Promised, Excuse | null>> = {
   'one copy': null,
-  'no try stored twice': 'retryInDoubt',
   'one copy in each broker group': 'retryElsewhere',
   'one copy for each try': 'sentAgain',
 };
@@ -51,15 +46,14 @@ export function judgeDuplicates(ledger: Ledger): void {
     const lostTwice = spares.length > 0 ? 'firstCopyRemoved' : null;
     const late = lateTriesOf(send, all);
     const overtaken = late.length > 0 ? 'tryOvertaken' : null;
-    const doubt = (a: Stored, b: Stored) => doubtOf(send, a, b) ?? cutOf(ledger, send, [a, b]);
+    const doubt = (a: Stored, b: Stored) =>
+      doubtOf(send, a, b) ?? (isInDoubt(ledger, send, a, b) ? 'retryInDoubt' : null);
     const [unproven = null] = all.flatMap((a) => all.flatMap((b) => doubt(a, b) ?? []));
     const excuse = excuseOf(ledger, send, all[0]!, lastMs) ?? lostTwice ?? overtaken ?? unproven;
     ledger.judges(promised, excuse);
     const judged = withoutSpares(all, spares);
     for (const [at, later] of judged.entries()) {
       const standing = judged.slice(0, at).filter((earlier) => {
-        if (promised === 'no try stored twice' && earlier.first.bornMs !== later.first.bornMs)
-          return false;
         if (late.includes(later) && earlier.first.bornMs !== later.first.bornMs) return false;
         if (doubt(earlier, later) || doubtOf(send, later, earlier)) return false;
         // One request can be stored twice, if the node that passes it on repeats it.
@@ -114,17 +108,45 @@ function doubtOf(send: Send, resent: Stored, retry: Stored): Excuse | null {
   return isUnproven && !lostTries.has(retry.first.bornMs) ? 'repeatUnproven' : null;
 }
 
-/** A classic retry has waited in vain for the broker group of the earlier try, which was cut off from its own. */
-function cutOf({ cuts }: Ledger, send: Send, both: readonly [Stored, Stored]): Excuse | null {
-  const [{ first: earlier }, { first: retry }] = both;
-  const tries = [...send.triedMs.keys()];
-  const [to = '', from = ''] = both.map(({ first }) => send.asked[tries.indexOf(first.bornMs)]);
-  const askedMs = Math.max(send.triedMs.get(retry.bornMs)!, earlier.storedMs);
-  if (!isClassic(send) || from === to || retry.storedMs - askedMs < CLAIM_MS) return null;
-  const isCut = cuts.some(
-    ({ fromMs, untilMs, parts }) => parts(from, to) && fromMs < retry.storedMs && untilMs > askedMs,
+/** Whether nobody could prove that the earlier of two classic tries had missed its answer (docs/messages.md#classic-clients). */
+function isInDoubt(
+  ledger: Ledger,
+  send: Send,
+  { first: a }: Stored,
+  { first: b }: Stored,
+): boolean {
+  if (!isClassic(send) || a.bornMs === b.bornMs) return false;
+  const [earlier, retry] = a.bornMs < b.bornMs ? [a, b] : [b, a];
+  if (hasWaitedInVain(ledger, send, earlier, retry)) return true;
+  if (ledger.classicRepeats === 'drop') return false;
+  const [fromMs, retriedMs] = [send.triedMs.get(earlier.bornMs)!, send.triedMs.get(retry.bornMs)!];
+  // The broker may have written an OK that never arrived.
+  const isUnanswered = ({ code, untilMs }: Failure) =>
+    code === undefined && fromMs <= untilMs && untilMs <= retriedMs;
+  if (send.failures.some(isUnanswered)) return true;
+  // After an error, only a node that has stopped or is silent leaves a doubt. Another broker group is asked through its leader.
+  const isLocal = new Set([...send.asked, a.brokerGroup, b.brokerGroup]).size === 1;
+  return ledger.faults.some(
+    (fault) =>
+      fault.host === null &&
+      !(fault.sparesNodes && isLocal) &&
+      fromMs <= fault.untilMs &&
+      fault.fromMs <= Math.max(a.storedMs, b.storedMs),
   );
-  return isCut ? 'entryGroupCutOff' : null;
+}
+
+/** A later try has waited for the broker group of the earlier one, which was cut off from its own. */
+function hasWaitedInVain({ cuts }: Ledger, send: Send, earlier: Copy, retry: Copy): boolean {
+  const tries = [...send.triedMs.keys()];
+  const [to = '', brokerGroup = ''] = [earlier, retry].map(
+    ({ bornMs }) => send.asked[tries.indexOf(bornMs)],
+  );
+  const last = { brokerGroup, fromMs: send.triedMs.get(retry.bornMs)!, untilMs: retry.storedMs };
+  return [...send.failures, last].some(({ brokerGroup: from, fromMs, untilMs }) => {
+    const askedMs = Math.max(fromMs, earlier.storedMs);
+    if (from === to || untilMs - askedMs < CLAIM_MS || untilMs > retry.storedMs) return false;
+    return cuts.some((cut) => cut.parts(from, to) && cut.fromMs < untilMs && cut.untilMs > askedMs);
+  });
 }
 
 /** Two broker groups had each taken a try before the loss. The heir of one takes its copy, which is then beside the other. */
@@ -231,8 +253,6 @@ function withoutSpares(all: readonly Stored[], spares: readonly Stored[]): reado
 function promiseOf(ledger: Ledger, send: Send): Promised {
   // A put-back has a sender of its own, so a consumer that sends the same body on does not affect it.
   if (!send.isSingle && !send.isPutBackAgain) return 'one copy for each try';
-  // In doubt a classic retry is stored. What a node repeats of one try is not.
-  if (isClassic(send) && ledger.classicRepeats === 'store') return 'no try stored twice';
   return groupCountMax(ledger, send) === 1 ? 'one copy' : 'one copy in each broker group';
 }
 
@@ -268,7 +288,7 @@ function excuseOf(
   const isRemoved = (each: Copy) =>
     [atMs, ...lostMs].some((ms) => removalOf(each, ms) !== undefined);
   if ([copy, first].some(isRemoved)) return 'firstCopyRemoved';
-  if (ledger.leavingOf(send, copy, atMs) !== undefined) return 'firstCopyLeftBehind';
+  if (ledger.leavingOf(send, copy, atMs) !== undefined) return 'retryElsewhere';
   if (isPassingLost(ledger, copy) || isRelayLost(send, copy)) return 'passingUndone';
   // The time until the check counts from the arrival of the try, also if it commits much later.
   if (
@@ -276,7 +296,7 @@ function excuseOf(
     atMs - send.triedMs.get(first.bornMs)! >= HALF_RETRY_MS - SKEW_MS_MAX
   )
     return 'halfMessageDue';
-  return isInDoubt(ledger, send, first) ? 'nodeCutOff' : null;
+  return isThroughCutOffNode(ledger, send, first) ? 'retryInDoubt' : null;
 }
 
 /** @returns why a lost log had rightly stored a try again that the survivors of its broker group have too */
@@ -331,7 +351,7 @@ function isRelayLost({ copies }: Send, copy: Copy): boolean {
 }
 
 /** A node that is cut off still passes classic sends on, and nobody can ask it whether its answer has arrived. */
-function isInDoubt(ledger: Ledger, send: Send, stored: Copy): boolean {
+function isThroughCutOffNode(ledger: Ledger, send: Send, stored: Copy): boolean {
   return (
     isClassic(send) &&
     ledger.laggings.some(

@@ -220,43 +220,6 @@ test('the size limit is judged when it took the message from the member, not whe
   deepEqual([verdictOf(false), verdictOf(true)], [['unaccounted'], []]);
 });
 
-test('a resent message is behind one that came meanwhile, even if that is lost and resent too', () => {
-  const verdictOf = (cameMeanwhile: boolean) => {
-    const story = new Story();
-    const earlier = story.begin();
-    story.happen(story.store(earlier, 0), 'siteLoss');
-    const later = story.begin();
-    const lost = story.store(later, 1);
-    if (cameMeanwhile) story.consume(later, lost);
-    story.happen(lost, 'siteLoss');
-    const { okMs } = earlier;
-    const [first, second] = [story.store(earlier, 2), story.store(later, 3)];
-    earlier.okMs = okMs;
-    story.consume(later, second);
-    story.consume(earlier, first);
-    return story.verdictOf(judgeOrder);
-  };
-  deepEqual([verdictOf(false), verdictOf(true)], [['outOfOrder'], []]);
-});
-
-test('a message group changes its queue only after the loss of its broker group, and not in a fixed topic', () => {
-  const verdictOf = (name: string, lostMs: number, isFixed = false) => {
-    const story = new Story();
-    for (const [queueId, brokerGroup] of ['broker-a', 'broker-b'].entries()) {
-      const send = story.begin();
-      send.places.push(Object.assign(story.store(send, 0, brokerGroup), { queueId }));
-    }
-    story.ledger.lostGroups.push({ name, lostMs });
-    if (isFixed) story.ledger.fixings.push({ topic: TOPIC, isNew: true, fromMs: 0, untilMs: 0 });
-    return story.verdictOf(judgeOrder);
-  };
-  // They are stored at 1 s and 2 s.
-  deepEqual(verdictOf('broker-a', 1_500), []);
-  deepEqual(verdictOf('broker-a', 2_500), ['keyMoved']);
-  deepEqual(verdictOf('broker-c', 500), ['keyMoved']);
-  deepEqual(verdictOf('broker-a', 1_500, true), ['keyMoved']);
-});
-
 test('a removal that was undone excuses only the retry that came before the failover', () => {
   const verdictOf = (isResent: boolean) => {
     const story = new Story();

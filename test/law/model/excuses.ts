@@ -34,8 +34,7 @@ export const LOSSES = {
   topicDeletion: { when: 'its topic was deleted', row: COMMAND },
   groupDeletion: { when: 'it was deleted with its consumer group', row: COMMAND },
   reset: { when: 'a reset skipped it', row: COMMAND },
-  newerThanBackup: { when: 'it was stored after what was restored', row: RESTORE },
-  passedAfterBackup: { when: 'it was passed on after what its receiver restored', row: RESTORE },
+  newerThanBackup: { when: 'it was stored or passed on after what was restored', row: RESTORE },
   lostWithGroup: { when: 'no disk of its broker group is left', row: FAILOVER },
   droppedRepeat: {
     when: 'it was a repeat in doubt, and was dropped',
@@ -78,14 +77,8 @@ export const EXCUSES = {
     detail: 'at least half of the time until its first check left',
   },
   retryInDoubt: { when: 'a classic retry followed a try in doubt', row: IN_DOUBT },
-  nodeCutOff: { when: 'a try went through a node that was cut off', row: IN_DOUBT },
-  entryGroupCutOff: {
-    when: 'the broker group of the first try could not be asked about its answer',
-    row: IN_DOUBT,
-  },
-  retryElsewhere: { when: 'the retry went to another broker group', row: OTHER_GROUP },
-  firstCopyLeftBehind: {
-    when: 'the first copy was left behind before the retry',
+  retryElsewhere: {
+    when: 'the retry went to another broker group, or the first copy was left behind',
     row: OTHER_GROUP,
   },
   tryOvertaken: {
@@ -113,64 +106,53 @@ export const EXCUSES = {
   },
 
   // Dead letters
-  killedFromElsewhere: {
-    when: 'its broker group had not delivered the message that killed its consumer',
-    row: 'that it had alone from its broker group',
-  },
-  aloneAtCut: {
-    when: 'its consumer had nothing else when it lost a connection',
+  seemedAlone: {
+    when: 'its consumer died or lost a connection, and had nothing else from its broker group',
     row: 'that it had alone from its broker group',
     detail: 'even if the consumer lives on',
   },
 
   // Decisions
   decisionLost: { when: 'a failover may have lost the record of it', row: FAILOVER },
-  removedBeforeReset: { when: 'it was removed before the reset', row: RESET },
-  leftBehindBeforeReset: {
-    when: 'it was left behind before the reset',
+  goneBeforeReset: {
+    when: 'it was removed or left behind before the reset',
     row: RESET,
     detail: 'No reset or new consumer group reaches those afterwards',
   },
-  deletionRepeated: { when: 'its deletion was lost with a site, and done again', row: COMMAND },
-  deletionAtRetired: { when: 'its deletion did not wait for a retired broker group', row: COMMAND },
+  deletionLate: {
+    when: 'its deletion was done again after a failover, or did not wait for a retired broker group',
+    row: COMMAND,
+  },
   lostWithSite: { when: 'this copy was lost with a site', row: FAILOVER },
 
   // Order
-  topicMadeAnew: { when: 'its topic was deleted while it was sent', row: SAME_QUEUES },
-  topicFixedMeanwhile: { when: 'its topic became fixed while it was sent', row: SAME_QUEUES },
+  queuesChanged: { when: 'its topic was deleted or became fixed meanwhile', row: SAME_QUEUES },
+  acrossDisaster: { when: 'a disaster lay between the two', row: 'Order is not promised across' },
   offsetsJumped: {
     when: 'a failover made the offsets jump',
     row: FAILOVER,
     detail: 'Offsets jump',
-  },
-  orderHomeLost: {
-    when: 'the broker group of its key was declared lost',
-    row: FAILOVER,
-    detail: 'a message group may get another queue id',
   },
   passedToOtherQueue: {
     when: 'they were stored in two queues',
     row: 'The sends of one connection to one queue',
     detail: 'passes new ones on',
   },
-  resent: { when: 'it was lost with a site, and sent again', row: 'lists it and sends it again' },
   goneBeforeLookUp: { when: 'it was no longer stored', row: 'of a stored message finds it' },
   lookUpFailed: { when: 'the look-up failed in its broker group', row: 'says what it left out' },
   takenUnfinished: { when: 'a decision took it before it was finished', row: 'left by a decision' },
-  takingUndone: {
-    when: 'a failover brought it back after the next owner of its queue had seen it gone',
-    row: UNDONE,
-    detail: 'has already seen them gone',
-  },
 
   // Lag and counts
-  notPolledSinceDeletion: { when: 'its group had not pulled since its deletion', row: LAG },
-  pollUntold: { when: 'its broker group had not heard of a poll', row: LAG },
+  pollUntold: {
+    when: 'its broker group had not heard of a poll, or of none since a deletion',
+    row: LAG,
+  },
 
   // Failed tries
-  routeOfDeletedTopic: { when: 'its route may have been that of a deleted topic', row: OLD_ROUTE },
-  routeToReplacedNode: { when: 'its route still named a node that was replaced', row: OLD_ROUTE },
-  routeFromFault: { when: 'its route may have been from a fault', row: OLD_ROUTE },
+  oldRoute: {
+    when: 'its route may have been from before a fault, a deletion or the replacement of a node',
+    row: OLD_ROUTE,
+  },
   faultOnItsWay: {
     when: 'it may have been passed on to a node that had a fault',
     row: 'a node on its way has failed',

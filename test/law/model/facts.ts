@@ -38,7 +38,7 @@ export interface Send extends Contents {
   /** It was lost with a site, so it comes again late, and out of order. */
   isLate: boolean;
   /** After the backup it was stored, or passed on to the broker group that was restored (restores/loss.ts). Or no disk is left of it. */
-  lostBy?: 'newerThanBackup' | 'passedAfterBackup' | 'lostWithGroup';
+  lostBy?: 'newerThanBackup' | 'lostWithGroup';
   /** For each try, the broker group of the node that was asked. */
   readonly asked: string[];
   /** Tries at a node that lacked the topic or had it closed for a while, and passed them to any broker group with the topic and a leader. */
@@ -129,6 +129,8 @@ export interface Fault extends Interval {
   readonly host: string | null;
   /** It hit this node alone, and the others can go on. */
   readonly node?: string;
+  /** Every node has gone on running and answering its peers. */
+  readonly sparesNodes?: boolean;
   /** It hit one broker group, which these topics do not need when another one is asked. */
   readonly spares?: { readonly topics: readonly string[]; readonly outside: string };
 }
@@ -300,15 +302,6 @@ export interface Advance extends Interval {
   readonly queueId: number;
   readonly fromOffset: number;
   readonly toOffset: number;
-}
-
-/** The owner of a fixed queue has recorded that a consumer group has finished the earlier spans. */
-export interface SpanRelease {
-  readonly brokerGroup: string;
-  readonly group: string;
-  readonly topic: string;
-  readonly queueId: number;
-  readonly atMs: number;
 }
 
 /** A broker group has on record that a consumer group reads a topic. */

@@ -21,7 +21,7 @@ export function judgeFixedQueues(ledger: Ledger): void {
       if (lastMs === undefined) continue;
       const [isBegun, isEnded] = [isIn(send.firstTryMs), isIn(lastMs)];
       if (!isBegun && !isEnded) continue;
-      const excuse = !isBegun ? 'topicFixedMeanwhile' : isEnded ? null : 'topicMadeAnew';
+      const excuse = isBegun && isEnded ? null : 'queuesChanged';
       if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send, isIn);
     }
     const copies = sends
@@ -65,7 +65,7 @@ function enter(ledger: Ledger, queues: Queues, send: Send, isIn: (atMs: number) 
     return copies.length > 0 && !copies.some(({ storedMs }) => isIn(storedMs));
   };
   for (const { queueId, queueOffset } of [
-    ...places.filter((place) => !isInNextTopic(place) || ledger.judges(DENSE, 'topicMadeAnew')),
+    ...places.filter((place) => !isInNextTopic(place) || ledger.judges(DENSE, 'queuesChanged')),
     ...(isToldTruly && receipt ? [receipt] : []),
   ]) {
     if (queueId === null) continue;

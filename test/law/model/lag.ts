@@ -34,7 +34,7 @@ function judgeEmpty(
       (each) =>
         each.kind === 'groupDeletion' && each.group === reader.group && each.fromMs <= untilMs,
     ) && knownFromMs(ledger, reader, topic, untilMs) >= fromMs;
-  const excuse = lag > 0 && isForgotten && !isLast ? 'notPolledSinceDeletion' : null;
+  const excuse = lag > 0 && isForgotten && !isLast ? 'pollUntold' : null;
   if (ledger.judges('lag is 0 in the end, and for a broadcaster', excuse) && lag > 0)
     ledger.violate(
       'lagLeft',

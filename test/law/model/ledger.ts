@@ -23,7 +23,6 @@ import {
   type Reader,
   type Send,
   SKEW_MS_MAX,
-  type SpanRelease,
   type Start,
   type Subscription,
   type Violation,
@@ -60,7 +59,6 @@ export class Ledger {
   readonly polls: Poll[] = [];
   readonly starts: Start[] = [];
   readonly advances: Advance[] = [];
-  readonly spanReleases: SpanRelease[] = [];
   readonly subscriptions: Subscription[] = [];
   readonly lagReports: LagReport[] = [];
   /** Faults and decisions, for the story of a message. */

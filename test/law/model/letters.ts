@@ -49,9 +49,15 @@ export function judgeResentLetter(
     )
   )
     return;
+  // A member's copy is stored in each broker group that may have its source, so the heir of a lost one may have its own.
+  const groupLostMs = equal.some((copy) => copy.isLostWithGroup) ? Math.max(...lostMs) : 0;
   const isBeside = (later: Copy) =>
     later.storedMs >= fromMs &&
-    kept.slice(0, kept.indexOf(later)).some(({ brokerGroup }) => brokerGroup === later.brokerGroup);
+    kept
+      .slice(0, kept.indexOf(later))
+      .some(
+        ({ brokerGroup, storedMs }) => brokerGroup === later.brokerGroup && storedMs >= groupLostMs,
+      );
   if (kept.some(isBeside))
     ledger.violate('twice', `the letter of ${send.name} was sent again; found`, send, null);
 }

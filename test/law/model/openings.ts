@@ -52,9 +52,9 @@ export function excuseOfReset(ledger: Ledger, reset: Reset, send: Send): Excuse 
   if (ledger.decisions.some((each) => isDeletedBy(each, send) && each.fromMs <= reset.untilMs))
     return 'topicDeletion';
   if (mayBeUndone(ledger, reset)) return 'decisionLost';
-  if (isRemovedBefore(ledger, reset, send)) return 'removedBeforeReset';
+  if (isRemovedBefore(ledger, reset, send)) return 'goneBeforeReset';
   const isLeft = (copy: Copy) => ledger.leavingOf(send, copy, reset.untilMs) !== undefined;
-  return keptCopiesOf(send).some(isLeft) ? 'leftBehindBeforeReset' : null;
+  return keptCopiesOf(send).some(isLeft) ? 'goneBeforeReset' : null;
 }
 
 function isReachedBy({ to }: Reset, { brokerGroup, queueId, queueOffset }: Place): boolean {

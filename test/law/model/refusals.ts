@@ -63,13 +63,13 @@ function excuseOf(ledger: Ledger, send: Send, failure: Failure): Excuse | null {
       spares !== undefined && fromMs <= failure.untilMs && failure.fromMs <= untilMs;
     if (ledger.faults.some(isOutage)) return 'copySourceSilent';
   }
-  if (isMissing(ledger, send, { ...failure, fromMs: sinceMs })) return 'routeOfDeletedTopic';
+  if (isMissing(ledger, send, { ...failure, fromMs: sinceMs })) return 'oldRoute';
   // A name server prefers a running node only after that one's next registration.
   const replacedMs = ledger.replacedMs.get(failure.node ?? '') ?? -Infinity;
   if (sinceMs <= replacedMs + REGISTER_INTERVAL_MS && replacedMs <= failure.fromMs)
-    return 'routeToReplacedNode';
+    return 'oldRoute';
   if (faultsAt(ledger, send, failure, failure.fromMs).length > 0) return 'faultOnItsWay';
-  return faultsAt(ledger, send, failure, sinceMs).length > 0 ? 'routeFromFault' : null;
+  return faultsAt(ledger, send, failure, sinceMs).length > 0 ? 'oldRoute' : null;
 }
 
 /** The ordered messages of a spread topic are all in one broker group. */

@@ -52,7 +52,7 @@ function excuseOf(ledger: Ledger, send: Send, copy: Copy, removal: CopyEvent): E
       untilMs <= removal.atMs &&
       deletions.some((each) => each.untilMs >= fromMs && each.fromMs <= untilMs),
   );
-  if (isUndone) return 'deletionRepeated';
+  if (isUndone) return 'deletionLate';
   const isRetired = ledger.decisions.some(
     (each) =>
       each.kind === 'leftBehind' &&
@@ -60,7 +60,7 @@ function excuseOf(ledger: Ledger, send: Send, copy: Copy, removal: CopyEvent): E
       each.brokerGroups.includes(copy.brokerGroup) &&
       deletions.some(({ untilMs }) => each.fromMs <= untilMs),
   );
-  return isRetired ? 'deletionAtRetired' : null;
+  return isRetired ? 'deletionLate' : null;
 }
 
 /** When the leader may have appended what committed then. A group that has lost its majority commits it much later. */

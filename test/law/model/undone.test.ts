@@ -7,7 +7,6 @@ import { excuseOfLostRepeat } from './duplicates.ts';
 import type { Interval } from './facts.ts';
 import { knownFromMs } from './known.ts';
 import { judgeMessages } from './law.ts';
-import { judgeOrder } from './order.ts';
 import { EXPIRY, READER, Story, TOPIC } from './test-story.ts';
 
 const { group } = READER;
@@ -44,25 +43,6 @@ test('a lost poll makes no reader known, and the other broker groups are told an
     return knownFromMs(ledger, READER, TOPIC, Infinity);
   };
   deepEqual([BEFORE, ACROSS, AFTER].map(knownMs), [24_000, Infinity, 25_200]);
-});
-
-test('a message whose purge was lost may be overtaken only by a span that was released meanwhile', () => {
-  const verdictOf = (atMs: number, brokerGroup: string) => {
-    const story = new Story([], true);
-    const earlier = story.begin();
-    const purged = story.store(earlier, 0);
-    purged.events.push({ kind: 'purge', group: null, atMs: 1_200, undoneMs: 1_400 });
-    story.ledger.spanReleases.push({ brokerGroup, group, topic: TOPIC, queueId: 0, atMs });
-    const later = story.begin();
-    story.consume(later, story.store(later, 1, brokerGroup));
-    story.consume(earlier, purged);
-    return story.verdictOf(judgeOrder).join();
-  };
-  deepEqual(
-    [1_100, 1_300, 1_500].map((atMs) => verdictOf(atMs, 'broker-b')),
-    ['outOfOrder', '', 'outOfOrder'],
-  );
-  equal(verdictOf(1_300, 'broker-a'), 'outOfOrder');
 });
 
 test('a delivery from a lost log gives the message no place', () => {

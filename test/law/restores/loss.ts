@@ -66,7 +66,7 @@ export function noteLost(ledger: Ledger, lostMs: number): void {
       (removalOf(held) !== undefined || ledger.leavingOf(send, held) !== undefined) &&
       originals.some((copy) => isLostNow(copy) && copy.passedBy === held.brokerGroup);
     if (!left.every(isPassedOn)) continue;
-    send.lostBy = left.length === 0 ? 'newerThanBackup' : 'passedAfterBackup';
+    send.lostBy = 'newerThanBackup';
     ledger.tell(send, 'it is newer than what was restored');
   }
 }

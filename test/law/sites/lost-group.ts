@@ -133,14 +133,6 @@ function allowForLoss(
   { hasDisk, lostMs, name }: { name: string; lostMs: number; hasDisk: boolean },
   owed: readonly LostMessage[],
 ): void {
-  // In a spread topic, the broker group that takes the keys over counts its offsets separately.
-  for (const send of ledger.sends) {
-    const isThere = send.copies.some(({ brokerGroup }) => brokerGroup === name);
-    if (!isThere || send.receipt === null) continue;
-    const isFixed = ledger.fixingOf(send.topic, send.firstTryMs, lostMs) !== undefined;
-    if (!ledger.judges('a receipt stays true', isFixed ? null : 'orderHomeLost'))
-      send.receipt = null;
-  }
   const offsets = new Set(owed.map(({ found }) => found.message.physicalOffset));
   for (const { copy, send } of witness.lose(name, offsets, lostMs)) {
     for (const reader of ledger.readers.filter(({ group }) => !hasDisk && group === copy.group))
