@@ -6,6 +6,7 @@ import type { IncomingCall, Metadata } from '../../../rpc/http2/service.ts';
 import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { normalizedPeer } from './addresses.ts';
 import type { ClientSoftware } from './dialing.ts';
+import { MetadataNote } from './metadata-note.ts';
 import { CODE, StatusError } from './status-codes.ts';
 
 /** Bounds the search for repetitions, which can be quadratic. Three attempts with the longest client id fit. */
@@ -30,7 +31,7 @@ export const CALLER_HEADERS = [
 ] as const;
 
 /** Calls of one connection share their metadata while it repeats. */
-const callers = new WeakMap<Metadata, Caller>();
+const callers = new MetadataNote<Caller>();
 
 /** @throws StatusError without a usable client id. */
 export function callerOf(call: IncomingCall): Caller {

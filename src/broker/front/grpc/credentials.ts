@@ -9,11 +9,12 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { AccessGate, Principal } from '../access/access-gate.ts';
 import { type Claim, claimOf } from '../access/grpc-principal.ts';
 import { holderOf } from '../access/holder.ts';
+import { MetadataNote } from './metadata-note.ts';
 
 export const CREDENTIAL_HEADERS = [AUTHORIZATION_HEADER, DATE_HEADER];
 const UNFINISHED_CALL = { kind: 'UnfinishedCall' };
 
-const claims = new WeakMap<Metadata, Claim>();
+const claims = new MetadataNote<Claim>();
 /** Calls whose wrong credentials the transport has checked, but which have not reached a handler yet. */
 const unseenGuesses = new WeakSet<IncomingCall>();
 

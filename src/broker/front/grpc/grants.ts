@@ -7,6 +7,7 @@ import type { Metadata } from '../../../rpc/http2/service.ts';
 import type { AuthorizedUser, WriteRequest } from '../../common/broker-api.ts';
 import type { AccessGate, Principal } from '../access/access-gate.ts';
 import { GRANT_MS_MAX } from './limits.ts';
+import { MetadataNote } from './metadata-note.ts';
 
 export interface Grant {
   readonly principal: Principal;
@@ -20,7 +21,7 @@ export interface Grant {
 
 export class Grants {
   readonly #access: AccessGate;
-  readonly #byMetadata = new WeakMap<Metadata, Grant>();
+  readonly #byMetadata = new MetadataNote<Grant>();
 
   constructor(access: AccessGate) {
     this.#access = access;
